@@ -2,7 +2,9 @@
 //!
 //! It is not part of `muster_cli`, because it reads the files of a node.
 
+mod answers;
 mod backups;
+mod diagnosis;
 mod disabled;
 mod folder;
 mod ldap;
@@ -10,6 +12,7 @@ mod nodes;
 mod pods;
 mod restores;
 mod switches;
+mod symptoms;
 
 use anyhow::bail;
 use muster_cli::{Connection, Format};

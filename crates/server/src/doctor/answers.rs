@@ -1,0 +1,102 @@
+//! What the members of a cluster have answered. `nodes.rs` asks, and `diagnosis.rs` judges.
+
+use muster_sdk::answers::{ClusterStatus, MemberReport};
+use std::collections::BTreeMap;
+
+/// A member, with the answer from its address or the reason why there is none.
+pub(super) struct Node {
+    pub(super) id: u64,
+    pub(super) address: String,
+    /// Whether the other members reach it.
+    pub(super) is_alive: bool,
+    pub(super) told: Result<NodeReport, Failure>,
+}
+
+pub(super) struct NodeReport {
+    pub(super) status: ClusterStatus,
+    /// The metrics, by name with labels.
+    pub(super) metrics: BTreeMap<String, f64>,
+    /// Why a write at this member has failed.
+    pub(super) write_error: Option<String>,
+}
+
+/// Why a node has sent no report.
+pub(super) struct Failure {
+    pub(super) kind: FailureKind,
+    pub(super) reason: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum FailureKind {
+    /// The node runs without the data of a cluster.
+    Empty,
+    /// The node runs, but has not loaded its data yet.
+    Starting,
+    Other,
+}
+
+impl From<MemberReport> for NodeReport {
+    fn from(report: MemberReport) -> Self {
+        Self {
+            status: report.status,
+            metrics: parse(&report.metrics),
+            write_error: report.write_error,
+        }
+    }
+}
+
+impl NodeReport {
+    /// Returns 0 for a metric that the node does not have.
+    pub(super) fn metric(&self, name: &str) -> f64 {
+        self.metrics.get(name).copied().unwrap_or(0.0)
+    }
+
+    pub(super) fn has_fault(&self, cause: &str) -> bool {
+        self.status.faults.iter().any(|fault| fault.cause == cause)
+    }
+}
+
+pub(super) fn parse(text: &str) -> BTreeMap<String, f64> {
+    let value = |line: &str| {
+        let (name, value) = line.split_once(' ')?;
+        Some((name.to_owned(), value.parse().ok()?))
+    };
+    text.lines().filter_map(value).collect()
+}
+
+// The adapter for released servers, which give the reasons why they are not ready only as sentences. No other code of `doctor` reads them.
+
+impl From<&str> for Failure {
+    fn from(reason: &str) -> Self {
+        let kind = if reason.contains("belongs to no raft group yet") {
+            FailureKind::Empty
+        } else if reason.contains("node is starting") {
+            FailureKind::Starting
+        } else {
+            FailureKind::Other
+        };
+        let reason = reason.to_owned();
+        Self { kind, reason }
+    }
+}
+
+impl Node {
+    /// Whether this node says why it cannot call member `id`.
+    pub(super) fn cannot_use(&self, id: u64) -> bool {
+        match &self.told {
+            Ok(told) => {
+                let mut faults = told.status.faults.iter();
+                faults.any(|fault| fault.cause == "refused" && fault.peer == Some(id))
+            }
+            Err(failure) => failure.reason.contains(&format!("cannot use member {id} ")),
+        }
+    }
+}
+
+impl NodeReport {
+    /// Whether the node may have lost the end of its log.
+    pub(super) fn is_in_doubt(&self) -> bool {
+        let mut reasons = self.status.reasons.iter();
+        reasons.any(|reason| reason.contains("raft log is in doubt"))
+    }
+}

@@ -1,0 +1,333 @@
+//! The problems that given answers lead to.
+
+use super::*;
+use crate::doctor::answers::parse;
+use crate::doctor::symptoms::DAY_SECONDS;
+use serde_json::json;
+
+fn node(id: u64, change: impl FnOnce(&mut NodeReport)) -> Node {
+    let status = json!({
+        "local": id, "version": "1", "standalone": false, "ready": true, "reasons": [], "role": "follower", "term": 1,
+        "leader": 1, "initialized": true, "last_log_index": 1, "committed_index": 1, "applied_index": 1,
+        "snapshot_index": 1, "quorum_silent_ms": null, "fatal": null, "quorum": true, "epoch": 1, "digest": "0",
+        "services": 1, "ephemeral_instances": 1, "persistent_instances": 1, "responsible_instances": 1,
+        "held_instances": 0, "subscriptions": 1, "members": [],
+    });
+    let mut told = NodeReport {
+        status: serde_json::from_value(status).unwrap(),
+        write_error: None,
+        metrics: parse("# HELP a b\nmuster_raft_disk_low 0\nmuster_tls_certificate_end_seconds 0\nc{d=\"e\"} 1\n"),
+    };
+    change(&mut told);
+    Node {
+        id,
+        address: format!("10.0.0.{id}:8848"),
+        is_alive: true,
+        told: Ok(told),
+    }
+}
+
+fn fault(peer: u64) -> Fault {
+    Fault {
+        cause: "no_answer".into(),
+        peer: Some(peer),
+        text: format!("calls to member {peer} fail"),
+    }
+}
+
+#[test]
+fn the_address_for_members_is_the_one_that_the_node_has() {
+    let member = json!({
+        "id": 1, "client_address": "a:1", "peer_address": "a:7777", "role": "leader", "voter": true, "alive": true, "ready": true,
+    });
+    let cut_off = node(1, |told| {
+        told.status.members = vec![serde_json::from_value(member).unwrap()];
+        (told.status.leader, told.status.quorum) = (None, false);
+    });
+    let found = problems(&[cut_off], 0);
+    assert!(
+        found.len() == 2 && found.iter().all(|problem| problem.contains("a:7777")),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn the_member_at_which_all_faulty_links_end_is_named_first() {
+    let with_fault = |id| node(id, |told| told.status.faults = vec![fault(2)]);
+    let found = problems(&[with_fault(1), node(2, |_| {}), with_fault(3)], 0);
+    assert!(found.len() == 3 && found[0].contains("lead to member 2"), "{found:?}");
+}
+
+#[test]
+fn without_a_leader_a_member_that_serves_older_data_is_named() {
+    let at = |id, index| {
+        node(id, |told| {
+            (told.status.leader, told.status.applied_index) = (None, index)
+        })
+    };
+    let found = problems(&[at(1, 9), at(2, 8)], 0);
+    assert!(
+        found.len() == 2 && found[1].contains("member 2 serves older data"),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn a_member_whose_log_is_in_doubt_is_named_although_it_is_ready() {
+    let reason = "the end of the raft log is in doubt";
+    let found = problems(&[node(1, |told| told.status.reasons = vec![reason.into()])], 0);
+    assert!(
+        found.len() == 1 && found[0].contains("member 1 may have lost"),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn a_member_that_has_no_majority_because_of_the_clocks_does_not_blame_the_network() {
+    let alone = node(1, |told| {
+        told.status.quorum = false;
+        told.metrics =
+            parse("muster_clock_skew_max_milliseconds 600000\nmuster_ephemeral_divergence_max_milliseconds 60000");
+    });
+    let found = problems(&[alone], 0);
+    assert!(
+        found.len() == 2 && found.iter().all(|it| it.contains("the clocks")),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn a_member_that_is_down_is_named_once() {
+    let down = Node {
+        is_alive: false,
+        told: Err("connection refused".into()),
+        ..node(3, |_| {})
+    };
+    let found = problems(&[node(1, |told| told.status.faults = vec![fault(3)]), down], 0);
+    assert!(found.len() == 1 && found[0].contains("member 3 at"), "{found:?}");
+}
+
+#[test]
+fn a_removal_is_offered_only_with_a_leader_and_without_a_log_in_doubt() {
+    let is_offered = |leader: Option<u64>, reason: &str| {
+        let first = node(1, |told| told.status.leader = leader);
+        let second = node(2, |told| {
+            (told.status.leader, told.status.reasons) = (None, vec![reason.into()])
+        });
+        let down = Node {
+            is_alive: false,
+            told: Err("connection refused".into()),
+            ..node(3, |_| {})
+        };
+        problems(&[first, second, down], 0)
+            .concat()
+            .contains("cluster remove 3")
+    };
+    assert!(is_offered(Some(1), "no leader"));
+    assert!(!is_offered(None, "no leader"));
+    assert!(!is_offered(Some(1), "the end of the raft log is in doubt"));
+}
+
+#[test]
+fn without_a_majority_that_has_data_the_only_copy_and_the_way_out_are_named() {
+    let member = |id: u64| {
+        let member = json!({
+            "id": id, "client_address": "a:1", "peer_address": "a:2", "role": "unknown", "voter": true, "alive": false, "ready": false,
+        });
+        serde_json::from_value(member).unwrap()
+    };
+    let survivor = || node(1, |told| told.status.members = (1..=3).map(member).collect());
+    let empty = |id| Node {
+        is_alive: false,
+        told: Err("the node is starting; this node belongs to no raft group yet".into()),
+        ..node(id, |_| {})
+    };
+    let found = problems(&[survivor(), empty(2), empty(3)], 0);
+    assert!(
+        found.len() == 1 && found[0].contains("only copy is at member 1: keep it"),
+        "{found:?}"
+    );
+    let found = problems(&[survivor(), node(2, |_| {}), empty(3)], 0);
+    assert!(
+        found.len() == 1 && found[0].contains("member 3 runs, but has not joined"),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn no_firewall_is_blamed_for_a_node_of_another_cluster() {
+    let refused = Fault {
+        cause: "refused".into(),
+        ..fault(3)
+    };
+    let caller = |id| node(id, |told| told.status.faults = vec![refused.clone()]);
+    let found = problems(&[caller(1), caller(2), node(3, |told| told.status.local = 1)], 0).concat();
+    assert!(
+        found.contains("is not member 3") && !found.contains("firewall"),
+        "{found}"
+    );
+}
+
+#[test]
+fn no_firewall_is_blamed_for_a_call_that_the_settings_forbid() {
+    let with = |id, cause: &str, peer, text: &str| {
+        let (cause, peer, text) = (cause.into(), Some(peer), text.into());
+        node(id, |told| told.status.faults = vec![Fault { cause, peer, text }])
+    };
+    let caller = with(1, "refused", 2, "this node cannot use member 2 at a:1: egress.allowed");
+    let found = problems(&[caller, with(2, "no_calls", 1, "check the firewall")], 0);
+    assert!(found.len() == 1 && found[0].ends_with("egress.allowed"), "{found:?}");
+}
+
+#[test]
+fn a_failed_write_is_tried_again_while_the_members_still_name_a_leader() {
+    let failed = |leader| {
+        node(1, |told| {
+            (told.status.leader, told.write_error) = (leader, Some(String::new()))
+        })
+    };
+    assert!(is_unsettled(&[failed(Some(2))]));
+    assert!(!is_unsettled(&[failed(None)]) && !is_unsettled(&[node(1, |_| {})]));
+}
+
+#[test]
+fn a_cluster_with_a_member_that_has_just_restarted_gets_a_second_look() {
+    let misses_second = || node(1, |told| told.status.faults = vec![fault(2)]);
+    let unseen = |reason: &str| Node {
+        is_alive: false,
+        told: Err(reason.into()),
+        ..node(2, |_| {})
+    };
+    assert!(is_unsettled(&[node(1, |told| told.status.quorum = false)]));
+    assert!(is_unsettled(&[misses_second(), node(2, |_| {})]));
+    assert!(!is_unsettled(&[misses_second(), unseen("connection refused")]));
+    let starting = [misses_second(), unseen("answered 503: this node is starting")];
+    assert!(is_unsettled(&starting));
+    let found = problems(&starting, 0);
+    assert!(
+        found.len() == 1 && found[0].contains("wait until it is ready"),
+        "{found:?}"
+    );
+}
+
+#[test]
+fn a_healthy_cluster_has_no_problem() {
+    assert_eq!(problems(&[node(1, |_| {}), node(2, |_| {})], 0), [""; 0]);
+}
+
+#[test]
+fn each_problem_is_one_sentence_with_its_member() {
+    let now = 100 * DAY_SECONDS;
+    let metric = |name: &'static str, value: f64| {
+        move |told: &mut NodeReport| {
+            told.metrics.insert(name.to_owned(), value);
+        }
+    };
+    let with = |change: Box<dyn FnOnce(&mut NodeReport)>| problems(&[node(1, |_| {}), node(2, change)], now);
+    for (problems, said) in [
+        (
+            with(Box::new(|told| told.status.ready = false)),
+            "member 2 does not serve clients",
+        ),
+        (
+            with(Box::new(|told| told.status.quorum = false)),
+            "does not reach a majority",
+        ),
+        (
+            with(Box::new(|told| told.write_error = Some("outcome unknown".into()))),
+            "write at member 2 has failed: outcome unknown",
+        ),
+        (
+            with(Box::new(|told| told.status.faults = vec![fault(1)])),
+            "member 2: calls to member 1 fail",
+        ),
+        (
+            with(Box::new(|told| told.status.committed_index = 20_000)),
+            "has not applied 19999 writes",
+        ),
+        (
+            with(Box::new(|told| told.status.held_instances = 40)),
+            "40 instances have become silent",
+        ),
+        (
+            with(Box::new(|told| told.status.version = "2".into())),
+            "different versions, 1 and 2",
+        ),
+        (
+            with(Box::new(|told| {
+                let level = json!({ "cluster": 3, "known": 3, "outdated_members": [4] });
+                told.status.feature_level = serde_json::from_value(level).unwrap();
+            })),
+            "member 4 does not know the feature level",
+        ),
+        (
+            with(Box::new(|told| told.status.fatal = Some("x".into()))),
+            "left the Raft group (x)",
+        ),
+        (
+            with(Box::new(metric("muster_clock_skew_max_milliseconds", 501.0))),
+            "differ by 501 ms",
+        ),
+        (
+            with(Box::new(metric(
+                "muster_ephemeral_divergence_max_milliseconds",
+                12_000.0,
+            ))),
+            "for 12 s",
+        ),
+        (
+            with(Box::new(metric("muster_raft_disk_low", 1.0))),
+            "the disk of member 2",
+        ),
+        (
+            with(Box::new(metric("muster_raft_diverged_states", 1.0))),
+            "member 2 had other data than the cluster",
+        ),
+        (
+            with(Box::new(metric("muster_raft_unsynced", 1.0))),
+            "does not sync its log",
+        ),
+        (
+            with(Box::new(metric("muster_persistent_unknown_commands_total", 1.0))),
+            "its data differs from the others",
+        ),
+        (
+            with(Box::new(metric("muster_persistent_rebuilt_total", 1.0))),
+            "the checkpoint of member 2 was damaged",
+        ),
+        (
+            with(Box::new(metric(
+                "muster_webhook_events_total{outcome=\"refused\"}",
+                7.0,
+            ))),
+            "has missed up to 7 changes",
+        ),
+        (with(Box::new(metric("muster_panics_total", 1.0))), "has had a panic"),
+        (
+            with(Box::new(metric("muster_tls_certificate_end_seconds", 103.5 * 86_400.0))),
+            "member 2 ends in 3 days",
+        ),
+    ] {
+        assert!(
+            problems.len() == 1 && problems[0].contains(said),
+            "{said}: {problems:?}"
+        );
+    }
+}
+
+#[test]
+fn members_that_do_not_answer_are_named_and_without_a_leader_that_comes_first() {
+    let silent = |is_alive| Node {
+        is_alive,
+        told: Err("connection refused".into()),
+        ..node(3, |_| {})
+    };
+    let found = problems(&[node(1, |told| told.status.leader = None), silent(false)], 0);
+    assert!(found.len() == 2 && found[0].contains("there is no leader"), "{found:?}");
+    assert!(found[1].contains("member 3 at 10.0.0.3:8848 does not answer (connection refused)"));
+    let unreachable = problems(&[silent(true)], 0);
+    assert!(
+        unreachable.len() == 1 && unreachable[0].contains("member 3 runs"),
+        "{unreachable:?}"
+    );
+}
