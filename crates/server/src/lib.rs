@@ -25,6 +25,7 @@ mod limits;
 mod listeners;
 mod logging;
 mod metrics;
+mod next_start;
 mod node;
 mod reload;
 pub mod saved_configs;

@@ -41,6 +41,11 @@ metric!(pub(crate) BACKUP_PLAIN: IntGauge = register_int_gauge!(
     "muster_backup_plain_files",
     "The backups of this node that are not encrypted, although backup.key_file is set"
 ));
+metric!(pub(crate) UNUSABLE_FILES: IntGaugeVec = register_int_gauge_vec!(
+    "muster_unusable_files",
+    "1 for each file that this node has refused or its next start could not use, by cause (unreadable, wrong_content, expired, not_yet_valid, unfit)",
+    &["cause", "file"]
+));
 
 /// The configured limit for HTTP and for gRPC, or less if the system does not allow so many open files.
 ///
@@ -61,6 +66,7 @@ pub(crate) static CONNECTIONS_MAX: LazyLock<[[IntGauge; 2]; 2]> = LazyLock::new(
 /// Registers the counter of panics, and the metrics of crates that do not register them on their own.
 pub(crate) fn register() {
     LazyLock::force(&PANICS);
+    UNUSABLE_FILES.with_label_values(&["", ""]);
     for gauge in [&BACKUP_INTERVAL, &BACKUP_NEWEST, &BACKUP_FAILING, &BACKUP_PLAIN] {
         LazyLock::force(gauge);
     }

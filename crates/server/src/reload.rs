@@ -51,10 +51,7 @@ impl Reload {
                 Err(error) => tracing::error!(%error, "cannot change the log levels"),
             }
         }
-        tracing::info!(
-            log_filter = self.settings.log.filter,
-            "reloaded the settings and the certificates"
-        );
+        tracing::info!(log_filter = self.settings.log.filter, "reloaded the settings");
         if !fixed.is_empty() {
             tracing::warn!(settings = fixed.join(", "), "these changed settings need a restart");
         }

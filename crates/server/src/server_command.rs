@@ -1,5 +1,6 @@
 //! `muster server`: reads the flags, runs a node, and stops it after a signal.
 
+use crate::next_start::{self, Load};
 use crate::node::AfterStop;
 use crate::reload::Reload;
 use crate::settings::{Layers, LoadError, Settings, print_effective};
@@ -14,6 +15,7 @@ use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The exit code after the second request to stop, the same as after SIGINT.
@@ -159,10 +161,13 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
         tracing::warn!("{warning}");
     }
     let reload = Reload::new(settings.clone(), log_levels)?;
-    let load = || flags.layers(std::env::vars_os())?.load();
+    let (settings_file, end_with_stdin) = (flags.config.clone(), flags.end_with_stdin);
+    let load: Load = Arc::new(move || flags.layers(std::env::vars_os())?.load());
+    let watching = next_start::watch(settings.clone(), settings_file, load.clone());
     let ended = tokio::select! {
-        ended = run_until_stopped(settings, flags.end_with_stdin) => ended,
-        () = reload.run(load) => unreachable!("this future never ends"),
+        ended = run_until_stopped(settings, end_with_stdin) => ended,
+        () = reload.run(&*load) => unreachable!("this future never ends"),
+        () = watching => unreachable!("this future never ends"),
         () = export(exporters.as_mut()) => unreachable!("this future never ends"),
     };
     if let Some(exporters) = exporters {

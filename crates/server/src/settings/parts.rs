@@ -36,12 +36,6 @@ fn read_webhook_key(path: &Path) -> anyhow::Result<String> {
         Err(_) => muster_text::read_secret(path)?,
     };
     anyhow::ensure!(!key.trim().is_empty(), "{}: is empty", path.display());
-    if key.contains(['\u{feff}', '\0']) {
-        tracing::warn!(
-            path = %path.display(),
-            "a byte order mark or zero bytes are part of the key of the webhook; if the receiver refuses signatures, save the file as plain UTF-8"
-        );
-    }
     Ok(key.trim().to_owned())
 }
 
@@ -167,14 +161,7 @@ impl Settings {
     /// The file with keys for tokens or with the secret of a client cannot be read, or a key is unsafe.
     pub fn auth(&self) -> anyhow::Result<muster_auth::Config> {
         let given = &self.access;
-        let token_secrets = match &given.token_secret_file {
-            Some(path) => {
-                let secrets =
-                    TokenSecret::parse_lines(&muster_text::read_lines(path).context("access.token_secret_file")?);
-                secrets.with_context(|| format!("access.token_secret_file = {}", path.display()))?
-            }
-            None => Vec::new(),
-        };
+        let token_secrets = self.token_secrets()?;
         Ok(muster_auth::Config {
             mode: self.access_mode(),
             token_ttl: Duration::from_secs(given.token_seconds),
@@ -204,13 +191,30 @@ impl Settings {
     /// A file of the settings cannot be read, or contains no login.
     pub fn eureka_servers(&self) -> anyhow::Result<Vec<muster_eureka::Server>> {
         let given = &self.eureka;
-        let login = read_login("eureka.peers_login_file", given.peers_login_file.as_deref())?;
+        let login = self.eureka_login()?;
         let copies_max = self.source_share().of(self.ephemeral.instances_max);
         let server = |url: &String| {
             let server = muster_eureka::Server::new(url, login.as_deref(), given.peers_authority.as_deref())?;
             Ok(server.with_copies_max(copies_max))
         };
         given.peers.iter().map(server).collect()
+    }
+
+    pub(crate) fn token_secrets(&self) -> anyhow::Result<Vec<TokenSecret>> {
+        let Some(path) = &self.access.token_secret_file else {
+            return Ok(Vec::new());
+        };
+        let lines = muster_text::read_lines(path).context("access.token_secret_file")?;
+        TokenSecret::parse_lines(&lines).with_context(|| format!("access.token_secret_file = {}", path.display()))
+    }
+
+    pub(crate) fn eureka_login(&self) -> anyhow::Result<Option<String>> {
+        read_login("eureka.peers_login_file", self.eureka.peers_login_file.as_deref())
+    }
+
+    pub(crate) fn webhook_key(&self) -> anyhow::Result<Option<String>> {
+        let key = self.webhook.key_file.as_deref().map(read_webhook_key);
+        key.transpose().context("webhook.key_file")
     }
 
     /// Returns the webhook that gets the changes of instances, or `None` if `webhook.url_file` is not set.
@@ -224,8 +228,15 @@ impl Settings {
         };
         let named = || format!("webhook.url_file = {}", path.display());
         let url = muster_text::read_secret(path).context("webhook.url_file")?;
-        let key = given.key_file.as_deref().map(read_webhook_key).transpose();
-        let key = key.context("webhook.key_file")?;
+        let key = self.webhook_key()?;
+        if let (Some(key), Some(path)) = (&key, &given.key_file)
+            && key.contains(['\u{feff}', '\0'])
+        {
+            tracing::warn!(
+                path = %path.display(),
+                "a byte order mark or zero bytes are part of the key of the webhook; if the receiver refuses signatures, save the file as plain UTF-8"
+            );
+        }
         // `check` has refused wrong patterns.
         let services = NamePattern::parse(&given.services).context("webhook.services")?;
         let (key, events) = (
