@@ -1,5 +1,6 @@
 //! What the members of a cluster have answered. `nodes.rs` asks, and `diagnosis.rs` judges.
 
+use crate::next_start::Cause;
 use muster_sdk::answers::{ClusterStatus, MemberReport};
 use std::collections::BTreeMap;
 
@@ -51,6 +52,28 @@ impl NodeReport {
         self.metrics.get(name).copied().unwrap_or(0.0)
     }
 
+    /// Returns the labels of each series of the metric `name` that is above 0.
+    fn raised(&self, name: &'static str) -> impl Iterator<Item = &str> {
+        let raised = self.metrics.iter().filter(|(_, value)| **value > 0.0);
+        raised.filter_map(move |(series, _)| series.strip_prefix(name)?.strip_prefix('{')?.strip_suffix("\"}"))
+    }
+
+    /// Returns the id of the node's cluster. Nodes before version 0.5.0 do not tell it.
+    pub(super) fn cluster_id(&self) -> Option<&str> {
+        self.raised("muster_raft_cluster_info").next()?.strip_prefix("id=\"")
+    }
+
+    /// Returns the files that the node has refused, or that its next start could not use.
+    pub(super) fn unusable_files(&self) -> Vec<(String, Cause)> {
+        let file = |labels: &str| {
+            let (cause, file) = labels.strip_prefix("cause=\"")?.split_once("\",file=\"")?;
+            let cause = Cause::ALL.into_iter().find(|known| known.label() == cause);
+            let file = file.replace("\\\\", "\\").replace("\\\"", "\"");
+            Some((file, cause.unwrap_or(Cause::WrongContent)))
+        };
+        self.raised("muster_unusable_files").filter_map(file).collect()
+    }
+
     pub(super) fn has_fault(&self, cause: &str) -> bool {
         self.status.faults.iter().any(|fault| fault.cause == cause)
     }
@@ -58,7 +81,8 @@ impl NodeReport {
 
 pub(super) fn parse(text: &str) -> BTreeMap<String, f64> {
     let value = |line: &str| {
-        let (name, value) = line.split_once(' ')?;
+        // A label can contain spaces.
+        let (name, value) = line.rsplit_once(' ')?;
         Some((name.to_owned(), value.parse().ok()?))
     };
     text.lines().filter_map(value).collect()

@@ -1,4 +1,8 @@
 //! Judges the answers of the members: what is wrong with the cluster, and what to do. It does no I/O.
+//!
+//! Invariant: no sentence makes the operator give up data or a vote that may be intact. A wrong address, id or folder looks like lost data
+//! from here, and the node at a wrong address can be a healthy member of another cluster. So a sentence names the remedy that loses nothing
+//! first. A removal or an empty folder follows only behind "only if", and with the condition that makes it the only way.
 
 use super::answers::{Failure, FailureKind, Node, NodeReport};
 use super::symptoms;
@@ -12,8 +16,10 @@ mod tests;
 #[derive(Clone, Copy)]
 enum Standing<'a> {
     Member(&'a NodeReport),
+    /// A node with another id, which may belong to this cluster.
+    OtherMember(u64),
     /// A node of another cluster.
-    Stranger,
+    Stranger(&'a NodeReport),
     /// It runs without the data of the cluster.
     Empty(&'a str),
     /// It runs, but has not answered this command.
@@ -21,10 +27,10 @@ enum Standing<'a> {
     Down(&'a str),
 }
 
-fn standing(node: &Node) -> Standing<'_> {
+fn standing<'a>(node: &'a Node, nodes: &[Node]) -> Standing<'a> {
     match &node.told {
-        Ok(told) if told.status.local != node.id => Standing::Stranger,
-        Ok(told) if !node.is_alive && told.has_fault("second_cluster") => Standing::Stranger,
+        Ok(told) if is_foreign(node, told, nodes) => Standing::Stranger(told),
+        Ok(told) if told.status.local != node.id => Standing::OtherMember(told.status.local),
         Ok(told) => Standing::Member(told),
         Err(Failure { kind, reason }) => match kind {
             FailureKind::Empty => Standing::Empty(reason),
@@ -35,19 +41,43 @@ fn standing(node: &Node) -> Standing<'_> {
     }
 }
 
-/// Returns the report of a member, unless it comes from another node at its address.
-pub(super) fn report_of(node: &Node) -> Option<&NodeReport> {
-    match standing(node) {
+/// Whether `told`, which has come from the address of `node`, is the report of another cluster.
+fn is_foreign(node: &Node, told: &NodeReport, nodes: &[Node]) -> bool {
+    if !node.is_alive && told.has_fault("second_cluster") {
+        return true;
+    }
+    match (cluster_id(nodes), told.cluster_id()) {
+        (Some(own), Some(theirs)) => own != theirs,
+        _ => false,
+    }
+}
+
+/// Returns the id of the examined cluster. Members count each other as alive only if they have the same one.
+fn cluster_id(nodes: &[Node]) -> Option<&str> {
+    let mut living = nodes.iter().filter(|node| node.is_alive);
+    living.find_map(|node| {
+        node.told
+            .as_ref()
+            .ok()
+            .filter(|told| told.status.local == node.id)?
+            .cluster_id()
+    })
+}
+
+/// Returns the reports of the members, without those of other nodes at their addresses.
+pub(super) fn reports(nodes: &[Node]) -> Vec<&NodeReport> {
+    let report = |node| match standing(node, nodes) {
         Standing::Member(told) => Some(told),
         _ => None,
-    }
+    };
+    nodes.iter().filter_map(report).collect()
 }
 
 /// Whether a fault may have just begun or ended, so that a second look is needed. At its beginning, writes fail at healthy members too,
 /// and no member has named the cause yet. After a restart, the members need a moment to notice each other.
 pub(super) fn is_unsettled(nodes: &[Node]) -> bool {
-    let mut reports = nodes.iter().filter_map(|node| node.told.as_ref().ok());
-    let has_leader = reports.any(|told| told.status.leader.is_some());
+    let mut answers = nodes.iter().filter_map(|node| node.told.as_ref().ok());
+    let has_leader = answers.any(|told| told.status.leader.is_some());
     has_leader && nodes.iter().any(|node| has_passing_symptom(node, nodes))
 }
 
@@ -74,7 +104,7 @@ pub(super) fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
     if let Some(problem) = lost_majority(nodes) {
         return vec![problem];
     }
-    let reports: Vec<_> = nodes.iter().filter_map(report_of).collect();
+    let reports = reports(nodes);
     let mut problems = Vec::new();
     if let Some(id) = common_end(&reports, nodes) {
         problems.push(format!(
@@ -96,19 +126,20 @@ pub(super) fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
 
 /// Names the members without data, if the other voters are no majority.
 fn lost_majority(nodes: &[Node]) -> Option<String> {
-    let members = &nodes.iter().find_map(report_of)?.status.members;
+    let members = &reports(nodes).into_iter().next()?.status.members;
     let is_voter = |node: &&Node| members.iter().any(|member| member.id == node.id && member.voter);
-    let is_empty = |node: &&Node| matches!(standing(node), Standing::Empty(_));
+    let is_empty = |node: &&Node| matches!(standing(node, nodes), Standing::Empty(_));
     let (empty, others): (Vec<_>, Vec<_>) = nodes.iter().filter(is_voter).partition(is_empty);
     if empty.is_empty() || empty.len() < others.len() {
         return None;
     }
     Some(format!(
-        "the data of {} is gone, so there is no majority, and waiting does not help. The only copy is at {}: keep it, save it \
-         with `muster snapshot save FILE --without-leader`, and restore that file into a new cluster. See \"A majority of the \
-         nodes is lost\" in the runbook",
-        names(&empty),
-        names(&others)
+        "there is no majority, because the data folder of {empty} is empty, and waiting does not help. The only known copy is at \
+         {others}: keep it. Check the setting data_dir and the mounts of {empty}, and start each with the folder that it had. Only if these \
+         folders are lost, save the data with `muster snapshot save FILE --without-leader`, and restore that file into a new cluster. See \
+         \"A majority of the nodes is lost\" in the runbook",
+        empty = names(&empty),
+        others = names(&others)
     ))
 }
 
@@ -171,7 +202,8 @@ fn without_leader(reports: &[&NodeReport]) -> Vec<String> {
     for status in reports.iter().map(|told| &told.status) {
         if status.ready && Some(status.applied_index) < newest {
             problems.push(format!(
-                "member {} serves older data and permissions than another one: stop it if the leader does not come back soon",
+                "member {} serves older data and permissions than another one: send its clients to the other nodes, but leave it \
+                 running, because the election needs its vote",
                 status.local
             ));
         }
@@ -203,10 +235,11 @@ fn mixed_versions(reports: &[&NodeReport]) -> Option<String> {
 fn of_node(node: &Node, nodes: &[Node], now_seconds: u64) -> Vec<String> {
     let Node { id, address, .. } = node;
     let is_refused = !node.is_alive && nodes.iter().any(|caller| caller.cannot_use(*id));
-    let problem = match standing(node) {
-        Standing::Stranger => format!(
-            "the node at {address} is not member {id}, but belongs to another cluster: stop it. If it is member {id} without its \
-             data, move its data folder away, and see \"A node lost its disk\" in the runbook"
+    let problem = match standing(node, nodes) {
+        Standing::Stranger(told) => of_stranger(node, told),
+        Standing::OtherMember(other) => format!(
+            "the node at {address} is not member {id}, but has the id {other}: keep the data folders as they are. Give each node an address \
+             of its own, and the same one in the setting members of all nodes"
         ),
         // Its callers name the reason. What answers at its address can be a member of another cluster.
         _ if is_refused => return Vec::new(),
@@ -221,11 +254,29 @@ fn of_node(node: &Node, nodes: &[Node], now_seconds: u64) -> Vec<String> {
              machine that reaches {address}"
         ),
         Standing::Down(reason) if may_remove(nodes) => format!(
-            "member {id} at {address} does not answer ({reason}): start it, or remove it with `muster cluster remove {id}`"
+            "member {id} at {address} does not answer ({reason}): start it. Only if it is gone for good, remove it with \
+             `muster cluster remove {id}`"
         ),
         Standing::Down(reason) => format!("member {id} at {address} does not answer ({reason}): start it"),
     };
     vec![problem]
+}
+
+fn of_stranger(node: &Node, told: &NodeReport) -> String {
+    let Node { id, address, .. } = node;
+    let is_alone = told.status.members.len() <= 1;
+    if is_alone && told.status.local == *id {
+        return format!(
+            "the node at {address} is not member {id}, but a cluster of its own. If it is meant to be alone, leave it running, and start \
+             member {id} at another address. Otherwise start it with the data folder of member {id} and the setting members. Only if that \
+             folder is lost, start it with a new, empty folder, and keep the present one: see \"A node lost its disk\" in the runbook"
+        );
+    }
+    format!(
+        "the node at {address} is not member {id}, but member {} of another cluster, which may need it: keep its data folder. Start member \
+         {id} with its own data folder, at an address that no other node has",
+        told.status.local
+    )
 }
 
 /// Returns the faults of member `id` that no other sentence explains.
@@ -242,7 +293,9 @@ fn faults(id: u64, told: &NodeReport, nodes: &[Node]) -> Vec<String> {
 
 /// A removal needs a leader. While a log is in doubt, the stopped member may have the only copy of some writes.
 fn may_remove(nodes: &[Node]) -> bool {
-    let reports = || nodes.iter().filter_map(report_of);
-    let has_leader = reports().any(|told| told.status.ready && told.status.leader.is_some());
-    has_leader && !reports().any(NodeReport::is_in_doubt)
+    let reports = reports(nodes);
+    let has_leader = reports
+        .iter()
+        .any(|told| told.status.ready && told.status.leader.is_some());
+    has_leader && !reports.into_iter().any(NodeReport::is_in_doubt)
 }

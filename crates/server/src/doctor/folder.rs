@@ -5,7 +5,7 @@ use crate::settings::Settings;
 use anyhow::{Context, bail, ensure};
 use muster_consensus::{Files, Findings, StartError};
 use muster_persistent::Persistent;
-use muster_storage::{DataFolder, Identity, Position, Tables, inspect_snapshots, random_id};
+use muster_storage::{DataFolder, Identity, IdentityError, Position, Tables, inspect_snapshots, random_id};
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::Path;
@@ -37,10 +37,20 @@ pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<S
         }
         found => found.context("state")?,
     };
-    match Files::dry_run(disk.clone(), &raft, checkpoint) {
-        Ok(found) => problems.extend(about_findings(found)),
-        Err(StartError::Refused(reason)) => problems.push(reason),
-        Err(error) => return Err(error.into()),
+    let identity = match Identity::load(&*disk, &raft) {
+        Err(IdentityError::Damaged) => None,
+        loaded => loaded.context("raft/identity")?,
+    };
+    match identity.map(|_| Files::dry_run(disk.clone(), &raft, checkpoint)) {
+        None => problems.push(
+            "the file raft/identity is missing or damaged, so the folder does not say which member it belongs to: restore the file. Only \
+             if it is lost, start the node with a new, empty folder while a majority of the other nodes runs, and keep this folder until \
+             the node is ready"
+                .to_owned(),
+        ),
+        Some(Ok(found)) => problems.extend(about_findings(found)),
+        Some(Err(StartError::Refused(reason))) => problems.push(reason),
+        Some(Err(error)) => return Err(error.into()),
     }
     for path in inspect_snapshots(disk.clone(), &raft.join("snapshots")).context("raft/snapshots")? {
         problems.push(format!(
@@ -53,11 +63,18 @@ pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<S
             "raft/diverged may have the only copy of some writes: keep it, and see \"A node had different data\" in the runbook".to_owned(),
         );
     }
+    // Until the node has all data again, what it has set aside can be the only copy.
+    let has_all_data = identity.is_some_and(|identity| !identity.gets_data() && !identity.discards_log);
+    let advice = if has_all_data {
+        "check the disk, and then delete these files"
+    } else {
+        "keep them until the node has got all data from the others"
+    };
     for aside in ["raft/log.damaged", "raft/snapshots.damaged", "state.damaged"] {
         if !disk.list(&folder.join(aside))?.is_empty() {
             problems.push(format!(
                 "{aside} contains files that the node has set aside, because they or the Raft log were damaged, or because the node \
-                 had left the cluster: check the disk, and then delete this folder"
+                 had left the cluster: {advice}"
             ));
         }
     }
@@ -102,14 +119,7 @@ fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 fn about_findings(found: Findings) -> impl Iterator<Item = String> {
-    let of_identity = match &found.identity {
-        Some(identity) => about_identity(identity),
-        None => Some(
-            "the folder does not say which member it belongs to: restore the file raft/identity, or start the node with an \
-             empty folder, so that it gets its data from the other nodes"
-                .to_owned(),
-        ),
-    };
+    let of_identity = found.identity.as_ref().and_then(about_identity);
     let of_damage = found.damage.map(|damage| {
         format!(
             "{damage}. Check the disk, and start the node while a majority of the other nodes runs: it sets the log aside and \
@@ -177,6 +187,15 @@ mod tests {
             problems.len() == 1 && problems[0].contains("state.damaged contains"),
             "{problems:?}"
         );
+        let complete = Identity::load(&RealDisk, &raft).unwrap().unwrap();
+        let rejoining = Identity {
+            rejoining: true,
+            ..complete
+        };
+        rejoining.store(&RealDisk, &raft).unwrap();
+        let advice = examine(folder.path()).unwrap().concat();
+        assert!(advice.contains("keep them") && !advice.contains("delete"), "{advice}");
+        complete.store(&RealDisk, &raft).unwrap();
         std::fs::remove_dir_all(aside).unwrap();
         let segment = raft.join("log/00000000000000000001.log");
         let damaged = vec![1; 1_000];

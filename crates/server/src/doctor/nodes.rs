@@ -1,7 +1,7 @@
 //! Examines a running cluster. Every member is asked, because each one knows best about itself.
 
 use super::answers::{Failure, Node, NodeReport};
-use super::diagnosis::{is_unsettled, problems, report_of};
+use super::diagnosis::{is_unsettled, problems, reports};
 use super::{backups, disabled, ldap, pods, restores, switches};
 use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
@@ -36,29 +36,25 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let (keys, key_problems) = (muster_cli::explain_keys(&members), muster_cli::key_problems(&members));
     let has_two_voters = members.iter().filter(|member| member.voter).count() == 2;
     let uneven = muster_cli::uneven_connections(&members);
+    let reports = reports(&nodes);
     // A node that is behind answers nothing else.
-    let ready = nodes
-        .iter()
-        .find(|node| node.told.as_ref().is_ok_and(|told| told.status.ready));
-    let client = ready.and_then(|node| clients.get(&node.id).cloned()).unwrap_or(client);
+    let ready = reports.iter().filter(|told| told.status.ready);
+    let ready: Vec<u64> = ready.map(|told| told.status.local).collect();
+    let client = ready.first().and_then(|id| clients.get(id).cloned()).unwrap_or(client);
     let now_ms = Clock::system().wall_ms();
     let mut found = problems(&nodes, now_ms / 1_000);
     found.extend(key_problems);
     found.extend(uneven);
     if !is_member {
         found.push(format!(
-            "node {local}, which you have asked, is not a member of the cluster: stop it, or add it"
+            "node {local}, which you have asked, is not a member of the cluster: add it, or ask a member"
         ));
     }
     let switches = switches::examine(&client).await;
     found.extend(switches.unwrap_or_else(|error| vec![format!("the switches cannot be examined: {error:#}")]));
     found.extend(restores::examine(&client, now_ms).await);
-    let answering = nodes
-        .iter()
-        .filter(|node| report_of(node).is_some_and(|told| told.status.ready));
-    let clients: Vec<_> = answering
-        .map(|node| (node.id, clients.get(&node.id).unwrap_or(&client).clone()))
-        .collect();
+    let client_of = |id: u64| (id, clients.get(&id).unwrap_or(&client).clone());
+    let clients: Vec<_> = ready.into_iter().map(client_of).collect();
     let (pod_problems, pod_notes) = pods::examine(&clients).await;
     found.extend(pod_problems);
     let (ldap_problems, ldap_note) = ldap::examine(clients).await;
@@ -76,13 +72,9 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     }
     let disabled = disabled::examine(&client, now_ms).await;
     found.extend(disabled.unwrap_or_else(|error| Some(format!("the instances cannot be examined: {error:#}"))));
-    let levels = nodes
-        .iter()
-        .filter_map(|node| node.told.as_ref().ok()?.status.feature_level.as_ref());
+    let levels = reports.iter().filter_map(|told| told.status.feature_level.as_ref());
     let highest = levels.max_by_key(|level| (level.cluster, level.known));
-    let metrics = nodes
-        .iter()
-        .filter_map(|node| Some((node.id, &node.told.as_ref().ok()?.metrics)));
+    let metrics = reports.iter().map(|told| (told.status.local, &told.metrics));
     let mut notes = backups::notes(metrics, now_ms / 1_000);
     notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
     notes.extend(ldap_note);

@@ -1,6 +1,7 @@
 //! The problems that one member knows about itself.
 
 use super::answers::NodeReport;
+use crate::next_start::Cause;
 use muster_cli::counted;
 
 /// As in the alert `MusterClockSkew`.
@@ -64,7 +65,26 @@ pub(super) fn of_member(id: u64, told: &NodeReport, now_seconds: u64) -> Vec<Str
     problems.extend(plain_backups(id, told));
     problems.extend(missed_events(id, told));
     problems.extend(ending_certificate(id, told, now_seconds));
+    for (file, cause) in told.unusable_files() {
+        problems.push(unusable_file(id, &file, cause));
+    }
     problems
+}
+
+fn unusable_file(id: u64, file: &str, cause: Cause) -> String {
+    const FAILS: &str = "its next start would fail";
+    const IS_REFUSED: &str = "after its next start, its peers would refuse it";
+    let (what, effect) = match cause {
+        Cause::Unreadable => ("cannot be read", FAILS),
+        Cause::WrongContent => ("has a wrong content", FAILS),
+        Cause::Expired => ("has an expired certificate", IS_REFUSED),
+        Cause::NotYetValid => ("has a certificate that is not valid yet", IS_REFUSED),
+        Cause::Unfit => ("has a certificate for another name, purpose or authority", IS_REFUSED),
+    };
+    format!(
+        "the file {file} of member {id} {what}. The node keeps what it has read before, but {effect}: repair the file. The node's log \
+         has the details"
+    )
 }
 
 fn of_raft(id: u64, told: &NodeReport) -> Vec<String> {

@@ -28,7 +28,13 @@ impl Authority {
 
     /// Issues a certificate for loopback. Returns the paths of the certificate and its key.
     pub(crate) fn issue(&self, name: &str) -> (PathBuf, PathBuf) {
-        let params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).unwrap();
+        self.issue_until(name, 4096)
+    }
+
+    /// As [`Authority::issue`], for a certificate that ends at the beginning of `year`.
+    pub(crate) fn issue_until(&self, name: &str, year: i32) -> (PathBuf, PathBuf) {
+        let mut params = CertificateParams::new(vec!["127.0.0.1".to_owned()]).unwrap();
+        params.not_after = rcgen::date_time_ymd(year, 1, 1);
         let key = KeyPair::generate().unwrap();
         let certificate = params.signed_by(&key, &self.issuer).unwrap();
         (

@@ -1,8 +1,9 @@
 //! TLS for HTTP and gRPC clients.
 
 use crate::papers::Authority;
-use crate::process::Process;
+use crate::process::{Process, said};
 use muster_sdk::{Client, Config, Error, Tls};
+use muster_testkit::Signal;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -229,4 +230,51 @@ async fn a_site_reads_another_one_with_mutual_tls_only_if_it_trusts_its_authorit
             .unwrap()
             .is_connected
     );
+}
+
+#[tokio::test]
+async fn an_expired_certificate_is_refused_at_a_reload_and_doctor_names_it_and_a_broken_file_of_settings() {
+    let authority = Authority::new();
+    let (certificate, key) = authority.issue("server");
+    let settings = authority.ca().with_file_name("my settings.toml");
+    std::fs::write(&settings, "").unwrap();
+    let mut process = Process::start(&flags(&[
+        ("--tls-certificate", &certificate),
+        ("--tls-key", &key),
+        ("--config", &settings),
+    ]));
+
+    authority.issue_until("server", 2020);
+    std::fs::write(&settings, "no_such_setting = 1").unwrap();
+    process.node.signal(Signal::Hangup).unwrap();
+    let (server, ca) = (
+        format!("https://{}", process.http),
+        authority.ca().display().to_string(),
+    );
+    let expected = [
+        format!("{} of member 1 has an expired certificate", certificate.display()),
+        format!("{} of member 1 has a wrong content", settings.display()),
+    ];
+    let doctor_names = async |wanted: bool| {
+        let output = said(&["doctor", "--server", &server, "--ca", &ca]);
+        let text = String::from_utf8(output.stdout)?;
+        anyhow::ensure!(
+            !text.is_empty() && expected.iter().all(|words| text.contains(words) == wanted),
+            "{text}"
+        );
+        Ok(())
+    };
+    let soon = Duration::from_secs(60);
+    process.line("the new TLS files cannot be used; the old ones stay in use");
+    muster_testkit::eventually(soon, "doctor names both", || doctor_names(true))
+        .await
+        .unwrap();
+    assert_eq!(grpc_in_tls(&process.grpc, &authority).await.unwrap(), SETTINGS);
+
+    authority.issue("server");
+    std::fs::write(&settings, "").unwrap();
+    process.node.signal(Signal::Hangup).unwrap();
+    muster_testkit::eventually(soon, "doctor names none", || doctor_names(false))
+        .await
+        .unwrap();
 }

@@ -3,6 +3,7 @@
 use super::*;
 use crate::doctor::answers::parse;
 use crate::doctor::symptoms::DAY_SECONDS;
+use muster_sdk::answers::MemberStatus;
 use serde_json::json;
 
 fn node(id: u64, change: impl FnOnce(&mut NodeReport)) -> Node {
@@ -144,7 +145,7 @@ fn without_a_majority_that_has_data_the_only_copy_and_the_way_out_are_named() {
     };
     let found = problems(&[survivor(), empty(2), empty(3)], 0);
     assert!(
-        found.len() == 1 && found[0].contains("only copy is at member 1: keep it"),
+        found.len() == 1 && found[0].contains("only known copy is at member 1: keep it"),
         "{found:?}"
     );
     let found = problems(&[survivor(), node(2, |_| {}), empty(3)], 0);
@@ -330,4 +331,92 @@ fn members_that_do_not_answer_are_named_and_without_a_leader_that_comes_first() 
         unreachable.len() == 1 && unreachable[0].contains("member 3 runs"),
         "{unreachable:?}"
     );
+}
+
+fn members(ids: std::ops::RangeInclusive<u64>) -> Vec<MemberStatus> {
+    let member = |id: u64| json!({ "id": id, "client_address": "a:1", "peer_address": "a:2", "role": "unknown", "voter": true, "alive": true, "ready": true });
+    ids.map(|id| serde_json::from_value(member(id)).unwrap()).collect()
+}
+
+/// Returns what answers at the address of member `id`: member `local` of the cluster with this id and size.
+fn answering(id: u64, local: u64, cluster: &str, size: u64) -> Node {
+    let found = node(id, |told| {
+        told.status.local = local;
+        told.status.members = members(1..=size);
+        told.metrics = parse(&format!(
+            "muster_raft_cluster_info{{id=\"\"}} 0\nmuster_raft_cluster_info{{id=\"{cluster}\"}} 1"
+        ));
+    });
+    Node {
+        is_alive: cluster == "own" && local == id,
+        ..found
+    }
+}
+
+/// What can be found at the address of member `id` after a mistake with folders, ids or addresses.
+fn mistakes(id: u64) -> Vec<Node> {
+    let silent = |reason: &str| Node {
+        is_alive: false,
+        told: Err(reason.into()),
+        ..node(id, |_| {})
+    };
+    vec![
+        answering(id, id, "own", 3),
+        answering(id, 5 - id, "own", 3),
+        answering(id, id, "other", 1),
+        answering(id, id, "other", 3),
+        answering(id, 1, "other", 3),
+        silent("connection refused"),
+        silent("this node belongs to no raft group yet"),
+    ]
+}
+
+#[test]
+fn whatever_runs_at_two_addresses_a_step_that_loses_something_comes_only_behind_its_condition() {
+    let count = mistakes(2).len();
+    for (second, third) in (0..count * count).map(|number| (number / count, number % count)) {
+        for leader in [Some(1), None] {
+            let mut nodes = [
+                answering(1, 1, "own", 3),
+                mistakes(2).remove(second),
+                mistakes(3).remove(third),
+            ];
+            for told in nodes.iter_mut().flat_map(|node| &mut node.told) {
+                told.status.leader = leader;
+                told.status.applied_index = told.status.local;
+            }
+            let found = problems(&nodes, 0);
+            assert_eq!(found.is_empty(), second + third == 0 && leader.is_some(), "{found:?}");
+            for problem in found {
+                let unconditional = problem.split("Only if").next().unwrap();
+                for loss in ["stop", "remove", "away", "empty folder", "new cluster", "delete"] {
+                    assert!(!unconditional.contains(loss), "{problem}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn the_leader_of_another_cluster_does_not_count_for_this_one() {
+    let mut survivor = answering(1, 1, "own", 3);
+    survivor.told.iter_mut().for_each(|told| told.status.leader = None);
+    let found = problems(&[survivor, answering(2, 2, "other", 3), mistakes(3).remove(5)], 0);
+    assert!(found[0].contains("there is no leader"), "{found:?}");
+    assert!(found[1].contains("member 2 of another cluster"), "{found:?}");
+    assert!(!found[2].contains("cluster remove"), "{found:?}");
+}
+
+#[test]
+fn each_unusable_file_is_named() {
+    let metrics = r#"muster_unusable_files{cause="",file=""} 0
+muster_unusable_files{cause="expired",file="/my files/tls.crt"} 1
+muster_unusable_files{cause="unreadable",file="C:\\a.key"} 1"#;
+    let found = problems(&[node(1, |told| told.metrics = parse(metrics))], 0);
+    assert_eq!(found.len(), 2, "{found:?}");
+    assert!(
+        found[0].contains("/my files/tls.crt of member 1 has an expired certificate"),
+        "{found:?}"
+    );
+    assert!(found[1].contains(r"C:\a.key of member 1 cannot be read"), "{found:?}");
 }
