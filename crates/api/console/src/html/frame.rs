@@ -1,6 +1,7 @@
 //! What all pages have in common: head, navigation, options.
 
 use super::Texts;
+use super::comparison::Comparison;
 use super::format::link;
 use super::icons::{self, icon};
 pub(crate) use super::section::Section;
@@ -12,9 +13,6 @@ use std::collections::BTreeMap;
 
 const FAVICON: &str = "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Cg fill='%232d50c8'%3E\
     %3Cpath d='M1 1h6v6H1zm8 0h6v6H9zM1 9h6v6H1z'/%3E%3Ccircle cx='12' cy='12' r='3'/%3E%3C/g%3E%3C/svg%3E";
-
-/// Younger differences between nodes are usually changes that are still on their way.
-pub(crate) const TRAVELLING_MS: u64 = 10_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) enum Theme {
@@ -74,9 +72,8 @@ pub(crate) struct ClusterStrip {
     /// Members that answer and are ready.
     pub serving: usize,
     pub leader: Option<u64>,
-    /// The time since this node and the others that answer were last found to have the same instances, or since a member came back.
-    /// `None` if this node is alone, or if one of them is not ready.
-    pub differs_ms: Option<u64>,
+    /// The worst comparison with a member that answers. `None` if this node is alone, or if one of them is not ready.
+    pub comparison: Option<Comparison>,
 }
 
 /// Who looks at a page.
@@ -238,7 +235,7 @@ impl Frame {
 
 /// `has_page` says that the visitor may see the page of the nodes, which has the reasons.
 fn strip(texts: Texts, cluster: &ClusterStrip, has_page: bool) -> Markup {
-    let differs = cluster.differs_ms.is_some_and(|ms| ms >= TRAVELLING_MS);
+    let differs = matches!(cluster.comparison, Some(Comparison::Differs { .. }));
     let is_well = cluster.serving == cluster.members && cluster.leader.is_some() && !differs;
     html! {
         span #cluster .state-of-cluster .ill[!is_well] {
@@ -252,7 +249,7 @@ fn strip(texts: Texts, cluster: &ClusterStrip, has_page: bool) -> Markup {
             }
             @if differs && has_page { a.ill href="compare" { (texts.data_differs()) } }
             @else if differs { span { "· " (texts.data_differs()) } }
-            @else if cluster.differs_ms.is_some() { span.dim.mid { "· " (texts.data_equal()) } }
+            @else if cluster.comparison == Some(Comparison::Equal) { span.dim.mid { "· " (texts.data_equal()) } }
         }
     }
 }

@@ -1,6 +1,7 @@
 //! What the HTML of all pages shares: the frame, questions, notices, icons, formats and texts.
 
 pub(crate) mod bars;
+pub(crate) mod comparison;
 pub(crate) mod format;
 pub(crate) mod frame;
 pub(crate) mod icons;

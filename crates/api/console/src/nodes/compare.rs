@@ -1,7 +1,8 @@
 //! Which ephemeral instances the other members list differently than this node.
 
+use crate::html::comparison::TRAVELLING_MS;
 use crate::html::format::age;
-use crate::html::frame::{Frame, Section, TRAVELLING_MS};
+use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
 use crate::html::{Texts, bars};
 use crate::request::frame::frame;

@@ -6,7 +6,7 @@ use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::request::failure::{form_error, not_found, show_again};
 use crate::request::forms::Confirmation;
-use crate::request::frame::frame;
+use crate::request::frame::{comparison_with, frame};
 use crate::request::visit::{Visit, may, page, see_other};
 use hyper::StatusCode;
 use muster_http::endpoint::ADMIN_WRITE;
@@ -14,7 +14,6 @@ use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{MemberId, Resource};
 use muster_operations::member_status::{MemberStatus, of_cluster};
-use muster_operations::subscribers::whole_ms;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -60,9 +59,8 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 }
 
 fn row(call: &Visit, member: MemberStatus) -> NodeRow {
-    let divergence = call.naming.ephemeral().divergence(MemberId(member.id));
-    let differs_ms = divergence.filter(|_| member.alive).map(whole_ms);
-    NodeRow { member, differs_ms }
+    let comparison = comparison_with(call, MemberId(member.id)).filter(|_| member.alive);
+    NodeRow { member, comparison }
 }
 
 pub(super) async fn ask_leader(call: Visit) -> Result<Reply, Failure> {

@@ -38,6 +38,7 @@ texts! {
     data "Data" "数据"
     data_is "Whether the node lists the same ephemeral instances as the node that shows this page" "与当前节点的临时实例列表是否一致"
     equal "equal" "一致"
+    being_compared "being compared" "正在对比"
     compare "Compare lists" "对比列表"
     compare_is "Ephemeral instances that the nodes list differently. Persistent instances differ only by the changes that a node has not applied yet: see its lag." "各节点列表中不一致的临时实例。持久化实例只会因节点尚未应用的变更而不同，请查看落后条目。"
     not_listed "not listed" "未列出"

@@ -2,8 +2,9 @@
 
 use super::charts::charts;
 use crate::html::Texts;
+use crate::html::comparison::Comparison;
 use crate::html::format::{age, link, time, time_ago, time_span};
-use crate::html::frame::{Frame, TRAVELLING_MS};
+use crate::html::frame::Frame;
 use crate::html::icons::icon;
 use crate::html::notice::FormError;
 use crate::html::number::grouped;
@@ -17,8 +18,8 @@ use muster_operations::member_status::MemberStatus;
 #[derive(Clone, Debug)]
 pub(crate) struct NodeRow {
     pub member: MemberStatus,
-    /// The time since the member was last found to have the same instances as the node that shows the page, or since it came back.
-    pub differs_ms: Option<u64>,
+    /// With the node that shows the page.
+    pub comparison: Option<Comparison>,
 }
 
 #[derive(Clone, Debug)]
@@ -146,9 +147,10 @@ impl NodesPage {
                 td.num.wide { (count(node.ephemeral_instances)) }
                 td.num.wide { (count(node.subscriptions)) }
                 td.num.wide { (count(node.connections)) }
-                td.wide.term { @match row.differs_ms {
-                    Some(ms) if ms >= TRAVELLING_MS => { a.ill href="compare" { (texts.differs_for(&time_span(texts, ms / 1_000))) } },
-                    Some(_) => (texts.equal()),
+                td.wide.term { @match row.comparison {
+                    Some(Comparison::Differs { ms }) => { a.ill href="compare" { (texts.differs_for(&time_span(texts, ms / 1_000))) } },
+                    Some(Comparison::Pending) => span.dim { (texts.being_compared()) },
+                    Some(Comparison::Equal) => (texts.equal()),
                     None => (texts.no_details()),
                 } }
                 @if self.may_write { td.acts-column { div.acts {

@@ -2,11 +2,12 @@
 
 use super::namespace::{finder, listed_namespace};
 use super::visit::{Visit, here, may, options, page_name, signed_in, visitor};
+use crate::html::comparison::Comparison;
 use crate::html::frame::{ClusterStrip, Frame, Section, Visitor};
 use crate::service::key::namespace_parameter;
 use muster_auth::Mode;
 use muster_http::endpoint::ADMIN_READ;
-use muster_model::{NamespaceId, Resource};
+use muster_model::{MemberId, NamespaceId, Resource};
 use muster_operations::subscribers::whole_ms;
 
 pub(crate) fn frame(call: &Visit, current: Option<Section>) -> Frame {
@@ -37,15 +38,25 @@ fn sections(call: &Visit) -> Vec<Section> {
     always.chain(traces).chain(nodes).chain(access).collect()
 }
 
+/// Compares the ephemeral instances of this node with those of `member`. `None` if that is no other member.
+pub(crate) fn comparison_with(call: &Visit, member: MemberId) -> Option<Comparison> {
+    let divergence = call.naming.ephemeral().divergence(member)?;
+    let changed_at = call.naming.membership().view().since;
+    let epoch = call.server.clock.now().saturating_duration_since(changed_at);
+    Some(Comparison::of(whole_ms(divergence), whole_ms(epoch)))
+}
+
 fn cluster(call: &Visit) -> ClusterStrip {
-    let (view, ephemeral) = (call.naming.membership().view(), call.naming.ephemeral());
-    let divergence = view.living_peers().filter_map(|member| ephemeral.divergence(member.id));
+    let view = call.naming.membership().view();
+    let comparisons = view
+        .living_peers()
+        .filter_map(|member| comparison_with(call, member.id));
     // Equal ephemeral instances say nothing about a member that is behind.
     let is_comparable = view.members.iter().all(|seen| seen.ready || !seen.alive);
     ClusterStrip {
         members: view.members.len(),
         serving: view.members.iter().filter(|seen| seen.alive && seen.ready).count(),
         leader: call.naming.raft_status().leader.map(|id| id.0),
-        differs_ms: divergence.max().filter(|_| is_comparable).map(whole_ms),
+        comparison: comparisons.max().filter(|_| is_comparable),
     }
 }
