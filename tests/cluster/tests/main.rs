@@ -17,6 +17,7 @@ mod hostile;
 mod kills;
 mod late;
 mod links;
+mod mistakes;
 mod moves;
 mod nacos;
 mod operators;
