@@ -13,6 +13,7 @@ mod disks;
 mod divergence;
 mod encryption;
 mod file_faults;
+mod hand_over;
 mod hostile;
 mod kills;
 mod late;
