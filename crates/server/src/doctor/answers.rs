@@ -8,6 +8,9 @@ use std::collections::BTreeMap;
 pub(super) struct Node {
     pub(super) id: u64,
     pub(super) address: String,
+    /// The id of the cluster that lists this member. It comes from the node that the command names, because a stranger can answer at
+    /// the address of any member.
+    pub(super) cluster_id: Option<String>,
     /// Whether the other members reach it.
     pub(super) is_alive: bool,
     pub(super) told: Result<NodeReport, Failure>,
@@ -52,15 +55,8 @@ impl NodeReport {
         self.metrics.get(name).copied().unwrap_or(0.0)
     }
 
-    /// Returns the labels of each series of the metric `name` that is above 0.
-    fn raised(&self, name: &'static str) -> impl Iterator<Item = &str> {
-        let raised = self.metrics.iter().filter(|(_, value)| **value > 0.0);
-        raised.filter_map(move |(series, _)| series.strip_prefix(name)?.strip_prefix('{')?.strip_suffix("\"}"))
-    }
-
-    /// Returns the id of the node's cluster. Nodes before version 0.5.0 do not tell it.
     pub(super) fn cluster_id(&self) -> Option<&str> {
-        self.raised("muster_raft_cluster_info").next()?.strip_prefix("id=\"")
+        cluster_id(&self.metrics)
     }
 
     /// Returns the files that the node has refused, or that its next start could not use.
@@ -71,12 +67,27 @@ impl NodeReport {
             let file = file.replace("\\\\", "\\").replace("\\\"", "\"");
             Some((file, cause.unwrap_or(Cause::WrongContent)))
         };
-        self.raised("muster_unusable_files").filter_map(file).collect()
+        raised(&self.metrics, "muster_unusable_files")
+            .filter_map(file)
+            .collect()
     }
 
     pub(super) fn has_fault(&self, cause: &str) -> bool {
         self.status.faults.iter().any(|fault| fault.cause == cause)
     }
+}
+
+/// Returns the labels of each series of the metric `name` that is above 0.
+fn raised<'a>(metrics: &'a BTreeMap<String, f64>, name: &'static str) -> impl Iterator<Item = &'a str> {
+    let raised = metrics.iter().filter(|(_, value)| **value > 0.0);
+    raised.filter_map(move |(series, _)| series.strip_prefix(name)?.strip_prefix('{')?.strip_suffix("\"}"))
+}
+
+/// Returns the id of the cluster of the node that has these metrics. Nodes before version 0.5.0 do not tell it.
+pub(super) fn cluster_id(metrics: &BTreeMap<String, f64>) -> Option<&str> {
+    raised(metrics, "muster_raft_cluster_info")
+        .next()?
+        .strip_prefix("id=\"")
 }
 
 pub(super) fn parse(text: &str) -> BTreeMap<String, f64> {

@@ -27,9 +27,9 @@ enum Standing<'a> {
     Down(&'a str),
 }
 
-fn standing<'a>(node: &'a Node, nodes: &[Node]) -> Standing<'a> {
+fn standing(node: &Node) -> Standing<'_> {
     match &node.told {
-        Ok(told) if is_foreign(node, told, nodes) => Standing::Stranger(told),
+        Ok(told) if is_foreign(node, told) => Standing::Stranger(told),
         Ok(told) if told.status.local != node.id => Standing::OtherMember(told.status.local),
         Ok(told) => Standing::Member(told),
         Err(Failure { kind, reason }) => match kind {
@@ -42,31 +42,19 @@ fn standing<'a>(node: &'a Node, nodes: &[Node]) -> Standing<'a> {
 }
 
 /// Whether `told`, which has come from the address of `node`, is the report of another cluster.
-fn is_foreign(node: &Node, told: &NodeReport, nodes: &[Node]) -> bool {
+fn is_foreign(node: &Node, told: &NodeReport) -> bool {
     if !node.is_alive && told.has_fault("second_cluster") {
         return true;
     }
-    match (cluster_id(nodes), told.cluster_id()) {
+    match (node.cluster_id.as_deref(), told.cluster_id()) {
         (Some(own), Some(theirs)) => own != theirs,
         _ => false,
     }
 }
 
-/// Returns the id of the examined cluster. Members count each other as alive only if they have the same one.
-fn cluster_id(nodes: &[Node]) -> Option<&str> {
-    let mut living = nodes.iter().filter(|node| node.is_alive);
-    living.find_map(|node| {
-        node.told
-            .as_ref()
-            .ok()
-            .filter(|told| told.status.local == node.id)?
-            .cluster_id()
-    })
-}
-
 /// Returns the reports of the members, without those of other nodes at their addresses.
 pub(super) fn reports(nodes: &[Node]) -> Vec<&NodeReport> {
-    let report = |node| match standing(node, nodes) {
+    let report = |node| match standing(node) {
         Standing::Member(told) => Some(told),
         _ => None,
     };
@@ -128,7 +116,7 @@ pub(super) fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
 fn lost_majority(nodes: &[Node]) -> Option<String> {
     let members = &reports(nodes).into_iter().next()?.status.members;
     let is_voter = |node: &&Node| members.iter().any(|member| member.id == node.id && member.voter);
-    let is_empty = |node: &&Node| matches!(standing(node, nodes), Standing::Empty(_));
+    let is_empty = |node: &&Node| matches!(standing(node), Standing::Empty(_));
     let (empty, others): (Vec<_>, Vec<_>) = nodes.iter().filter(is_voter).partition(is_empty);
     if empty.is_empty() || empty.len() < others.len() {
         return None;
@@ -235,7 +223,7 @@ fn mixed_versions(reports: &[&NodeReport]) -> Option<String> {
 fn of_node(node: &Node, nodes: &[Node], now_seconds: u64) -> Vec<String> {
     let Node { id, address, .. } = node;
     let is_refused = !node.is_alive && nodes.iter().any(|caller| caller.cannot_use(*id));
-    let problem = match standing(node, nodes) {
+    let problem = match standing(node) {
         Standing::Stranger(told) => of_stranger(node, told),
         Standing::OtherMember(other) => format!(
             "the node at {address} is not member {id}, but has the id {other}: keep the data folders as they are. Give each node an address \

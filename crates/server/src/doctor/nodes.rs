@@ -1,6 +1,6 @@
 //! Examines a running cluster. Every member is asked, because each one knows best about itself.
 
-use super::answers::{Failure, Node, NodeReport};
+use super::answers::{Failure, Node, NodeReport, cluster_id, parse};
 use super::diagnosis::{is_unsettled, problems, reports};
 use super::{backups, disabled, ldap, pods, restores, switches};
 use muster_cli::{Connection, ask_members};
@@ -91,6 +91,9 @@ async fn ask_all(connection: &Connection) -> anyhow::Result<Survey> {
         Err(muster_sdk::Error::Unreachable { .. }) => cluster.cluster_status().await?,
         answer => answer?,
     };
+    // Without the metrics no ids are compared. The other problems can still be found.
+    let metrics = cluster.metrics().await.ok().map(|text| parse(&text));
+    let own_id = metrics.as_ref().and_then(cluster_id);
     let relayed = async |cluster: &Client, id| cluster.member_report(id).await;
     let answers = ask_members(connection, &status.members, ask, relayed).await?;
     let mut nodes = Vec::new();
@@ -101,6 +104,7 @@ async fn ask_all(connection: &Connection) -> anyhow::Result<Survey> {
         nodes.push(Node {
             id: member.id,
             address: member.client_address.clone(),
+            cluster_id: own_id.map(str::to_owned),
             is_alive: member.alive,
             told: told.map_err(|error| Failure::from(format!("{error:#}").as_str())),
         });

@@ -23,6 +23,7 @@ fn node(id: u64, change: impl FnOnce(&mut NodeReport)) -> Node {
     Node {
         id,
         address: format!("10.0.0.{id}:8848"),
+        cluster_id: Some("own".to_owned()),
         is_alive: true,
         told: Ok(told),
     }
@@ -405,6 +406,17 @@ fn the_leader_of_another_cluster_does_not_count_for_this_one() {
     assert!(found[0].contains("there is no leader"), "{found:?}");
     assert!(found[1].contains("member 2 of another cluster"), "{found:?}");
     assert!(!found[2].contains("cluster remove"), "{found:?}");
+}
+
+#[test]
+fn a_stranger_at_the_client_address_of_the_first_member_is_named_and_the_others_are_not() {
+    // The real member 1 is alive at its peer address.
+    let stranger = Node {
+        is_alive: true,
+        ..answering(1, 1, "other", 3)
+    };
+    let found = problems(&[stranger, answering(2, 2, "own", 3), answering(3, 3, "own", 3)], 0);
+    assert!(found.len() == 1 && found[0].contains("is not member 1"), "{found:?}");
 }
 
 #[test]
