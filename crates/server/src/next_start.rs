@@ -69,17 +69,29 @@ pub(crate) type Load = Arc<dyn Fn() -> Result<Settings, LoadError> + Send + Sync
 struct SettingsFile {
     path: PathBuf,
     content: Option<Vec<u8>>,
-    /// The settings of the next start, or why there are none.
-    loaded: Result<Arc<Settings>, String>,
+    loaded: Loaded,
+}
+
+/// The settings of the next start.
+#[derive(Clone)]
+enum Loaded {
+    /// The file has not changed since this node has started.
+    Unchanged,
+    Changed(Arc<Settings>),
+    /// The next start would fail with this error.
+    Refused(String),
 }
 
 impl SettingsFile {
     /// Loads the settings only if the file has changed or was refused, because that can ask the name service.
     fn refresh(&mut self, load: &Load) {
         let content = fs::read(&self.path).ok();
-        if content != self.content || self.loaded.is_err() {
+        if content != self.content || matches!(self.loaded, Loaded::Refused(_)) {
             self.content = content;
-            self.loaded = load().map(Arc::new).map_err(|error| error.to_string());
+            self.loaded = match load() {
+                Ok(next) => Loaded::Changed(Arc::new(next)),
+                Err(error) => Loaded::Refused(error.to_string()),
+            };
         }
     }
 }
@@ -89,7 +101,7 @@ pub(crate) async fn watch(running: Settings, settings_file: Option<PathBuf>, loa
     let running = Arc::new(running);
     let mut settings_file = settings_file.filter(|path| !is_stream(path)).map(|path| SettingsFile {
         content: fs::read(&path).ok(),
-        loaded: Ok(running.clone()),
+        loaded: Loaded::Unchanged,
         path,
     });
     let mut hangup = ReloadSignals::listen().ok();
@@ -117,20 +129,14 @@ pub(crate) async fn watch(running: Settings, settings_file: Option<PathBuf>, loa
 
 fn look(running: &Settings, settings_file: Option<&SettingsFile>) -> Findings {
     let mut found = Findings::default();
+    found.check_all(running);
     let Some(SettingsFile { path, loaded, .. }) = settings_file else {
-        found.check_all(running);
         return found;
     };
     match loaded {
-        Err(error) => {
-            found.add(path, Cause::of_failure(path), error.clone());
-            found.check_all(running);
-        }
-        Ok(next) if std::ptr::eq(next.as_ref(), running) => found.check_all(running),
-        Ok(next) => {
-            found.check_all(running);
-            found.check_changed(path, next);
-        }
+        Loaded::Unchanged => {}
+        Loaded::Changed(next) => found.check_changed(path, next),
+        Loaded::Refused(error) => found.add(path, Cause::of_failure(path), error.clone()),
     }
     found
 }
@@ -318,7 +324,7 @@ mod tests {
         let file = SettingsFile {
             path: "muster.toml".into(),
             content: None,
-            loaded: Ok(Arc::new(next)),
+            loaded: Loaded::Changed(Arc::new(next)),
         };
         let found = look(&Settings::default(), Some(&file));
         assert_eq!(causes(&found), [(&*file.path, Cause::WrongContent)]);

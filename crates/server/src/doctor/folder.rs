@@ -37,20 +37,25 @@ pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<S
         }
         found => found.context("state")?,
     };
-    let identity = match Identity::load(&*disk, &raft) {
-        Err(IdentityError::Damaged) => None,
-        loaded => loaded.context("raft/identity")?,
+    let (identity, is_identity_damaged) = match Identity::load(&*disk, &raft) {
+        Err(IdentityError::Damaged) => (None, true),
+        loaded => (loaded.context("raft/identity")?, false),
     };
-    match identity.map(|_| Files::dry_run(disk.clone(), &raft, checkpoint)) {
-        None => problems.push(
+    if identity.is_none() {
+        problems.push(
             "the file raft/identity is missing or damaged, so the folder does not say which member it belongs to: restore the file. Only \
              if it is lost, start the node with a new, empty folder while a majority of the other nodes runs, and keep this folder until \
              the node is ready"
                 .to_owned(),
-        ),
-        Some(Ok(found)) => problems.extend(about_findings(found)),
-        Some(Err(StartError::Refused(reason))) => problems.push(reason),
-        Some(Err(error)) => return Err(error.into()),
+        );
+    }
+    // A start stops at a damaged identity before it reads the log, so the dry run would find nothing else.
+    if !is_identity_damaged {
+        match Files::dry_run(disk.clone(), &raft, checkpoint) {
+            Ok(found) => problems.extend(about_findings(found)),
+            Err(StartError::Refused(reason)) => problems.push(reason),
+            Err(error) => return Err(error.into()),
+        }
     }
     for path in inspect_snapshots(disk.clone(), &raft.join("snapshots")).context("raft/snapshots")? {
         problems.push(format!(
@@ -206,6 +211,13 @@ mod tests {
             "{problems:?}"
         );
         assert_eq!(std::fs::read(&segment).unwrap(), damaged);
+        std::fs::remove_file(raft.join("identity")).unwrap();
+        let problems = of_files(examine(folder.path()).unwrap());
+        assert!(
+            problems.len() == 2 && problems[1].contains("the raft log is damaged"),
+            "{problems:?}"
+        );
+        complete.store(&RealDisk, &raft).unwrap();
         std::fs::remove_dir_all(raft.join("log")).unwrap();
         let problems = of_files(examine(folder.path()).unwrap());
         assert!(
