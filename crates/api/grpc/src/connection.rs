@@ -1,7 +1,8 @@
 //! One client connection: a TCP connection with its streams.
 
+use crate::departure::{Departure, NodeState};
 use crate::frame::{self, Code, Status};
-use crate::lifecycle::{Action, EndReason, Lifecycle, NodeState, SetupOutcome, StreamEnd, StreamId};
+use crate::lifecycle::{Action, EndReason, Lifecycle, SetupOutcome, StreamEnd, StreamId};
 use crate::message_reader::Budget;
 use crate::outbox::{Outbox, QueueError};
 use crate::setup::{Moves, Setup};
@@ -11,7 +12,7 @@ use muster_auth::LastToken;
 use muster_config::Client;
 use muster_model::{Caller, ConnectionId, Principal};
 use muster_naming::{Ending, Naming};
-use muster_net::connections::ConnectionInfo;
+use muster_net::connections::{ASK_AGAIN_AFTER, ConnectionInfo};
 use muster_net::silence;
 use muster_runtime::{Clock, Locality, Quota};
 use muster_wire::grpc::{
@@ -478,7 +479,7 @@ impl Connection {
 
     /// Asks the client to connect to another node, unless it was asked before. `server` is that node's main address, if one can be named.
     pub(crate) fn dismiss(&self, server: Option<SocketAddr>) {
-        let action = self.state.lock().lifecycle.dismiss();
+        let action = self.state.lock().lifecycle.dismiss(self.clock.now());
         if action == Action::Redirect {
             self.redirect(server);
         }
@@ -486,18 +487,54 @@ impl Connection {
 
     /// Asks the client to move, if it is known to follow and to register its instances at the next node. Returns whether it was asked.
     pub(crate) fn ask_to_move(&self, server: Option<SocketAddr>, limits_requests: bool) -> bool {
-        let moves = self.with_setup(Setup::habits).moves;
-        let is_safe = moves == Moves::WhenAsked || moves == Moves::AfterFailedCheck && !limits_requests;
-        let is_asked = is_safe && self.state.lock().lifecycle.ask_to_move(moves, self.clock.now());
+        let is_safe = match self.moves() {
+            Moves::OncePerSignal | Moves::WhenAsked => true,
+            // A rate limit could refuse its only attempt to register.
+            Moves::AfterFailedCheck => !limits_requests,
+            Moves::AfterFailedIdleCheck | Moves::Unknown => false,
+        };
+        let now = self.clock.now();
+        is_safe && self.invite(server, |asked| now < asked + ASK_AGAIN_AFTER)
+    }
+
+    /// Asks the client to move, although it may stay. See [`Departure::invite`]. Returns whether it was asked.
+    pub(crate) fn invite(&self, server: Option<SocketAddr>, is_recent: impl FnOnce(Instant) -> bool) -> bool {
+        let is_asked = self.with_departure(|departure, moves, now| departure.invite(moves, is_recent, now));
         if is_asked {
             self.redirect(server);
         }
         is_asked
     }
 
-    /// As [`Lifecycle::fails_check`].
-    pub(crate) fn fails_check(&self) -> bool {
-        self.state.lock().lifecycle.fails_check()
+    pub(crate) fn moves(&self) -> Moves {
+        self.state.lock().lifecycle.moves()
+    }
+
+    /// As [`Departure::fails_check`].
+    pub(crate) fn fails_check(&self, is_node_ready: bool) -> bool {
+        self.with_departure(|departure, moves, now| departure.fails_check(moves, is_node_ready, now))
+    }
+
+    /// As [`Departure::fails_request`].
+    pub(crate) fn fails_request(&self) -> bool {
+        self.is_requested_to_move() && self.with_departure(Departure::fails_request)
+    }
+
+    /// As [`Departure::may_forget`].
+    pub(crate) fn may_forget(&self) -> bool {
+        self.is_requested_to_move() && self.with_departure(|departure, moves, now| departure.may_forget(moves, now))
+    }
+
+    /// Saves nearly all requests the work of finding the library and the time.
+    fn is_requested_to_move(&self) -> bool {
+        self.state.lock().lifecycle.departure.is_requested()
+    }
+
+    fn with_departure<T>(&self, rule: impl FnOnce(&mut Departure, Moves, Instant) -> T) -> T {
+        let now = self.clock.now();
+        let lifecycle = &mut self.state.lock().lifecycle;
+        let moves = lifecycle.moves();
+        rule(&mut lifecycle.departure, moves, now)
     }
 
     /// As [`Lifecycle::refused`].
@@ -509,8 +546,9 @@ impl Connection {
     /// the next node.
     pub(crate) fn ending(&self, reason: EndReason, move_timeout: Duration) -> Ending {
         let now = self.clock.now();
+        let is_sent_away = self.state.lock().lifecycle.departure.is_sent_away(now, move_timeout);
         match reason.ending() {
-            Ending::Closed if self.state.lock().lifecycle.is_sent_away(now, move_timeout) => Ending::Evicted,
+            Ending::Closed if is_sent_away => Ending::Evicted,
             Ending::Closed if now.saturating_duration_since(self.opened) <= move_timeout => {
                 Ending::ClosedEarly(move_timeout)
             }
@@ -520,7 +558,7 @@ impl Connection {
 
     fn redirect(&self, server: Option<SocketAddr>) {
         // A client of the main port is usually behind a load balancer.
-        let takes_name = self.main_port.get().is_none() && self.with_setup(Setup::habits).moves == Moves::WhenAsked;
+        let takes_name = self.main_port.get().is_none() && self.moves().takes_name();
         let server = server.filter(|_| takes_name);
         let members = connect_reset_members(server, &self.name);
         self.send_to_all_streams(CONNECT_RESET_REQUEST, &members);

@@ -4,6 +4,7 @@
 //! server ──► http2 (one task per connection) ──► unary ──► messages         requests and their responses
 //!   │                                      └───► stream                     setups and acks in; pushes and requests out
 //!   └── every second ──► registry ──► connection ──► lifecycle (pure rules)  who is alive, and who must be disconnected
+//!                                                └──► departure (pure rules)  how a client is sent to another node
 //! push ──► Connections (a Sink) ──► registry ──► connection ──► outbox ──► stream
 //! ```
 //!
@@ -29,6 +30,7 @@ mod coarse_timer;
 mod config;
 mod config_listeners;
 mod connection;
+mod departure;
 mod frame;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;

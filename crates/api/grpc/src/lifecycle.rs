@@ -10,15 +10,16 @@
 //!
 //! A client that is asked to use another node opens its next connection before it closes this one. If this one is closed under it, it
 //! changes the server twice, and can lose a registration. So it gets [`Config::move_timeout`](crate::Config::move_timeout).
+//! [`departure`](crate::departure) has the rules for asking it.
 //!
 //! Pure: the time is an argument, and the result says what to do. The server checks every connection once a second, so a
 //! silent client is gone after 27 s at the latest.
 
+use crate::departure::{Departure, NodeState, Step};
 use crate::metrics::GRPC_ENDED;
 use crate::setup::{Moves, Setup};
 use muster_naming::Ending;
 use muster_net::client_stream::HEAD_WAIT;
-use muster_net::connections::ASK_AGAIN_AFTER;
 use std::time::{Duration, Instant};
 
 /// Silence after which a client is probed, as in Nacos. Most clients send something every 5 s, Hyperf every 10 s.
@@ -108,17 +109,6 @@ pub(crate) enum Action {
     End(EndReason),
 }
 
-/// Whether the node keeps its clients.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum NodeState {
-    Serving,
-    /// The other members have gone on without this node. Clients are asked to move. Those that cannot stay connected, because their
-    /// connections keep their instances listed at all members.
-    Behind,
-    /// The node is not ready for another reason. Clients are asked to move, and then disconnected.
-    Unready,
-}
-
 /// Result of setting up a stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum SetupOutcome {
@@ -164,16 +154,7 @@ pub(crate) struct Lifecycle {
     is_marked: bool,
     /// The connection was superseded, and the client has sent nothing since.
     is_suspected: bool,
-    /// The next health check fails, so that the client moves.
-    fails_next_check: bool,
-    /// When the client was asked to use another node, because this one is not ready.
-    redirected: Option<Instant>,
-    /// The last time at which the client had a reason to move, because this node was not ready.
-    sent_away: Option<Instant>,
-    /// When the client was asked to move, although it may stay.
-    asked_to_move: Option<Instant>,
-    /// The client was asked to use another node for good.
-    is_dismissed: bool,
+    pub(crate) departure: Departure,
     /// `naming` may have instances or subscriptions of the connection.
     has_naming_state: bool,
     is_http: bool,
@@ -192,11 +173,7 @@ impl Lifecycle {
             silent_looks: 0,
             is_marked: false,
             is_suspected: false,
-            fails_next_check: false,
-            redirected: None,
-            sent_away: None,
-            asked_to_move: None,
-            is_dismissed: false,
+            departure: Departure::default(),
             has_naming_state: false,
             is_http: false,
             streamless_since: None,
@@ -359,69 +336,38 @@ impl Lifecycle {
         Some(Action::Probe)
     }
 
-    /// Notes that the client must use another node. Returns what to do. It is asked only once, because it moves once for each request.
-    pub(crate) fn dismiss(&mut self) -> Action {
-        if !self.is_registered() || self.is_dismissed {
-            return Action::Nothing;
-        }
-        self.is_dismissed = true;
-        match self.redirected {
-            None => Action::Redirect,
-            Some(_) => Action::Nothing,
-        }
+    /// Returns how the client follows a request to move.
+    pub(crate) fn moves(&self) -> Moves {
+        let setup = self.setups().next();
+        setup.map_or(Moves::Unknown, |(_, setup)| setup.habits().moves)
     }
 
-    /// Notes that the client is asked to move, although it may stay. Returns `false` if it may be moving already.
-    pub(crate) fn ask_to_move(&mut self, moves: Moves, now: Instant) -> bool {
-        let is_moving = self.is_dismissed || self.redirected.is_some() || self.is_asked_to_move(now);
-        if !is_moving {
-            self.asked_to_move = Some(now);
-            self.fails_next_check = moves == Moves::AfterFailedCheck;
+    /// Notes that the client must use another node. Returns what to do.
+    pub(crate) fn dismiss(&mut self, now: Instant) -> Action {
+        let moves = self.moves();
+        match self.is_registered() && self.departure.dismiss(moves, now) {
+            true => Action::Redirect,
+            false => Action::Nothing,
         }
-        !is_moving
-    }
-
-    /// A client keeps its connection until it has the next one, however long that takes.
-    fn is_asked_to_move(&self, now: Instant) -> bool {
-        self.asked_to_move.is_some_and(|then| now < then + ASK_AGAIN_AFTER)
-    }
-
-    /// Whether a health check must fail now, because the client is to move.
-    pub(crate) fn fails_check(&mut self) -> bool {
-        std::mem::take(&mut self.fails_next_check) || self.is_dismissed
     }
 
     /// Records that a request was refused because the node is not ready. The client is alive, and begins to move.
     pub(crate) fn refused(&mut self, now: Instant) {
         if self.is_registered() {
             self.active(now);
-            self.sent_away = Some(now);
+            self.departure.refused(now);
         }
-    }
-
-    /// Whether the client may be moving because it was asked to, or because this node is not ready or was not a moment ago.
-    pub(crate) fn is_sent_away(&self, now: Instant, move_timeout: Duration) -> bool {
-        self.sent_away
-            .is_some_and(|then| now.saturating_duration_since(then) <= move_timeout)
-            || self.is_asked_to_move(now)
     }
 
     /// Returns what to do. While the node is not ready, the client is asked to use another node.
     pub(crate) fn check_at(&mut self, node: NodeState, now: Instant, move_timeout: Duration) -> Action {
-        if node == NodeState::Serving || !self.is_registered() {
-            self.redirected = None;
-            return self.check(now);
-        }
-        self.sent_away = Some(now);
-        match self.redirected {
-            None => {
-                self.redirected = Some(now);
-                Action::Redirect
-            }
-            Some(then) if node == NodeState::Unready && now.saturating_duration_since(then) >= move_timeout => {
-                Action::End(EndReason::Reset)
-            }
-            _ => self.check(now),
+        // Without a stream, the client cannot be asked.
+        let node = if self.is_registered() { node } else { NodeState::Serving };
+        let moves = self.moves();
+        match self.departure.follow(node, moves, now, move_timeout) {
+            Step::Keep => self.check(now),
+            Step::Ask => Action::Redirect,
+            Step::Close => Action::End(EndReason::Reset),
         }
     }
 

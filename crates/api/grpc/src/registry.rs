@@ -3,8 +3,9 @@
 use crate::Config;
 use crate::config_listeners::ConfigListeners;
 use crate::connection::{Connection, Limits};
+use crate::departure::NodeState;
 use crate::fuzzy_watch::FuzzyWatches;
-use crate::lifecycle::{EndReason, NodeState, SetupOutcome, StreamEnd, StreamId};
+use crate::lifecycle::{EndReason, SetupOutcome, StreamEnd, StreamId};
 use crate::message_reader::Budget;
 use crate::metrics::{GRPC_CONNECTIONS, GRPC_REFUSED, GRPC_UNANSWERED};
 use crate::outbox::queued_bytes;

@@ -19,16 +19,30 @@ pub(crate) struct Habits {
     pub(crate) moves: Moves,
 }
 
-/// How a client follows a `ConnectResetRequest`.
+/// What makes a client move to another node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Moves {
-    /// It tries a named server once, and then its other servers. Only such a client may be given a name.
+    /// Java. It moves once for each `ConnectResetRequest` and each failed health check. It tries a named server once, and then all
+    /// its servers until one accepts it.
+    OncePerSignal,
+    /// muster's SDK. After a request or a failed check, it tries a named server and each other one once. It ignores signals meanwhile.
     WhenAsked,
-    /// It sends a health check, and moves if that fails. It would try a named server for ever, without a pause. It tries each
-    /// registration only once.
+    /// Go. After a request it sends a health check, and moves if that fails. It would try a named server for ever, without a pause. It
+    /// tries each registration only once.
     AfterFailedCheck,
+    /// Python. It ignores the request, and sends health checks only while it makes no calls. It also moves when a call is refused as
+    /// unregistered. Its calls fail while it has no connection.
+    AfterFailedIdleCheck,
+    /// Most libraries move after a failed health check.
     #[default]
     Unknown,
+}
+
+impl Moves {
+    /// Whether the client may be told the address of its next server.
+    pub(crate) fn takes_name(self) -> bool {
+        matches!(self, Moves::OncePerSignal | Moves::WhenAsked)
+    }
 }
 
 /// Characters kept of an address. The longest addresses have 45.
@@ -49,9 +63,11 @@ impl Setup {
     /// Returns what the library of the client is known to do. Of an unknown one, nothing is expected that Nacos does not expect.
     pub(crate) fn habits(&self) -> Habits {
         let (answers_probes, moves) = match self.request.client_version.split(':').next() {
-            Some("Nacos-Java-Client" | "muster-sdk") => (true, Moves::WhenAsked),
+            Some("Nacos-Java-Client") => (true, Moves::OncePerSignal),
+            Some("muster-sdk") => (true, Moves::WhenAsked),
             Some("Nacos-Go-Client") => (true, Moves::AfterFailedCheck),
-            Some("Nacos-Python-Client" | "Nacos-Rust-Client" | "Nacos-CSharp-Client") => (true, Moves::Unknown),
+            Some("Nacos-Python-Client") => (true, Moves::AfterFailedIdleCheck),
+            Some("Nacos-Rust-Client" | "Nacos-CSharp-Client") => (true, Moves::Unknown),
             _ => (false, Moves::Unknown),
         };
         Habits { answers_probes, moves }

@@ -2,6 +2,7 @@
 
 use crate::call::{Call, ResponsePayload};
 use crate::connection::Connection;
+use crate::departure::HOLD_MAX;
 use crate::frame::{self, Code, Status};
 use crate::message_reader::{MessageReader, ReadError};
 use crate::messages::{Handler, RequestType};
@@ -43,6 +44,9 @@ const WRITE_GRACE: Duration = Duration::from_secs(1);
 /// The beginning of every response that reports success.
 const SUCCESS: &[u8] = br#"{"resultCode":200,"#;
 
+/// The message of the errors that make a client move.
+const MOVE: &str = "Connect to another server.";
+
 /// Nacos's error codes for requests that reach no handler.
 mod code {
     pub(super) const STARTING: i32 = 300;
@@ -73,7 +77,7 @@ pub(crate) async fn respond(
             ));
         }
     };
-    let (request_type, response) = match Payload::decode(message) {
+    let (request_type, response, is_held) = match Payload::decode(message) {
         Ok(payload) => {
             let request_type = RequestType::of(frame::parts(&payload).0);
             // Checked here and not when the call began, because many calls may begin while their messages arrive. Checks are
@@ -86,11 +90,16 @@ pub(crate) async fn respond(
                 ));
             }
             let response = handle(registry, connection, &payload, request_type, received).await;
-            (request_type, response)
+            // Decided after the handler, because the request to move may have been sent meanwhile.
+            let is_held = connection.may_forget()
+                && response.json.starts_with(SUCCESS)
+                && request_type.binds_to_connection(frame::parts(&payload).1);
+            (request_type, response, is_held)
         }
         Err(_) => (
             RequestType::of(""),
             error(code::BAD_GATEWAY, "the payload cannot be read"),
+            false,
         ),
     };
     let outcome = match (response.name, response.json.starts_with(SUCCESS)) {
@@ -106,6 +115,11 @@ pub(crate) async fn respond(
         Outcome::Refused => refusal_type(response.name, connection),
         Outcome::Ok | Outcome::Failed => response.name,
     };
+    if is_held {
+        // Usually the client closes the connection first, which ends this call. Boxed, because it is rare.
+        let rest = (received + HOLD_MAX).saturating_duration_since(now);
+        Box::pin(tokio::time::sleep(rest)).await;
+    }
     ResponseBody::unary(frame::message(name, response.json).counted(unread))
 }
 
@@ -153,8 +167,7 @@ async fn handle(
             tokio::time::sleep(REFUSAL_DELAY).await;
         }
         return match is_health_check && connection.is_registered() {
-            // Go and Python clients treat the codes 300 to 399 as healthy, and would stay with a node that is not ready.
-            true => error(code::FAULT, "Server is not ready."),
+            true => health_check(connection.fails_check(false), "Server is not ready."),
             false => error(code::STARTING, "Server is starting,please try later."),
         };
     };
@@ -169,7 +182,7 @@ async fn handle(
         _ => {}
     }
     if !connection.is_registered() {
-        // The same codes count as healthy here.
+        // Go and Python clients treat the codes 300 to 399 as healthy.
         let code = if is_health_check {
             code::FAULT
         } else {
@@ -178,15 +191,11 @@ async fn handle(
         return error(code, "Connection is unregistered.");
     }
     connection.active(&backend.naming);
-    if is_health_check && connection.fails_check() {
-        // Go clients move only after a failed check. Python and Rust clients ignore the request to move.
-        return error(code::FAULT, "Connect to another server.");
-    }
     if is_health_check {
-        return ResponsePayload {
-            name: HEALTH_CHECK_RESPONSE,
-            json: health_check_response(),
-        };
+        return health_check(connection.fails_check(true), MOVE);
+    }
+    if connection.fails_request() {
+        return error(code::UNREGISTERED, MOVE);
     }
     if !registry.request_rate.allows(connection.peer.ip()) {
         GRPC_LIMITED.inc();
@@ -284,6 +293,17 @@ fn trace_context(headers: &HashMap<String, String>) -> Option<TraceContext> {
         let mut named = headers.iter().filter(|(header, _)| header.eq_ignore_ascii_case(name));
         named.next().map(|(_, value)| value.as_str())
     })
+}
+
+fn health_check(fails: bool, reason: &str) -> ResponsePayload {
+    if fails {
+        // Go and Python clients treat the codes 300 to 399 as healthy, and would stay.
+        return error(code::FAULT, reason);
+    }
+    ResponsePayload {
+        name: HEALTH_CHECK_RESPONSE,
+        json: health_check_response(),
+    }
 }
 
 fn no_handler() -> ResponsePayload {

@@ -334,7 +334,7 @@ fn a_client_is_redirected_once_and_has_time_to_leave() {
     assert_eq!(check(NodeState::Unready, 9), Action::Nothing);
     assert_eq!(check(NodeState::Unready, 10), Action::End(EndReason::Reset));
     assert_eq!(check(NodeState::Serving, 11), Action::Nothing);
-    assert_eq!(check(NodeState::Unready, 12), Action::Redirect);
+    assert_eq!(check(NodeState::Unready, 21), Action::Redirect);
 }
 
 #[test]
@@ -356,20 +356,20 @@ fn a_node_that_is_behind_keeps_a_client_for_as_long_as_it_lives() {
 fn a_client_may_still_be_moving_for_a_while_after_its_node_is_ready_again() {
     let start = start();
     let (mut lifecycle, _) = naming(start);
-    assert!(!lifecycle.is_sent_away(start, MOVE_TIMEOUT));
+    assert!(!lifecycle.departure.is_sent_away(start, MOVE_TIMEOUT));
     lifecycle.check_at(NodeState::Behind, start, MOVE_TIMEOUT);
     lifecycle.check_at(NodeState::Serving, start + seconds(1), MOVE_TIMEOUT);
-    assert!(lifecycle.is_sent_away(start + seconds(10), MOVE_TIMEOUT));
-    assert!(!lifecycle.is_sent_away(start + seconds(11), MOVE_TIMEOUT));
+    assert!(lifecycle.departure.is_sent_away(start + seconds(10), MOVE_TIMEOUT));
+    assert!(!lifecycle.departure.is_sent_away(start + seconds(11), MOVE_TIMEOUT));
 }
 
 #[test]
 fn a_client_is_dismissed_once_and_only_when_it_can_hear_it() {
     let start = start();
-    assert_eq!(Lifecycle::new(start).dismiss(), Action::Nothing);
+    assert_eq!(Lifecycle::new(start).dismiss(start), Action::Nothing);
     let (mut lifecycle, _) = naming(start);
-    assert_eq!(lifecycle.dismiss(), Action::Redirect);
-    assert_eq!(lifecycle.dismiss(), Action::Nothing);
+    assert_eq!(lifecycle.dismiss(start), Action::Redirect);
+    assert_eq!(lifecycle.dismiss(start), Action::Nothing);
 }
 
 #[test]

@@ -14,10 +14,11 @@ mod tests;
 
 use crate::call::{Call, ResponsePayload};
 use crate::metrics;
+use bytes::Bytes;
 use failure::{Failure, HandlerResult};
 use futures_util::future::BoxFuture;
 use muster_auth::LoginError;
-use muster_model::{Access, Action};
+use muster_model::{Access, Action, Kind};
 use muster_net::metrics::RequestMetrics;
 use muster_wire::grpc as wire;
 use std::sync::OnceLock;
@@ -108,6 +109,21 @@ impl RequestType {
 
     pub(crate) fn metrics(&self) -> &RequestMetrics {
         self.metrics.get_or_init(|| metrics::of_type(self.name))
+    }
+
+    /// Whether the request creates something that ends with the connection, so that the client has to repeat it over the next one.
+    pub(crate) fn binds_to_connection(&self, json: &Bytes) -> bool {
+        match self.name {
+            "InstanceRequest" => wire::InstanceRequest::decode(json, Kind::Ephemeral)
+                .is_ok_and(|request| matches!(request.act, wire::InstanceAct::Register(_))),
+            "SubscribeServiceRequest" => {
+                wire::SubscribeServiceRequest::decode(json).is_ok_and(|request| request.subscribe)
+            }
+            "ConfigBatchListenRequest" => wire::ConfigListenRequest::decode(json).is_ok_and(|request| request.listen),
+            // No thread of the application waits for a fuzzy watch, so one that ends can be treated alike.
+            "BatchInstanceRequest" | "NamingFuzzyWatchRequest" | "ConfigFuzzyWatchRequest" => true,
+            _ => false,
+        }
     }
 
     /// Returns the response to a request whose sender could not be identified.

@@ -6,6 +6,7 @@ use crate::lifecycle::EndReason;
 use muster_naming::Ending;
 use muster_net::connections::ConnectionList;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
@@ -86,14 +87,63 @@ async fn draining_ends_as_soon_as_the_last_client_has_moved() {
 #[tokio::test]
 async fn a_client_that_was_asked_to_move_is_served_but_its_health_checks_fail() {
     let rig = Rig::open().await;
-    let (mut client, mut stream, info) = rig.java().await;
-    rig.connections.redirect(info.id);
+    let mut client = rig.connect().await;
+    let mut stream = client.set_up(&JAVA_SETUP.replace("Java", "Python")).await;
+    assert_eq!(stream.next().await.unwrap().0, "SetupAckRequest");
+    rig.connections.redirect(rig.connections.0.all()[0].id);
     assert_eq!(stream.next().await.unwrap().0, "ConnectResetRequest");
     let health = client.call("HealthCheckRequest", "{}").await;
     health.is_error(500, "Connect to another server.");
     let query = r#"{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"s"}"#;
     assert_eq!(client.call("ServiceQueryRequest", query).await.codes(), (200, 0));
     rig.serves().await;
+}
+
+#[tokio::test]
+async fn a_health_check_of_java_that_crosses_the_request_to_move_passes() {
+    let rig = Rig::open().await;
+    let (mut client, mut stream, info) = rig.java().await;
+    let _time = StillTime::begin();
+    rig.connections.redirect(info.id);
+    assert_eq!(stream.next().await.unwrap().0, "ConnectResetRequest");
+    assert_eq!(client.call("HealthCheckRequest", "{}").await.codes(), (200, 0));
+}
+
+#[tokio::test]
+async fn java_gets_no_acknowledgement_that_it_could_forget_while_it_moves_unless_it_stays_for_two_seconds() {
+    let rig = Rig::open().await;
+    let (mut client, mut stream, info) = rig.java().await;
+    let time = StillTime::begin();
+    rig.connections.redirect(info.id);
+    assert_eq!(stream.next().await.unwrap().0, "ConnectResetRequest");
+    let service = r#""namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"s""#;
+    let instance = |act| format!(r#"{{{service},"type":"{act}","instance":{{"ip":"10.0.0.1","port":80}}}}"#);
+    let subscription = |begins| format!(r#"{{{service},"subscribe":{begins},"clusters":""}}"#);
+    let (register, subscribe) = (instance("registerInstance"), subscription(true));
+
+    let (mut registering, mut subscribing) = (client.clone(), client.clone());
+    let mut registered = pin!(registering.call("InstanceRequest", &register));
+    let mut subscribed = pin!(subscribing.call("SubscribeServiceRequest", &subscribe));
+    let others_are_answered = async {
+        let is_done = |rig: &Rig| rig.listed("s") == 1 && !rig.bed.naming.push().subscriptions_of(info.id).is_empty();
+        rig.until_still("both have taken effect", is_done).await;
+        for (name, json) in [
+            ("ServiceQueryRequest", format!("{{{service}}}")),
+            ("SubscribeServiceRequest", subscription(false)),
+            ("InstanceRequest", instance("deregisterInstance")),
+        ] {
+            assert_eq!(client.call(name, &json).await.codes(), (200, 0), "{name}");
+        }
+    };
+    tokio::select! {
+        biased;
+        answer = &mut registered => panic!("{answer:?}"),
+        answer = &mut subscribed => panic!("{answer:?}"),
+        () = others_are_answered => {}
+    }
+    time.pass(Duration::from_millis(2_010)).await;
+    assert_eq!(registered.await.codes(), (200, 0));
+    assert_eq!(subscribed.await.codes(), (200, 0));
 }
 
 /// Go tries a named server for ever, also one that it cannot reach.
