@@ -78,14 +78,6 @@ impl Store {
         )))
     }
 
-    /// Whether this node knows `md5` as that of a content that no client gets any more. A content that other clients still get may
-    /// be the newer one for this client: a rollout may have grown, or a gray version may have ended.
-    pub(crate) fn is_replaced(&self, key: &ConfigKey, md5: &str) -> bool {
-        let history = self.persistent().table().config_history(&key.to_string());
-        history.iter().any(|earlier| earlier.record.md5 == md5)
-            && self.read_current(key).entries().all(|entry| entry.md5 != md5)
-    }
-
     /// Returns the versions of a configuration, newest first. It may be removed.
     ///
     /// # Errors

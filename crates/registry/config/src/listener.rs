@@ -1,8 +1,8 @@
 //! [`Listener`] tells one client when its configurations change.
 //!
 //! A client that comes from another node can have a newer copy than this node. So a copy that differs is not reported at once, unless
-//! this node has seen the client with it before the change. The request waits for a read barrier. If none succeeds in time, the copy is
-//! reported only if the history has it. Otherwise the listener is held until a later barrier succeeds, or the node has that content.
+//! this node has seen the client with it before the change. The listener is *held* until a read barrier succeeds, or the node has that
+//! content. The history cannot replace the barrier: a content that this node knows as old may be the newest again, after a rollback.
 
 use crate::listeners::{ClientCopy, ListenerInfo, Mailbox, State};
 use crate::store::resource;
@@ -70,6 +70,7 @@ impl Listener {
             listener: self,
             barrier: None,
         };
+        let has_leader = self.store.persistent().has_leader();
         for config in configs {
             let (key, md5) = parts(config);
             if let Err(error) = self.store.check_read(context, resource(key)) {
@@ -77,7 +78,13 @@ impl Listener {
                 continue;
             }
             listens = true;
-            match self.add(ClientCopy { key, client, md5 }, &mut doubts.barrier)? {
+            let named = ClientCopy {
+                key,
+                client,
+                md5,
+                has_leader,
+            };
+            match self.add(named, &mut doubts.barrier)? {
                 State::Equal => {}
                 state => differing.push((config, state)),
             }
@@ -87,8 +94,7 @@ impl Listener {
             let passed = Box::pin(self.wait_for(barrier)).await;
             differing.retain(|(config, state)| {
                 let (key, _) = parts(config);
-                let is_sure = |number, md5: &str| number <= passed || self.store.is_replaced(key, md5);
-                *state == State::Told || self.release(key, is_sure)
+                *state == State::Told || self.release(key, passed)
             });
             doubts.barrier.take_if(|barrier| barrier.number <= passed);
         }
@@ -126,9 +132,9 @@ impl Listener {
         tokio::time::timeout(BARRIER_WAIT, barrier.passed()).await.unwrap_or(0)
     }
 
-    fn release(&self, key: &ConfigKey, is_sure: impl FnOnce(u64, &str) -> bool) -> bool {
+    fn release(&self, key: &ConfigKey, passed: u64) -> bool {
         let current = || self.store.read_current(key);
-        self.store.listeners().release(key, self.id, is_sure, current)
+        self.store.listeners().release(key, self.id, passed, current)
     }
 
     /// Waits for `barrier`, and reports the held configurations that differ then.
@@ -140,7 +146,7 @@ impl Listener {
         };
         self.awaited.lock().take_if(|awaited| awaited.number <= passed);
         for key in self.keys.lock().iter() {
-            if self.release(key, |number, _| number <= passed) {
+            if self.release(key, passed) {
                 self.mailbox.put(key);
             }
         }

@@ -60,7 +60,7 @@ pub(crate) enum State {
     Equal,
     /// The client was told of a change since it has last named its copy. It may have any copy that this node has served.
     Told,
-    /// It differs, and may be newer. The client is told nothing until the read barrier with this number has succeeded.
+    /// It may be newer. The client is told nothing until the read barrier with this number has succeeded.
     Held(u64),
 }
 
@@ -69,6 +69,8 @@ pub(crate) struct ClientCopy<'a> {
     pub(crate) key: &'a ConfigKey,
     pub(crate) client: &'a Arc<Client>,
     pub(crate) md5: &'a str,
+    /// Whether the node knows a leader when the request arrives.
+    pub(crate) has_leader: bool,
 }
 
 /// What a listener has not been told yet.
@@ -130,12 +132,18 @@ impl Listeners {
     pub(crate) fn add(
         &self,
         id: u64,
-        ClientCopy { key, client, md5 }: ClientCopy<'_>,
+        named: ClientCopy<'_>,
         mailbox: &Arc<Mailbox>,
         listened_max: usize,
         current: impl FnOnce() -> Current,
         barrier: impl FnOnce() -> u64,
     ) -> Result<(ConfigKey, State), Error> {
+        let ClientCopy {
+            key,
+            client,
+            md5,
+            has_leader,
+        } = named;
         let mut registry = self.0.lock();
         let is_full = registry.listened >= listened_max;
         let key = registry.by_key.get_key_value(key).map_or(key, |(held, _)| held).clone();
@@ -152,8 +160,12 @@ impl Listeners {
             registry.listened += 1;
             CONFIG_LISTENED.set(registry.listened as i64);
         }
+        let is_equal = current().md5_of(client) == md5;
         let state = match of_same_copy {
-            _ if current().md5_of(client) == md5 => State::Equal,
+            // The copy may be that of a rollback which this node has missed. The node would report the content that was rolled back,
+            // while it catches up.
+            Some(State::Held(_)) | None if is_equal && !has_leader => State::Held(barrier()),
+            _ if is_equal => State::Equal,
             // This node has had the copy, or has found it older.
             Some(State::Equal | State::Told) => State::Told,
             _ if md5.is_empty() => State::Told,
@@ -173,18 +185,12 @@ impl Listeners {
         self.0.lock().remove(key, id);
     }
 
-    /// Ends the hold of a listener if `is_sure` accepts the number of its barrier and the MD5 of its copy. Returns whether the caller
-    /// must tell the client of a change.
-    pub(crate) fn release(
-        &self,
-        key: &ConfigKey,
-        id: u64,
-        is_sure: impl FnOnce(u64, &str) -> bool,
-        current: impl FnOnce() -> Current,
-    ) -> bool {
+    /// Ends the hold of a listener if its barrier is not later than the one that has `passed`. Returns whether the caller must
+    /// tell the client of a change.
+    pub(crate) fn release(&self, key: &ConfigKey, id: u64, passed: u64, current: impl FnOnce() -> Current) -> bool {
         if let Some(listened) = self.0.lock().get_mut(key, id)
             && let State::Held(barrier) = listened.state
-            && is_sure(barrier, &listened.md5)
+            && barrier <= passed
         {
             let differs = !listened.has(&current());
             listened.state = if differs { State::Told } else { State::Equal };

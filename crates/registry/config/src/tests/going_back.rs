@@ -35,7 +35,7 @@ async fn apply(rig: &Rig, content: &str) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_without_a_barrier_reports_only_copies_that_it_knows_as_older() {
+async fn a_node_without_a_barrier_reports_no_copy_because_each_may_be_that_of_a_rollback() {
     let rig = node_with(&["one", "two"]).await;
     rig.publish("removed", "one", None).await.unwrap();
     rig.remove("removed").await.unwrap();
@@ -43,8 +43,8 @@ async fn a_node_without_a_barrier_reports_only_copies_that_it_knows_as_older() {
         rig.bed.set_leader(knows_a_leader);
         rig.bed.refuse_writes(Some(NOT_CONFIRMED));
         let reported = async |id, copy| is_reported(&rig, &rig.store.listener(), id, copy).await;
-        assert!(reported("a", "one").await);
-        assert!(reported("removed", "one").await);
+        assert!(!reported("a", "one").await);
+        assert!(!reported("removed", "one").await);
         assert!(!reported("a", "three").await);
         assert!(!reported("created-elsewhere", "one").await);
         let starts = listen(&rig, &rig.store.listener(), &key("a"), "").await;
@@ -65,6 +65,20 @@ async fn a_held_listener_is_not_told_of_the_versions_on_the_way_to_its_copy() {
         assert!(!is_told(&listener).await, "{content}");
     }
     apply(&rig, "four").await;
+    assert!(is_told(&listener).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_has_missed_a_change_and_its_rollback_reports_neither_while_it_catches_up() {
+    let rig = node_with(&["good"]).await;
+    let listener = rig.store.listener();
+    rig.bed.set_leader(false);
+    assert!(!is_reported(&rig, &listener, "a", "good").await);
+    for content in ["bad", "good"] {
+        apply(&rig, content).await;
+        assert!(!is_told(&listener).await, "{content}");
+    }
+    apply(&rig, "better").await;
     assert!(is_told(&listener).await);
 }
 
