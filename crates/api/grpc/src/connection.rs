@@ -60,7 +60,7 @@ pub(crate) struct Connection {
     probe_interval_s: AtomicU8,
     since_ms: u64,
     pub(crate) clock: Clock,
-    opened: Instant,
+    pub(crate) opened: Instant,
     /// A lock, because push, the handlers and the connection's own task use it.
     state: Mutex<ConnectionState>,
     /// Set in a stub, which records the requests of the server and acknowledges them.

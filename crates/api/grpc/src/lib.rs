@@ -30,6 +30,7 @@ mod coarse_timer;
 mod config;
 mod config_listeners;
 mod connection;
+mod cut_off;
 mod departure;
 mod frame;
 #[cfg(feature = "fuzzing")]

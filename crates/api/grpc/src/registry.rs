@@ -3,6 +3,7 @@
 use crate::Config;
 use crate::config_listeners::ConfigListeners;
 use crate::connection::{Connection, Limits};
+use crate::cut_off::CutOff;
 use crate::departure::NodeState;
 use crate::fuzzy_watch::FuzzyWatches;
 use crate::lifecycle::{EndReason, SetupOutcome, StreamEnd, StreamId};
@@ -76,6 +77,7 @@ pub(crate) struct ConnectionRegistry {
     readiness: CachedReadiness,
     /// Since when the periodic check finds a node unready that was ready before.
     unready_since: Mutex<Option<Instant>>,
+    cut_off: CutOff,
     /// Written when a connection begins or ends, read for every push.
     connections: RwLock<HashMap<ConnectionId, Arc<Connection>>>,
     pending_setups: PendingSetups,
@@ -100,6 +102,7 @@ impl ConnectionRegistry {
             request_rate: RequestRate::new(&config.source_share, clock.clone()),
             fair_queue: FairQueue::new(&config.source_share),
             fuzzy_watches: FuzzyWatches::new(tasks.clone(), &config.source_share),
+            cut_off: CutOff::new(&config.source_share),
             config,
             backend: OnceLock::new(),
             config_listeners: ConfigListeners::new(tasks.clone()),
@@ -282,6 +285,8 @@ impl ConnectionRegistry {
         let now = self.clock.now();
         self.silence_guard.lock().check(now);
         let node = self.check_node(now);
+        let is_cut_off = self.is_cut_off();
+        self.cut_off.set(is_cut_off);
         for (checked, connection) in self.all().into_iter().enumerate() {
             if checked % CHECKS_PER_TURN == CHECKS_PER_TURN - 1 {
                 tokio::task::yield_now().await;
@@ -289,8 +294,15 @@ impl ConnectionRegistry {
             if let Some(reason) = connection.check(now, node, self.config.move_timeout) {
                 tracing::info!(client_id = %connection.name, reason = reason.label(), "closing a connection");
                 connection.close(reason, close_timeout);
+            } else if is_cut_off {
+                self.cut_off.ask(&connection, now);
             }
         }
+    }
+
+    /// Whether the node serves although it is cut off. One that is not ready sends its clients away for good.
+    fn is_cut_off(&self) -> bool {
+        self.ready_backend().is_some_and(|backend| backend.naming.is_cut_off())
     }
 
     /// Marks the instances of clients that do not answer any more, and takes that back when they do. Only one task may call this.

@@ -10,12 +10,14 @@
 //! - [`catch_panic`] and [`timeout`]: handle a request whose handler panics or takes too long.
 //! - [`fair_queue`]: a queue for requests that read many services.
 //! - [`readiness`]: whether the node is ready to serve. The check is cheap enough for every request.
+//! - [`cut_off`]: when a node without a majority asks a client to try another node.
 //! - [`silence`]: detects that the machine at the other end of a connection is gone.
 //! - [`connections`]: the clients' long-lived connections, as other listeners see them.
 
 pub mod catch_panic;
 pub mod client_stream;
 pub mod connections;
+pub mod cut_off;
 pub mod fair_queue;
 pub mod limiter;
 pub mod link;

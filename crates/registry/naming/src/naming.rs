@@ -24,6 +24,9 @@ const BEHIND_MAX: u64 = 10_000;
 /// How often a waiting stream checks whether this node is still behind.
 const BEHIND_CHECK_EVERY: Duration = Duration::from_millis(500);
 
+/// A node is cut off when it has been without a majority for this time. The failure detector has taken 3 s before that.
+const CUT_OFF_AFTER: Duration = Duration::from_secs(7);
+
 /// The naming service of this node. Cheap to clone.
 #[derive(Clone)]
 pub struct Naming(Arc<Inner>);
@@ -352,6 +355,33 @@ impl Naming {
     /// Whether a majority has gone on without this node, so that its persistent data and its permissions can be old.
     pub fn is_behind(&self) -> bool {
         self.consensus().is_behind()
+    }
+
+    /// Whether this node has reached no majority of the members for about 10 s. It still serves, but asks its clients to try other nodes.
+    pub fn is_cut_off(&self) -> bool {
+        let view = self.membership().view();
+        if view.quorum {
+            return false;
+        }
+        let now = self.0.model.hybrid.clock().now();
+        let unchanged_for = now.saturating_duration_since(view.since);
+        // A member of the minority that comes and goes begins the epoch again. The second before that counts is for a node that was
+        // suspended: it has heard nobody, and its next pings find the majority.
+        let has_long_heard_few =
+            unchanged_for >= Duration::from_secs(1) && !view.has_heard_majority(now, CUT_OFF_AFTER * 2);
+        unchanged_for >= CUT_OFF_AFTER || has_long_heard_few
+    }
+
+    /// Waits until this node may be [cut off](Naming::is_cut_off), and at least 7 s. A long poll ends then, so that the next one can be
+    /// sent to another node.
+    pub async fn until_cut_off(&self) {
+        let mut views = self.membership().watch();
+        if views.wait_for(|view| !view.quorum).await.is_err() {
+            // The node stops.
+            return std::future::pending().await;
+        }
+        // Boxed, because it is rare.
+        Box::pin(tokio::time::sleep(CUT_OFF_AFTER)).await;
     }
 
     /// Waits until this node is not behind. A stream calls it before it checks permissions, and sends something.

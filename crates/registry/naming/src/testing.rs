@@ -442,6 +442,18 @@ pub fn members(ids: &[MemberId], clock: &Clock) -> Membership {
     })
 }
 
+/// A membership in which this node, member 1, has lost both other members at `since`.
+pub fn without_majority(since: Instant, clock: &Clock) -> Membership {
+    let mut view = View::clone(&members(&[1, 2, 3].map(MemberId), clock).view());
+    for other in &mut view.members[1..] {
+        other.alive = false;
+        other.last_seen = Some(since);
+    }
+    view.quorum = false;
+    view.since = since;
+    Membership::fixed(view)
+}
+
 /// A service of the public namespace and the default group.
 pub fn service(name: &str) -> ServiceKey {
     service_in("public", "DEFAULT_GROUP", name)

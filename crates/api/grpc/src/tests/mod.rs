@@ -4,6 +4,7 @@ mod access;
 mod asking;
 mod client;
 mod connecting;
+mod cut_off;
 mod draining;
 mod ending;
 mod hostile;

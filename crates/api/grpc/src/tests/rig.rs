@@ -4,7 +4,7 @@ use super::client::{Client, Socket};
 use crate::{Config, Connections, GrpcServer};
 use muster_auth::{Auth, Mode};
 use muster_model::{ConnectionId, Kind, Principal};
-use muster_naming::testing::{Parts, Testbed, instance, service};
+use muster_naming::testing::{Parts, Testbed, instance, service, without_majority};
 use muster_net::connections::{ConnectionInfo, ConnectionList};
 use muster_net::main_port::ServeGrpc;
 use muster_push::{Push, SubscriptionInfo, SubscriptionKey, Target};
@@ -39,7 +39,23 @@ impl Rig {
         Self::with(|_| {}).await
     }
 
+    /// Starts a node that loses its majority now.
+    pub(super) async fn without_majority() -> Self {
+        let clock = Clock::system();
+        let parts = Parts {
+            membership: Some(without_majority(clock.now(), &clock)),
+            ..Parts::default()
+        };
+        let rig = Self::start(parts, |_| {}).await;
+        rig.begin();
+        rig
+    }
+
     pub(super) async fn with(change: impl FnOnce(&mut Config)) -> Self {
+        Self::start(Parts::default(), change).await
+    }
+
+    async fn start(parts: Parts, change: impl FnOnce(&mut Config)) -> Self {
         let clock = Clock::system();
         let mut config = Config {
             listen: "127.0.0.1:0".parse().unwrap(),
@@ -66,7 +82,7 @@ impl Rig {
                     tasks,
                 )
             })),
-            ..Parts::default()
+            ..parts
         });
         let (serve, shutdown) = (server.share_port(address), Shutdown::new());
         let running = server.run(shutdown.clone(), Duration::from_secs(5));

@@ -63,6 +63,7 @@ impl Dialer {
     /// Connects to another server than `current`, if possible to `to`. The last attempt is at `current` again, because it can be a load
     /// balancer.
     pub(super) async fn open_other(&mut self, current: &Address, to: Option<Address>) -> Option<Session> {
+        self.servers.left(current, Instant::now());
         let other = self.open(to.filter(|to| to != current), vec![current.clone()]).await;
         if other.is_some() || !self.servers.contains(current) {
             return other;

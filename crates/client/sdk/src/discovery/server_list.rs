@@ -116,6 +116,14 @@ impl ServerList {
         }
     }
 
+    /// Notes that the client leaves a server that works. Without this, it could go back and forth between two nodes that are cut off
+    /// together.
+    pub(super) fn left(&mut self, address: &Address, now: Instant) {
+        if let Some(server) = self.0.iter_mut().find(|server| server.address == *address) {
+            server.avoided_until = Some(now + AVOIDED_MAX);
+        }
+    }
+
     pub(super) fn succeeded(&mut self, address: &Address) {
         if let Some(server) = self.0.iter_mut().find(|server| server.address == *address) {
             server.failures = 0;
@@ -170,6 +178,14 @@ mod tests {
         assert_eq!(list.choose(&[b], now, 0.0), Some(a.clone()));
         list.succeeded(&a);
         assert_eq!(list.choose(&[], now, 0.99), Some(a));
+    }
+
+    #[test]
+    fn a_client_that_is_sent_away_twice_tries_a_third_server_even_one_that_has_failed() {
+        let (mut list, now) = (list(&["a:1", "b:1", "c:1"]), Instant::now());
+        list.left(&address("a:1"), now);
+        list.failed(&address("c:1"), now);
+        assert_eq!(list.choose(&[address("b:1")], now, 0.0), Some(address("c:1")));
     }
 
     #[test]

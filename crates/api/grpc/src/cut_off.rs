@@ -1,0 +1,74 @@
+//! Asks gRPC clients to try another node while this one is cut off. [`muster_net::cut_off`] has the rounds.
+//!
+//! The connection is served as before, and so is the next one if the client comes back. Its instances get a lease for the time between.
+
+use crate::connection::Connection;
+use crate::setup::Moves;
+use muster_net::cut_off::{Cost, Rhythm, Rounds, Turn};
+use muster_runtime::SourceShare;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+/// A new connection is left alone for this time, in which its client registers and subscribes.
+const SETTLING: Duration = Duration::from_secs(5);
+
+/// The clients of a round are asked within so many seconds, so that they do not all arrive at the other nodes at once.
+const SPREAD_S: u64 = 3;
+
+/// The gRPC clients of a node that may be cut off.
+pub(crate) struct CutOff {
+    is_cut_off: AtomicBool,
+    rounds: Rounds,
+    limits_requests: bool,
+}
+
+impl CutOff {
+    pub(crate) fn new(share: &SourceShare) -> Self {
+        Self {
+            is_cut_off: AtomicBool::new(false),
+            rounds: Rounds::new(share),
+            limits_requests: share.requests_per_second_max > 0,
+        }
+    }
+
+    /// Notes whether the node is cut off.
+    pub(crate) fn set(&self, is_cut_off: bool) {
+        match (self.is_cut_off.swap(is_cut_off, Ordering::Relaxed), is_cut_off) {
+            (false, true) => tracing::warn!("this node reaches no majority: it asks its clients to try other nodes"),
+            (true, false) => self.rounds.clear(),
+            _ => {}
+        }
+    }
+
+    /// Asks the client once in each of its rounds. Call it every second while the node is cut off.
+    pub(crate) fn ask(&self, connection: &Connection, now: Instant) {
+        if now < connection.opened + SETTLING {
+            return;
+        }
+        let Some(info) = connection.info() else { return };
+        let description = (info.client_ip, info.version, info.labels);
+        let rhythm = Rhythm::of(self.cost(connection.moves()));
+        let began = match self.rounds.turn(connection.peer.ip(), description, rhythm, now) {
+            Turn::First | Turn::Next => now,
+            Turn::Since(began) => began,
+            Turn::Never => return,
+        };
+        let has_come_back = connection.opened >= began;
+        let is_due = now >= began + Duration::from_secs(connection.id.0 % SPREAD_S);
+        if is_due && !has_come_back {
+            // This node does not know which members run. Clients have their own lists of servers.
+            connection.invite(None, |asked| asked >= began);
+        }
+    }
+
+    fn cost(&self, moves: Moves) -> Cost {
+        match moves {
+            // They use the old connection until they have the next one.
+            Moves::OncePerSignal | Moves::WhenAsked => Cost::Low,
+            Moves::AfterFailedCheck if !self.limits_requests => Cost::Low,
+            // A rate limit could refuse its only attempt to register.
+            Moves::AfterFailedCheck => Cost::High,
+            Moves::AfterFailedIdleCheck | Moves::Unknown => Cost::High,
+        }
+    }
+}

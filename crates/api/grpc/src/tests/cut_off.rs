@@ -1,0 +1,44 @@
+//! A node without a majority asks its clients to try other nodes.
+
+use super::client::{Client, Stream};
+use super::rig::{Rig, StillTime};
+use futures_util::FutureExt as _;
+use muster_net::connections::ConnectionList;
+use std::time::Duration;
+
+/// Lets seconds pass in which the client is served. Returns after how many it is asked to move.
+async fn seconds_until_asked(rig: &Rig, time: &StillTime, client: &mut Client, stream: &mut Stream) -> u64 {
+    for second in 1..60 {
+        time.pass(Duration::from_secs(1)).await;
+        rig.connections.0.check_all(Duration::ZERO).await;
+        // Its answer arrives after what the check has sent.
+        for _ in 0..2 {
+            assert_eq!(client.call("HealthCheckRequest", "{}").await.codes(), (200, 0));
+        }
+        if let Some(said) = stream.next().now_or_never() {
+            let (name, json) = said.unwrap();
+            assert_eq!((name.as_str(), json.get("serverIp")), ("ConnectResetRequest", None));
+            return second;
+        }
+    }
+    panic!("the client was never asked");
+}
+
+#[tokio::test]
+async fn a_client_that_comes_back_is_served_stays_listed_and_is_asked_again_after_growing_pauses() {
+    let time = StillTime::begin();
+    let rig = Rig::without_majority().await;
+    let mut waits = Vec::new();
+    for _ in 0..6 {
+        let (mut client, mut stream, info) = rig.java().await;
+        rig.publish(info.id, "s", &["10.0.0.1:80"]);
+        waits.push(seconds_until_asked(&rig, &time, &mut client, &mut stream).await);
+        drop((client, stream));
+        rig.until_still("it has left", |rig| rig.connections.count() == 0).await;
+        assert_eq!(rig.listed("s"), 1);
+    }
+    // The spread moves each request by up to 2 s.
+    for (wait, expected) in waits.iter().zip([7..=9, 5..=7, 6..=10, 14..=18, 18..=22, 18..=22]) {
+        assert!(expected.contains(wait), "{waits:?}");
+    }
+}
