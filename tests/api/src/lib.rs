@@ -14,6 +14,7 @@ mod config_pages;
 mod configs;
 mod connections;
 mod consoles;
+mod cut_off;
 mod discovery;
 mod drains;
 mod endpoints;

@@ -273,6 +273,16 @@ impl Rig {
         Self::start(clock, membership, Way::Shortcut, false, |_| {}).await
     }
 
+    /// A node that has reached no majority for this time.
+    pub(crate) async fn without_majority(time: Duration) -> Self {
+        let clock = Clock::system();
+        let membership = muster_naming::testing::without_majority(clock.now().checked_sub(time).unwrap(), &clock);
+        let rig = Self::start(clock, membership, Way::Shortcut, false, |_| {}).await;
+        rig.serve();
+        rig.bed.naming.push().open();
+        rig
+    }
+
     /// One of two living members.
     pub(crate) async fn member_of_two(local: u64, network: &Network) -> Self {
         let clock = Clock::system();

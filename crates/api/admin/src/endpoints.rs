@@ -99,6 +99,13 @@ static NODE: &[Endpoint<Handler<Admin>>] = &[
         .named("health_ready", "Checks that the node is ready")
         .answers(Json(|| see("Readiness")))
         .responds(&[(503, As(not_ready))]),
+    Endpoint::get("/health/majority", PUBLIC, Always(node::majority))
+        .named(
+            "health_majority",
+            "Checks that the node is ready and reaches a majority of the members",
+        )
+        .answers(Json(|| object([("status", just("UP"))])))
+        .responds(&[(503, As(without_majority))]),
     Endpoint::get("/metrics", AUTHENTICATED, Always(node::metrics))
         .named("metrics", "Returns the metrics in Prometheus's text format")
         .answers(Text(text)),
@@ -110,6 +117,12 @@ fn out_of_service() -> Value {
         "description": "The node is not ready.",
         "content": { "application/json": { "schema": schema } },
     })
+}
+
+fn without_majority() -> Value {
+    let mut response = out_of_service();
+    response["description"] = "The node is not ready, or reaches no majority.".into();
+    response
 }
 
 fn not_ready() -> Value {

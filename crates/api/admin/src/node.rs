@@ -5,7 +5,7 @@ use hyper::http::request::Parts;
 use hyper::{Method, StatusCode};
 use muster_admin_model::answers::Readiness;
 use muster_http::reply::Reply;
-use muster_http::stage::Stage;
+use muster_http::stage::{Node, Stage};
 use prometheus::TextEncoder;
 use serde_json::json;
 
@@ -32,7 +32,21 @@ pub(crate) fn ready(state: &Stage, _: &HeaderMap) -> Reply {
 
 /// The health of the node in the form of Spring Boot.
 pub(crate) fn actuator_health(state: &Stage, _: &HeaderMap) -> Reply {
-    let (status, text) = match state.readiness().ready {
+    status_reply(state.readiness().ready)
+}
+
+/// Lets a load balancer prefer the nodes that reach a majority. It fails before the node asks its clients to try another one, so that
+/// the load balancer does not send them back.
+pub(crate) fn majority(state: &Stage, _: &HeaderMap) -> Reply {
+    let has_majority = match &state.node {
+        Node::Serving { naming, .. } => naming.membership().view().quorum,
+        Node::Starting(_) => false,
+    };
+    status_reply(has_majority && state.readiness().ready)
+}
+
+fn status_reply(is_up: bool) -> Reply {
+    let (status, text) = match is_up {
         true => (StatusCode::OK, "UP"),
         false => (StatusCode::SERVICE_UNAVAILABLE, "OUT_OF_SERVICE"),
     };
