@@ -100,6 +100,13 @@ fn an_address_stays_listed_while_other_replicas_behind_it_come_and_go() {
     run(1, "replicas", FULL);
 }
 
+#[test]
+#[ignore = "slow: a further seed"]
+fn the_clients_of_a_minority_are_served_by_the_majority_within_thirty_seconds() {
+    run(1, "minority", FULL);
+    run(2, "minority", FULL);
+}
+
 // One partial fault each. The seed chooses its details.
 
 /// Runs a short seed, and checks that it has the fault that the test is about.

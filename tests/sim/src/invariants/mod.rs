@@ -3,6 +3,7 @@
 //! They check what nodes store and return, what the simulated servers executed, and what clients were told. They do not
 //! rely only on what the product reports about itself.
 
+mod clients_reach_the_majority;
 mod connections_are_even;
 mod dead_are_gone;
 mod deregistered_stay_gone;
@@ -69,6 +70,9 @@ pub fn all(plan: &Plan) -> Vec<Box<dyn Invariant>> {
     ];
     if plan.is_uneven() {
         all.push(Box::new(connections_are_even::ConnectionsAreEven));
+    }
+    if plan.has_long_partitions() {
+        all.push(Box::new(clients_reach_the_majority::ClientsReachTheMajority::default()));
     }
     if plan.is_partial() {
         all.push(Box::new(writes_succeed::WritesSucceed::default()));

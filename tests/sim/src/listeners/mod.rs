@@ -2,7 +2,8 @@
 //!
 //! They do the same as the dialects: they refuse requests while the node is not ready, make one call to `naming` for each request,
 //! and check connections by the rules of the gRPC server: a client that is silent for 20 s is asked, and the connection ends 5 s
-//! later. A node that is behind asks its connected clients to move. It still takes beats, and keeps the connections that stay.
+//! later. A node that is behind asks its connected clients to move. It still takes beats, and keeps the connections that stay. A
+//! node that is cut off asks publishers to try the next node, in the rounds of the product.
 
 mod connection_list;
 
@@ -17,11 +18,12 @@ use muster_model::{
     Principal, ServiceSettings, ServiceSnapshot,
 };
 use muster_naming::{Beat, BeatAnswer, Context, Ending, Error, Naming};
+use muster_net::cut_off::{Cost, Rhythm, Rounds, Turn};
 use muster_push::{Delivery, SendOutcome, Sink, SubscriptionInfo, SubscriptionKey, Target};
-use muster_runtime::{Clock, TaskKind, Tasks};
+use muster_runtime::{Clock, SourceShare, TaskKind, Tasks};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -32,6 +34,9 @@ const DETECTION: Duration = Duration::from_secs(5);
 /// As in the gRPC server: the time between asking clients to leave, because the node stops serving, and closing their
 /// connections.
 const MOVE: Duration = Duration::from_secs(3);
+/// As in the gRPC server: the time for which a node that is cut off leaves a new connection alone.
+const SETTLING: Duration = Duration::from_secs(5);
+const CLIENTS: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 8, 0, 1));
 /// How long a persistent write may take; the product's default `write_timeout_ms`.
 pub const WRITE_WITHIN: Duration = Duration::from_secs(5);
 /// How long a long poll waits for a change. It is short, so that listeners move often.
@@ -40,6 +45,9 @@ pub const POLL_HELD: Duration = Duration::from_secs(2);
 const CHANGE_WITHIN: Duration = Duration::from_secs(20);
 
 struct Connection {
+    opened: Instant,
+    /// The port of the instance that it publishes, by which a client is recognized when it comes back.
+    port: u16,
     last_active: Instant,
     asked: Option<Instant>,
     sent_away: Option<Instant>,
@@ -56,6 +64,7 @@ pub struct Listeners {
     open: AtomicBool,
     connections: Mutex<BTreeMap<ConnectionId, Connection>>,
     connected: AtomicU64,
+    rounds: Rounds,
 }
 
 impl Listeners {
@@ -66,6 +75,7 @@ impl Listeners {
             stores: OnceLock::new(),
             open: AtomicBool::new(false),
             connections: Mutex::default(),
+            rounds: Rounds::new(&SourceShare::default()),
             // In the product, the numbers begin again with each run of a process. Here they differ, so that a trace can be read.
             connected: AtomicU64::new(u64::from(run.number) * 10_000 + run.member.0 * 1_000),
         })
@@ -155,6 +165,28 @@ impl Listeners {
         for (connection, ending) in ended {
             self.end(connection, ending);
         }
+        match self.naming() {
+            Some(naming) if serves && naming.is_cut_off() => self.ask_to_try_others(naming, now),
+            _ => self.rounds.clear(),
+        }
+    }
+
+    /// Real clients take the next server of their list. The simulated ones choose at random, so they are told the next member.
+    fn ask_to_try_others(&self, naming: &Naming, now: Instant) {
+        let view = naming.membership().view();
+        let ids = || view.peers().map(|member| member.id);
+        let to = ids().find(|id| *id > view.local).or_else(|| ids().next());
+        for (id, held) in self.connections.lock().iter_mut() {
+            if now >= held.opened + SETTLING && self.begins_round(held.port, now) {
+                held.is_asked_to_move = true;
+                self.wire.post(Posted::SendsAway { connection: *id, to });
+            }
+        }
+    }
+
+    fn begins_round(&self, port: u16, now: Instant) -> bool {
+        let turn = self.rounds.turn(CLIENTS, port, Rhythm::of(Cost::Low), now);
+        matches!(turn, Turn::First | Turn::Next)
     }
 
     fn end(&self, connection: ConnectionId, mut ending: Ending) {
@@ -242,7 +274,10 @@ impl Listeners {
                 match naming.beat(&context, &key.service.key(), beat) {
                     Ok(BeatAnswer::Renewed { .. }) => {
                         self.note_renewed(naming, key);
-                        Reply::Done
+                        match naming.is_cut_off() && self.begins_round(key.port, now) {
+                            true => Reply::TryOthers,
+                            false => Reply::Done,
+                        }
                     }
                     Ok(BeatAnswer::Unknown { .. }) => Reply::Unknown,
                     Err(error) => failed(error),
@@ -272,6 +307,8 @@ impl Listeners {
             Request::Connect => {
                 let number = self.connected.fetch_add(1, Ordering::Relaxed) + 1;
                 let connection = Connection {
+                    opened: now,
+                    port: 0,
                     last_active: now,
                     asked: None,
                     sent_away: None,
@@ -301,6 +338,7 @@ impl Listeners {
                 let is_replica = instances.iter().any(|(_, value)| *value == REPLICA_VALUE);
                 if let Some(held) = self.connections.lock().get_mut(&connection) {
                     held.is_replica = is_replica;
+                    held.port = instances.first().map_or(0, |(key, _)| key.port);
                 }
                 match naming.publish(&context, connection, &service.key(), list) {
                     Ok(()) if is_replica => Reply::Done,

@@ -92,9 +92,18 @@ const REPLICAS: (&str, &str) = (
     "several connections publish one address, beside crashes and cuts",
 );
 
+/// Odd seeds have three members, and even ones five.
+const MINORITY: (&str, &str) = (
+    "minority",
+    "long partitions between members, while clients reach all of them",
+);
+
 /// Returns all worlds and their purposes.
 pub fn worlds() -> impl Iterator<Item = (&'static str, &'static str)> {
-    WORLDS.into_iter().chain([BALANCE, REPLICAS]).chain(partial::WORLDS)
+    WORLDS
+        .into_iter()
+        .chain([BALANCE, REPLICAS, MINORITY])
+        .chain(partial::WORLDS)
 }
 
 impl Plan {
@@ -171,6 +180,15 @@ impl Plan {
             "replicas" => {
                 (plan.beaters, plan.replicas, plan.writers, plan.pause_ms_max) = (1, 3, 1, 30_000);
                 Weights { kill_one: 2, ..cuts }
+            }
+            "minority" => {
+                plan.members = if seed % 2 == 1 { 3 } else { 5 };
+                (plan.beaters, plan.connected, plan.subscribers, plan.writers) = (8, 8, 1, 1);
+                (plan.pause_ms_max, plan.lasts_ms_max) = (120_000, 120_000);
+                Weights {
+                    split: 1,
+                    ..Weights::default()
+                }
             }
             "crash" => crashes,
             "cuts" => cuts,
@@ -264,6 +282,10 @@ impl Plan {
 
     pub fn is_uneven(&self) -> bool {
         self.world == BALANCE.0
+    }
+
+    pub fn has_long_partitions(&self) -> bool {
+        self.world == MINORITY.0
     }
 
     pub fn is_partial(&self) -> bool {
