@@ -11,7 +11,6 @@ use muster_consensus::ProposeError;
 use muster_http::api::{Api, Login};
 use muster_http::call::Handler::{self, NotOffered, Sync};
 use muster_http::call::{self, future};
-use muster_http::cut_off::Periodic;
 use muster_http::dialect::{Dialect, FailureBody, RequestHead};
 use muster_http::endpoint::{ADMIN_READ, BodyKind, Endpoint, READ, WRITE};
 use muster_http::failure::Failure;
@@ -45,9 +44,7 @@ type Call<'a> = call::Call<'a, LazyEureka>;
 
 static ENDPOINTS: &[Endpoint<Handler<LazyEureka>>] = &[
     Endpoint::get("/eureka/apps", READ, future!(applications)).named("eureka_apps", "Lists all applications"),
-    Endpoint::get("/eureka/apps/delta", READ, future!(changes))
-        .named("eureka_delta", "Lists what has changed")
-        .periodic(Periodic::EurekaDelta),
+    Endpoint::get("/eureka/apps/delta", READ, future!(changes)).named("eureka_delta", "Lists what has changed"),
     Endpoint::get("/eureka/apps/{app}", READ, Sync(application))
         .named("eureka_app", "Shows an application")
         .expensive(),
@@ -58,7 +55,6 @@ static ENDPOINTS: &[Endpoint<Handler<LazyEureka>>] = &[
     Endpoint::put("/eureka/apps/{app}/{id}", WRITE, future!(renew))
         .named("eureka_renew", "Renews a lease")
         .while_behind()
-        .periodic(Periodic::EurekaRenewal)
         .unlimited(),
     Endpoint::delete("/eureka/apps/{app}/{id}", WRITE, future!(cancel)).named("eureka_cancel", "Removes an instance"),
     Endpoint::put("/eureka/apps/{app}/{id}/status", WRITE, future!(set_status))

@@ -1,7 +1,6 @@
 //! One endpoint: how requests find it, who may use it, what it reads and answers.
 
 use crate::budget::Work;
-use crate::cut_off::Periodic;
 use crate::describe::Description;
 use crate::unsupported::Unsupported;
 use hyper::Method;
@@ -127,9 +126,6 @@ pub struct Endpoint<H = HandlerKind> {
     /// Answers although a majority has gone on without the node, so that its permissions can be old. For beats, and for what an
     /// operator needs to find the cause.
     pub while_behind: bool,
-    /// Client libraries repeat it by themselves, so a node that is cut off uses it to [send them on](crate::cut_off). Only for
-    /// handlers without extractors.
-    pub periodic: Option<Periodic>,
     pub body: BodyKind,
     /// The body may have this length, also if the configured limit is lower.
     pub body_bytes_allowed: usize,
@@ -168,7 +164,6 @@ impl<H> Endpoint<H> {
             only_body: false,
             while_closed: false,
             while_behind: false,
-            periodic: None,
             body: BodyKind::Form,
             body_bytes_allowed: 0,
             is_expensive: false,
@@ -265,11 +260,6 @@ impl<H> Endpoint<H> {
         self
     }
 
-    pub const fn periodic(mut self, periodic: Periodic) -> Self {
-        self.periodic = Some(periodic);
-        self
-    }
-
     pub const fn reads(mut self, body: BodyKind) -> Self {
         self.body = body;
         self
@@ -340,7 +330,6 @@ impl<H> Endpoint<H> {
             only_body: self.only_body,
             while_closed: self.while_closed,
             while_behind: self.while_behind,
-            periodic: self.periodic,
             body: self.body,
             body_bytes_allowed: self.body_bytes_allowed,
             is_expensive: self.is_expensive,

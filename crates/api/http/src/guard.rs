@@ -3,7 +3,6 @@
 use crate::admission::{ClientConnection, NotAdmitted};
 use crate::api::{Api, Login};
 use crate::call::CheckedRequest;
-use crate::cut_off::{self, CutOff};
 use crate::dialect::{Rejection, RequestHead};
 use crate::endpoint::{BodyKind, Endpoint, HandlerKind};
 use crate::extract::{self, Caller, RequestContext};
@@ -87,7 +86,6 @@ pub(crate) struct Guard {
     pub(crate) stage: Arc<Stage>,
     apis: Vec<Arc<Api>>,
     ready: CachedReadiness,
-    cut_off: CutOff,
     /// Counts the requests that reach no endpoint.
     unknown: RequestMetrics,
 }
@@ -108,7 +106,6 @@ impl Guard {
     pub(crate) fn new(stage: Stage, apis: Vec<Arc<Api>>) -> Self {
         Self {
             ready: CachedReadiness::new(&stage.clock),
-            cut_off: CutOff::new(&stage.config.source_share, &stage.clock),
             unknown: metrics::of_endpoint("unknown"),
             stage: Arc::new(stage),
             apis,
@@ -336,21 +333,8 @@ impl Guard {
             bytes: request.bytes,
             context,
         };
-        let refused = endpoint
-            .periodic
-            .filter(|periodic| self.cut_off.refuses(*periodic, &checked));
-        if refused.is_some_and(|periodic| !periodic.renews_lease()) {
-            return Err(cut_off::refusal());
-        }
         match (route.target(), next) {
-            (Target::Borrowing(handler), _) => {
-                let handled = call_borrowing(&**handler, endpoint, &checked, span).await;
-                if refused.is_some() {
-                    Err(cut_off::refusal())
-                } else {
-                    handled
-                }
-            }
+            (Target::Borrowing(handler), _) => call_borrowing(&**handler, endpoint, &checked, span).await,
             // Boxed, so that the other calls need no room for it.
             (_, Some(next)) => Box::pin(call_axum(next, endpoint, head, checked).instrument(span.clone())).await,
             (_, None) => unreachable!("a handler of axum is no shortcut"),

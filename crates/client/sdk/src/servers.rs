@@ -6,13 +6,12 @@ use crate::error::Error;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
-use hyper::header::{HeaderValue, RETRY_AFTER};
+use hyper::header::HeaderValue;
 use hyper::http::uri::Authority;
 use hyper::{Method, Request, StatusCode};
 use hyper_util::client::legacy::Client as HyperClient;
 use hyper_util::rt::TokioExecutor;
 use muster_outbound::explain;
-use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
@@ -82,8 +81,6 @@ impl Answer {
 /// The result of sending a request to one server.
 enum Attempt {
     Answered(StatusCode, Bytes),
-    /// The server reaches no majority. It has changed nothing, or only renewed a lease, and serves the request if it comes again.
-    TryOthers(Bytes),
     /// The server did not receive the request.
     NotSent(String),
     /// The server may have received the request.
@@ -144,11 +141,8 @@ impl Servers {
         let first = self.preferred.load(Ordering::Relaxed);
         let mut tried = Vec::new();
         let mut last_refusal = None;
-        let mut queue: VecDeque<_> = (0..addresses.len())
-            .map(|offset| (first + offset) % addresses.len())
-            .collect();
-        let mut may_come_back = true;
-        while let Some(index) = queue.pop_front() {
+        for offset in 0..addresses.len() {
+            let index = (first + offset) % addresses.len();
             let address = &addresses[index];
             let server = address.text.clone();
             match self.try_one(address, &call, headers).await {
@@ -162,12 +156,6 @@ impl Servers {
                         return Err(refusal);
                     }
                     last_refusal = Some(refusal);
-                }
-                Attempt::TryOthers(body) => {
-                    if std::mem::take(&mut may_come_back) {
-                        queue.push_back(index);
-                    }
-                    last_refusal = Some(refusal(server, StatusCode::SERVICE_UNAVAILABLE, &body));
                 }
                 Attempt::NotSent(reason) => tried.push(format!("{server}: {reason}")),
                 Attempt::NoAnswer(reason) if call.repeat == Repeat::Harmless => {
@@ -277,17 +265,11 @@ impl Servers {
                 Err(error) => return Attempt::NoAnswer(explain(&error)),
             };
             let status = response.status();
-            let may_come_back = status == StatusCode::SERVICE_UNAVAILABLE
-                && response
-                    .headers()
-                    .get(RETRY_AFTER)
-                    .is_some_and(|seconds| seconds == "0");
             let bytes_max = match call.path {
                 SNAPSHOT => SNAPSHOT_BYTES_MAX,
                 _ => ANSWER_BYTES_MAX,
             };
             match Limited::new(response.into_body(), bytes_max).collect().await {
-                Ok(body) if may_come_back => Attempt::TryOthers(body.to_bytes()),
                 Ok(body) => Attempt::Answered(status, body.to_bytes()),
                 Err(error) => Attempt::NoAnswer(error.to_string()),
             }

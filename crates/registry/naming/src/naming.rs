@@ -357,7 +357,7 @@ impl Naming {
         self.consensus().is_behind()
     }
 
-    /// Whether this node has reached no majority of the members for about 10 s. It still serves, but asks its clients to try other nodes.
+    /// Whether this node has reached no majority of the members for about 10 s. It still serves, but asks gRPC clients to try other nodes.
     pub fn is_cut_off(&self) -> bool {
         let view = self.membership().view();
         if view.quorum {
@@ -370,18 +370,6 @@ impl Naming {
         let has_long_heard_few =
             unchanged_for >= Duration::from_secs(1) && !view.has_heard_majority(now, CUT_OFF_AFTER * 2);
         unchanged_for >= CUT_OFF_AFTER || has_long_heard_few
-    }
-
-    /// Waits until this node may be [cut off](Naming::is_cut_off), and at least 7 s. A long poll ends then, so that the next one can be
-    /// sent to another node.
-    pub async fn until_cut_off(&self) {
-        let mut views = self.membership().watch();
-        if views.wait_for(|view| !view.quorum).await.is_err() {
-            // The node stops.
-            return std::future::pending().await;
-        }
-        // Boxed, because it is rare.
-        Box::pin(tokio::time::sleep(CUT_OFF_AFTER)).await;
     }
 
     /// Waits until this node is not behind. A stream calls it before it checks permissions, and sends something.

@@ -3,7 +3,7 @@
 //! They do the same as the dialects: they refuse requests while the node is not ready, make one call to `naming` for each request,
 //! and check connections by the rules of the gRPC server: a client that is silent for 20 s is asked, and the connection ends 5 s
 //! later. A node that is behind asks its connected clients to move. It still takes beats, and keeps the connections that stay. A
-//! node that is cut off asks publishers to try the next node, in the rounds of the product.
+//! node that is cut off asks connected clients to try the next node, in the rounds of the product.
 
 mod connection_list;
 
@@ -274,10 +274,7 @@ impl Listeners {
                 match naming.beat(&context, &key.service.key(), beat) {
                     Ok(BeatAnswer::Renewed { .. }) => {
                         self.note_renewed(naming, key);
-                        match naming.is_cut_off() && self.begins_round(key.port, now) {
-                            true => Reply::TryOthers,
-                            false => Reply::Done,
-                        }
+                        Reply::Done
                     }
                     Ok(BeatAnswer::Unknown { .. }) => Reply::Unknown,
                     Err(error) => failed(error),

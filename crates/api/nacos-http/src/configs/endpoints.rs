@@ -14,7 +14,6 @@ use muster_config_files::ZipFormat;
 use muster_http::api::{Api, Login};
 use muster_http::call::Handler::{Async, NotOffered, Sync};
 use muster_http::call::future;
-use muster_http::cut_off::Periodic;
 use muster_http::endpoint::Answer::{Binary, Json, RestResult, Result, Text};
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, BodyKind, READ, WRITE};
 use muster_http::schema::{
@@ -160,7 +159,6 @@ static OF_V1: &[Endpoint] = &[
             "config_listen",
             "Waits until a configuration differs from the client's copy, as long as the header Long-Pulling-Timeout says",
         )
-        .periodic(Periodic::LongPoll)
         .takes(&[&[LISTENING]])
         .answers(Text(text))
         .within(WAIT_MAX),

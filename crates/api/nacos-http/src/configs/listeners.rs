@@ -54,7 +54,6 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             keys = listener.changed() => keys,
             () = tokio::time::sleep_until(began + wait) => Default::default(),
             () = call.server.stopping.begun() => Default::default(),
-            () = call.naming.until_cut_off() => Default::default(),
         };
         let tells = |key: &ConfigKey| keys.contains(key) && store.may_still_read(&call.context, key);
         changed.extend(configs.iter().filter(|config| tells(&config.key)));

@@ -13,7 +13,6 @@ use crate::v2::parameters::{
 use muster_http::api::{Api, Login};
 use muster_http::call::Handler::{Always, Sync};
 use muster_http::call::future;
-use muster_http::cut_off::Periodic;
 use muster_http::endpoint::Answer::{Json, RestResult, Text};
 use muster_http::endpoint::ResponseDoc::Also;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Answer, PUBLIC, READ, WRITE};
@@ -127,7 +126,6 @@ static NAMING: &[Endpoint] = &[
     Endpoint::put("/v1/ns/instance/beat", WRITE, Sync(beat::beat))
         .named("instance_beat", "Renews the lease of an instance")
         .while_behind()
-        .periodic(Periodic::Beat)
         .shortcut()
         .unlimited()
         .takes(&[
@@ -145,7 +143,6 @@ static NAMING: &[Endpoint] = &[
             "instance_list",
             "Lists the instances of a service, and subscribes to it",
         )
-        .periodic(Periodic::Subscription)
         .shortcut()
         .takes(&[SERVICE, LIST])
         .answers(Json(derived::<ServiceList>)),

@@ -15,7 +15,6 @@ use crate::v2::{catalog, clients, cluster, console, health, instance, metadata, 
 use muster_http::api::{Api, Login};
 use muster_http::call::Handler::{Always, NotOffered, Sync};
 use muster_http::call::future;
-use muster_http::cut_off::Periodic;
 use muster_http::endpoint::Answer::{Json, Result, Text};
 use muster_http::endpoint::ResponseDoc::{Also, As};
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Answer, PUBLIC, READ, WRITE};
@@ -82,7 +81,6 @@ static NAMING: &[Endpoint] = &[
     Endpoint::put("/v2/ns/instance/beat", WRITE, Sync(instance::beat))
         .named("v2_instance_beat", "Renews the lease of an instance")
         .while_behind()
-        .periodic(Periodic::Beat)
         .unlimited()
         .takes(&[GROUPED, &[BEAT, BEAT_IP, BEAT_PORT, v2::CLUSTER]])
         .answers(Json(derived::<v1::BeatAnswer>))
