@@ -3,6 +3,7 @@
 //! A probe is late if a packet is lost, but also if one of the two processes waits for the CPU. Both make a leader bad, so both count for
 //! a hand-over. But the network is blamed only for late probes during which both processes ran on time.
 
+use super::tally::Tally;
 use crate::fault::LinkFault;
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -46,6 +47,10 @@ impl Sample {
             .then(|| self.ended.saturating_duration_since(self.sent))
     }
 
+    fn is_late(&self, fastest: Duration) -> bool {
+        self.round_trip().is_none_or(|took| took >= fastest + LATE_AFTER)
+    }
+
     fn note_pause(&mut self, at: Instant) {
         self.has_pause |= self.sent <= at + PAUSE_EXPLAINS && at <= self.ended + PAUSE_EXPLAINS;
     }
@@ -64,6 +69,7 @@ struct LateRuns {
 pub(super) struct Link {
     /// The newest one last.
     samples: VecDeque<Sample>,
+    tally: Tally,
     /// The last known pause of one of the two processes.
     paused_at: Option<Instant>,
     /// Large probes that have failed in a row.
@@ -90,6 +96,8 @@ impl Link {
         if let Some(at) = self.paused_at {
             sample.note_pause(at);
         }
+        let is_late = self.fastest().map_or(!is_answered, |fastest| sample.is_late(fastest));
+        self.tally.record(ended, is_late);
         self.samples.push_back(sample);
         if is_answered {
             self.failures = 0;
@@ -172,8 +180,11 @@ impl Link {
     }
 
     /// Whether probes are late on this link far more often than on `other`. On a busy machine they are late on all links.
+    ///
+    /// The latest probes show that the fault still lasts, and the tally shows that it is no chance.
     pub(super) fn is_worse_than(&self, other: &Self) -> bool {
-        self.late_runs().all >= other.late_runs().all * 2 + WORSE_RUNS_MIN
+        let is_worse_now = self.late_runs().all >= other.late_runs().all * 2 + WORSE_RUNS_MIN;
+        is_worse_now && self.tally.is_worse_than(&other.tally)
     }
 
     pub(super) fn fault(&self) -> Option<LinkFault> {
@@ -206,14 +217,13 @@ impl Link {
         })
     }
 
+    fn fastest(&self) -> Option<Duration> {
+        self.samples.iter().filter_map(Sample::round_trip).min()
+    }
+
     fn late_runs(&self) -> LateRuns {
-        let fastest = self
-            .samples
-            .iter()
-            .filter_map(Sample::round_trip)
-            .min()
-            .unwrap_or_default();
-        let is_late = |sample: &&Sample| sample.round_trip().is_none_or(|took| took >= fastest + LATE_AFTER);
+        let fastest = self.fastest().unwrap_or_default();
+        let is_late = |sample: &&Sample| sample.is_late(fastest);
         let mut runs = LateRuns::default();
         let mut samples = self.samples.iter().peekable();
         while let Some(first) = samples.find(is_late) {
@@ -261,8 +271,16 @@ mod tests {
         assert_eq!(fault("..p..p..p..p..p.."), None);
         assert_eq!(fault("..P..llP..P..P..P.."), None);
         assert_eq!(fault("..p..l..l..P..l..l."), Some(LinkFault::Lossy));
-        assert!(link("..p..p..p.").is_worse_than(&link("....")));
+        assert!(link(&"..p".repeat(6)).is_worse_than(&link("....")));
         assert!(!link("..l..l..l..l.").is_worse_than(&link("..l.")));
+    }
+
+    #[test]
+    fn a_link_is_not_worse_than_one_that_has_lost_as_many_packets_shortly_before() {
+        let (lossy, quiet) = (".l".repeat(6), ".".repeat(PROBES_KEPT));
+        let to_leader = link(&format!("{quiet}{lossy}"));
+        assert!(!to_leader.is_worse_than(&link(&format!("{lossy}{quiet}"))));
+        assert!(to_leader.is_worse_than(&link(&format!("{lossy}{quiet}{quiet}"))));
     }
 
     #[test]

@@ -17,6 +17,7 @@ mod link;
 mod machine;
 mod monitor;
 mod stray;
+mod tally;
 
 pub(crate) use machine::SyncTimer;
 pub(crate) use monitor::{Group, Monitor, Size};

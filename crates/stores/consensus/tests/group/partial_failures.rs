@@ -198,3 +198,26 @@ async fn a_follower_that_loses_packets_changes_no_leader_and_names_the_loss() {
     assert!(is_named);
     cluster.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: ten simulated minutes of probes"]
+async fn equal_loss_on_all_links_changes_no_leader() {
+    let cluster = Cluster::started(3).await;
+    tokio::time::sleep(SILENCE).await;
+    let leader = cluster.leader().await;
+    let (term, mut random) = (cluster.status(leader).term, Random::new(1));
+    for percent in [1, 2, 3, 4, 5] {
+        let end = cluster.clock.now() + Duration::from_secs(120);
+        while cluster.clock.now() < end {
+            for from in 1..=3 {
+                for to in others(from) {
+                    let delay = delay_by_loss(&mut random, percent);
+                    cluster.network.delay(MemberId(from), MemberId(to), delay);
+                }
+            }
+            tokio::time::sleep(Duration::from_millis(10)).await;
+            assert_eq!(cluster.status(leader).term, term, "at {percent} %");
+        }
+    }
+    cluster.stop().await;
+}
