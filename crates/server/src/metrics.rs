@@ -43,7 +43,7 @@ metric!(pub(crate) BACKUP_PLAIN: IntGauge = register_int_gauge!(
 ));
 metric!(pub(crate) UNUSABLE_FILES: IntGaugeVec = register_int_gauge_vec!(
     "muster_unusable_files",
-    "1 for each file that this node has refused or its next start could not use, by cause (unreadable, wrong_content, expired, not_yet_valid, unfit)",
+    "1 for each file that this node has refused or its next start could not use, by cause (unreadable, wrong_content, expired, not_yet_valid, unfit, invalid_authority)",
     &["cause", "file"]
 ));
 

@@ -25,17 +25,20 @@ pub(crate) enum Cause {
     WrongContent,
     Expired,
     NotYetValid,
-    /// A certificate for another name or purpose, or of another authority.
+    /// A certificate for another name or purpose.
     Unfit,
+    /// The issuer in a certificate's file, or each authority in a file of trusted ones, has expired or is not valid yet.
+    InvalidAuthority,
 }
 
 impl Cause {
-    pub(crate) const ALL: [Self; 5] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self::Unreadable,
         Self::WrongContent,
         Self::Expired,
         Self::NotYetValid,
         Self::Unfit,
+        Self::InvalidAuthority,
     ];
 
     /// Returns the label in the metric.
@@ -46,6 +49,7 @@ impl Cause {
             Self::Expired => "expired",
             Self::NotYetValid => "not_yet_valid",
             Self::Unfit => "unfit",
+            Self::InvalidAuthority => "invalid_authority",
         }
     }
 
@@ -215,7 +219,8 @@ impl Findings {
                 tls::LoadError::Flawed { flaw, .. } => match flaw {
                     Flaw::Expired(_) => Cause::Expired,
                     Flaw::NotYetValid(_) => Cause::NotYetValid,
-                    Flaw::Unfit(_) => Cause::Unfit,
+                    Flaw::Unfit(_) | Flaw::UnlistedIssuer(_) => Cause::Unfit,
+                    Flaw::Issuer(_) | Flaw::Authorities(_) => Cause::InvalidAuthority,
                 },
                 _ => Cause::of_failure(path),
             };

@@ -12,9 +12,18 @@ pub enum Flaw {
     Expired(u64),
     #[error("the certificate is not valid before {}Z; wait until then, or check the clock", date(*.0))]
     NotYetValid(u64),
-    /// It is for another name or purpose, or of another authority.
+    /// It is for another name or purpose.
     #[error("{0}")]
     Unfit(String),
+    /// The copy of its issuer in the same file is not valid now. Peers may have a valid copy.
+    #[error("its issuer is not valid: {0}")]
+    Issuer(Box<Flaw>),
+    /// None of the authorities that this node trusts has issued it. Peers may trust other authorities.
+    #[error("{0}")]
+    UnlistedIssuer(String),
+    /// No certificate in a file of trusted authorities is valid now. That concerns the certificates of the peers.
+    #[error("none of its authorities is valid: {0}")]
+    Authorities(Box<Flaw>),
 }
 
 fn date(seconds: u64) -> String {
@@ -39,12 +48,14 @@ pub fn flaw_of_server(chain: &[CertificateDer<'_>], now_seconds: u64) -> Option<
     }
     let others = others.iter().filter_map(|other| parse(other));
     let issuers = others.filter(|other| other.subject().as_raw() == own.issuer().as_raw());
-    flaw_of_all(issuers, now_seconds)
+    let flaw = flaw_of_all(issuers, now_seconds)?;
+    Some(Flaw::Issuer(Box::new(flaw)))
 }
 
 /// Checks that one of the trusted authorities is valid. A file can keep old ones.
 pub fn flaw_of_authorities(authorities: &[CertificateDer<'_>], now_seconds: u64) -> Option<Flaw> {
-    flaw_of_all(authorities.iter().filter_map(|one| parse(one)), now_seconds)
+    let flaw = flaw_of_all(authorities.iter().filter_map(|one| parse(one)), now_seconds)?;
+    Some(Flaw::Authorities(Box::new(flaw)))
 }
 
 /// Returns the flaw of the last certificate, if none of them is valid.
@@ -99,7 +110,10 @@ mod tests {
         let server = || params("server", 2010, 2040);
         assert_eq!(flaw(server(), &[]), None);
         assert_eq!(flaw(server(), &[&expired, &valid, &unneeded]), None);
-        assert_eq!(flaw(server(), &[&expired]), Some(Flaw::Expired(YEAR_2020)));
+        assert_eq!(
+            flaw(server(), &[&expired]),
+            Some(Flaw::Issuer(Flaw::Expired(YEAR_2020).into()))
+        );
         assert_eq!(flaw(params("server", 2010, 2020), &[]), Some(Flaw::Expired(YEAR_2020)));
         assert_eq!(
             flaw(params("server", 2030, 2040), &[]),
@@ -114,6 +128,9 @@ mod tests {
     fn one_valid_authority_is_enough() {
         let both = [authority("a", 2020).der().clone(), authority("b", 2040).der().clone()];
         assert_eq!(flaw_of_authorities(&both, NOW), None);
-        assert_eq!(flaw_of_authorities(&both[..1], NOW), Some(Flaw::Expired(YEAR_2020)));
+        assert_eq!(
+            flaw_of_authorities(&both[..1], NOW),
+            Some(Flaw::Authorities(Flaw::Expired(YEAR_2020).into()))
+        );
     }
 }

@@ -79,7 +79,14 @@ fn unusable_file(id: u64, file: &str, cause: Cause) -> String {
         Cause::WrongContent => ("has a wrong content", FAILS),
         Cause::Expired => ("has an expired certificate", IS_REFUSED),
         Cause::NotYetValid => ("has a certificate that is not valid yet", IS_REFUSED),
-        Cause::Unfit => ("has a certificate for another name, purpose or authority", IS_REFUSED),
+        Cause::Unfit => ("has a certificate for another name or purpose", IS_REFUSED),
+        // The node itself starts, and its peers may have a valid copy of the authority.
+        Cause::InvalidAuthority => {
+            return format!(
+                "the file {file} of member {id} has a certificate authority that has expired or is not valid yet, so connections that \
+                 depend on that authority can fail: renew it. The node's log has the details"
+            );
+        }
     };
     format!(
         "the file {file} of member {id} {what}. The node keeps what it has read before, but {effect}: repair the file. The node's log \

@@ -4,10 +4,12 @@ use super::config::{Protocol, server_config};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::client::danger::ServerCertVerifier;
-use tokio_rustls::rustls::client::{Resumption, WebPkiServerVerifier};
+use tokio_rustls::rustls::client::{Resumption, WebPkiServerVerifier, verify_server_name};
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use tokio_rustls::rustls::server::{NoServerSessionStorage, VerifierBuilderError, WebPkiClientVerifier};
+use tokio_rustls::rustls::server::{
+    NoServerSessionStorage, ParsedCertificate, VerifierBuilderError, WebPkiClientVerifier,
+};
 use tokio_rustls::rustls::{self, ClientConfig, RootCertStore};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
@@ -29,19 +31,25 @@ pub(super) struct Endpoints {
 }
 
 impl Identity {
-    /// Checks the certificate of this member as another member would, at both ends of a connection.
-    pub(super) fn verify_own(self, name: &ServerName<'_>, now_seconds: u64) -> Result<(), rustls::Error> {
-        let (own, issuers) = self.chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
+    /// Checks the certificate of this member as another member would: its name, and its use at both ends of a connection. Returns the
+    /// result of each check, because an unknown issuer must not hide the other errors.
+    pub(super) fn verify_own(self, name: &ServerName<'_>, now_seconds: u64) -> Vec<Result<(), rustls::Error>> {
+        let Some((own, issuers)) = self.chain.split_first() else {
+            return vec![Err(rustls::Error::NoCertificatesPresented)];
+        };
         let now = UnixTime::since_unix_epoch(Duration::from_secs(now_seconds));
         let (authorities, provider) = (Arc::new(self.authorities), Arc::new(ring::default_provider()));
         let unbuilt = |error: VerifierBuilderError| rustls::Error::General(error.to_string());
+        let of_name = ParsedCertificate::try_from(own).and_then(|own| verify_server_name(&own, name));
         let of_servers = WebPkiServerVerifier::builder_with_provider(authorities.clone(), provider.clone()).build();
-        of_servers
-            .map_err(unbuilt)?
-            .verify_server_cert(own, issuers, name, &[], now)?;
+        let as_server = of_servers
+            .map_err(unbuilt)
+            .and_then(|verifier| verifier.verify_server_cert(own, issuers, name, &[], now));
         let of_clients = WebPkiClientVerifier::builder_with_provider(authorities, provider).build();
-        of_clients.map_err(unbuilt)?.verify_client_cert(own, issuers, now)?;
-        Ok(())
+        let as_client = of_clients
+            .map_err(unbuilt)
+            .and_then(|verifier| verifier.verify_client_cert(own, issuers, now));
+        vec![of_name, as_server.map(drop), as_client.map(drop)]
     }
 
     pub(super) fn ends(self) -> Result<Endpoints, rustls::Error> {

@@ -18,15 +18,15 @@ use muster_transport::grpc::{Connection, Handshake, connect_tcp};
 use parking_lot::Mutex;
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
-use tokio_rustls::rustls;
 use tokio_rustls::rustls::client::verify_server_name;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::server::ParsedCertificate;
+use tokio_rustls::rustls::{self, CertificateError};
 
 /// How long a connection waits for its handshake if its address was refused before. Without a pause, a stranger could keep
 /// the threads busy that replicate the log.
@@ -98,9 +98,28 @@ impl Proof {
     }
 
     /// Returns why a member with the same files would refuse this one.
-    fn refusal(&self, files: &Files, now_seconds: u64) -> Option<rustls::Error> {
-        let (identity, name) = (self.identity(files).ok()?, self.name().ok()?);
-        identity.verify_own(&name, now_seconds).err()
+    fn refusals(&self, files: &Files, now_seconds: u64) -> Vec<rustls::Error> {
+        let (Ok(identity), Ok(name)) = (self.identity(files), self.name()) else {
+            return Vec::new();
+        };
+        let results = identity.verify_own(&name, now_seconds);
+        results.into_iter().filter_map(Result::err).collect()
+    }
+}
+
+/// Returns the flaw of a certificate that a member who trusts `authority` refuses with `error`.
+fn flaw_of_refusal(error: &rustls::Error, authority: &Path) -> Flaw {
+    let reason = format!(
+        "members that trust {} would refuse it: {}",
+        authority.display(),
+        explain(error)
+    );
+    match error {
+        // The signature is bad if a listed authority only has the same name as the issuer.
+        rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
+            Flaw::UnlistedIssuer(reason)
+        }
+        _ => Flaw::Unfit(reason),
     }
 }
 
@@ -139,15 +158,14 @@ impl Source for Proof {
         else {
             return flaws;
         };
-        if let Some(flaw) = files.flaw_of_server(certificate, key, now_seconds) {
-            flaws.push(flaw);
-        } else if let Some(error) = self.refusal(files, now_seconds) {
-            let reason = format!(
-                "members that trust {} would refuse it: {}",
-                authority.display(),
-                explain(&error)
-            );
-            flaws.push((certificate.clone(), Flaw::Unfit(reason)));
+        flaws.extend(files.flaw_of_server(certificate, key, now_seconds));
+        // The checks of rustls would only repeat a flaw of the certificate itself.
+        if flaws.iter().all(|(_, flaw)| matches!(flaw, Flaw::Issuer(_))) {
+            for error in self.refusals(files, now_seconds) {
+                flaws.push((certificate.clone(), flaw_of_refusal(&error, authority)));
+            }
+            // Several checks can fail for the same reason.
+            flaws.dedup();
         }
         flaws.extend(files.flaw_of_authorities(authority, now_seconds));
         flaws

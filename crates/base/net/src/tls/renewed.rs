@@ -8,7 +8,6 @@ use muster_certificates::Flaw;
 use muster_runtime::system::ReloadSignals;
 use muster_runtime::{Clock, TaskKind, Tasks};
 use parking_lot::Mutex;
-use std::mem::discriminant;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -59,7 +58,10 @@ pub(super) fn check(source: &impl Source) -> Vec<LoadError> {
     if let Err(error) = source.make(&files) {
         return vec![error];
     }
-    let flaws = source.flaws(&files, now_seconds()).into_iter();
+    let mut flaws = source.flaws(&files, now_seconds());
+    // A member needs to trust only the issuers of the other members.
+    flaws.retain(|(_, flaw)| !matches!(flaw, Flaw::UnlistedIssuer(_)));
+    let flaws = flaws.into_iter();
     flaws.map(|(path, flaw)| LoadError::Flawed { path, flaw }).collect()
 }
 
@@ -67,9 +69,23 @@ pub(super) fn check(source: &impl Source) -> Vec<LoadError> {
 fn new_flaw(in_use: &Flaws, new: Flaws) -> Option<(PathBuf, Flaw)> {
     new.into_iter().find(|(path, flaw)| {
         let mut of_file = in_use.iter().filter(|(old_path, _)| old_path == path);
-        // Nothing is worse than an expired certificate. A flaw that the node has worked with so far may not matter to its peers.
-        !of_file.any(|(_, old)| matches!(old, Flaw::Expired(_)) || discriminant(old) == discriminant(flaw))
+        !of_file.any(|(_, old)| excuses(old, flaw))
     })
+}
+
+/// Whether a file with the flaw `new` is no worse than the one in use, which has the flaw `old`.
+fn excuses(old: &Flaw, new: &Flaw) -> bool {
+    match (old, new) {
+        // Every peer refuses the certificate in use.
+        (Flaw::Expired(_), _) => true,
+        // A flaw that the node has worked with so far may not matter to its peers.
+        (Flaw::NotYetValid(_), Flaw::NotYetValid(_))
+        | (Flaw::Unfit(_), Flaw::Unfit(_))
+        | (Flaw::Issuer(_), Flaw::Issuer(_))
+        | (Flaw::UnlistedIssuer(_), Flaw::UnlistedIssuer(_))
+        | (Flaw::Authorities(_), Flaw::Authorities(_)) => true,
+        _ => false,
+    }
 }
 
 impl<T> Clone for Reloadable<T> {

@@ -432,3 +432,14 @@ muster_unusable_files{cause="unreadable",file="C:\\a.key"} 1"#;
     );
     assert!(found[1].contains(r"C:\a.key of member 1 cannot be read"), "{found:?}");
 }
+
+#[test]
+fn an_expired_authority_is_not_said_to_make_peers_refuse_the_member() {
+    let metrics = r#"muster_unusable_files{cause="invalid_authority",file="clients.crt"} 1"#;
+    let found = problems(&[node(1, |told| told.metrics = parse(metrics))], 0);
+    assert!(
+        found.len() == 1 && found[0].contains("has a certificate authority"),
+        "{found:?}"
+    );
+    assert!(!found[0].contains("would refuse"), "{found:?}");
+}

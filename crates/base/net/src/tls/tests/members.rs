@@ -265,17 +265,33 @@ async fn files_with_which_a_member_would_be_a_stranger_do_not_replace_those_in_u
     let (authority, foreign) = (Authority::generate(), Authority::generate());
     let folder = Folder::new();
     let members = Members::load(folder.certified(&authority.member(NAME), &authority)).unwrap();
-    for (issued, trusted) in [
-        (authority.expired_member(NAME), &authority),
-        (authority.member("shop.example"), &authority),
-        (foreign.member(NAME), &authority),
-        (authority.member(NAME), &foreign),
+    for (issued, trusted, errors) in [
+        (authority.expired_member(NAME), &authority, 1),
+        (authority.member("shop.example"), &authority, 1),
+        // These files alone do not show which issuers the other members trust.
+        (foreign.member(NAME), &authority, 0),
+        (authority.member(NAME), &foreign, 0),
     ] {
         let config = folder.certified(&issued, trusted);
         members.reload().unwrap_err();
-        assert_eq!(Members::check(&config).len(), 1);
+        assert_eq!(Members::check(&config).len(), errors);
         belong_together(members.clone(), certified(&authority.member(NAME), &authority)).await;
     }
     let config = folder.certified(&foreign.member(NAME), &foreign);
     assert!(members.reload().unwrap() && Members::check(&config).is_empty());
+}
+
+#[tokio::test]
+async fn a_member_that_trusts_only_the_issuers_of_the_others_has_no_flaw_and_renews_its_certificate() {
+    let (own, theirs) = (Authority::generate(), Authority::generate());
+    let folder = Folder::new();
+    let config = folder.certified(&own.member(NAME), &theirs);
+    assert!(Members::check(&config).is_empty());
+    let members = Members::load(config).unwrap();
+    folder.certified(&own.member(NAME), &theirs);
+    assert!(members.reload().unwrap());
+    let misnamed = folder.certified(&own.member("shop.example"), &theirs);
+    members.reload().unwrap_err();
+    assert_eq!(Members::check(&misnamed).len(), 1);
+    belong_together(members, certified(&theirs.member(NAME), &own)).await;
 }

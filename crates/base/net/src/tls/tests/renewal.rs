@@ -1,7 +1,7 @@
 //! Certificates that are replaced while the port is open.
 
-use crate::testing::{Authority, Folder, Port, TlsClient};
-use crate::tls::{LoadError, Protocol, Tls};
+use crate::testing::{Authority, Folder, Issued, Port, TlsClient};
+use crate::tls::{Flaw, LoadError, Protocol, Tls};
 use muster_runtime::{Shutdown, Tasks};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -114,5 +114,31 @@ fn an_expired_certificate_is_replaced_also_by_one_that_is_not_valid_yet() {
     let folder = Folder::with(&authority.server_between(2010, 2020));
     let tls = Tls::load(&folder.config(), Protocol::Http).unwrap();
     folder.put(&authority.server_between(3000, 3001));
+    assert!(tls.reload().unwrap());
+}
+
+#[test]
+fn an_expired_issuer_in_the_file_does_not_let_an_expired_certificate_replace_a_valid_one() {
+    let authority = Authority::expired();
+    let with_issuer = |issued: Issued| Issued {
+        certificate: format!("{}{}", issued.certificate, authority.pem()),
+        key: issued.key,
+    };
+    let folder = Folder::with(&with_issuer(authority.server()));
+    let tls = Tls::load(&folder.config(), Protocol::Http).unwrap();
+    let found = Tls::check(&folder.config());
+    assert!(
+        matches!(
+            found[..],
+            [LoadError::Flawed {
+                flaw: Flaw::Issuer(_),
+                ..
+            }]
+        ),
+        "{found:?}"
+    );
+    folder.put(&with_issuer(authority.server_between(2010, 2020)));
+    tls.reload().unwrap_err();
+    folder.put(&with_issuer(authority.server()));
     assert!(tls.reload().unwrap());
 }
