@@ -120,7 +120,7 @@ impl Files {
     /// `checkpoint` is the position of the checkpoint of the state machine. Blocks.
     ///
     /// # Errors
-    /// What the start would fail with.
+    /// What the start would fail with. A missing identity is a finding, and no error.
     pub fn dry_run(disk: Arc<dyn Disk>, folder: &Path, checkpoint: Option<Position>) -> Result<Findings, StartError> {
         let identity = Identity::load(&*disk, folder).map_err(identity_error(folder))?;
         let opening = Opening {
@@ -132,6 +132,20 @@ impl Files {
             checkpoint: Some(&|| Ok(checkpoint)),
             fatal: FatalError::default(),
         };
+        // Without an identity a start is refused in any case. The state of the log still matters to whoever repairs the folder.
+        if identity.is_none() {
+            check_folder(&*opening.disk, folder)?;
+            let damage = match opening.open_replicated(None) {
+                Ok(_) => None,
+                Err(Unusable::Damaged(error)) => Some(error),
+                Err(Unusable::Failed(error)) => return Err(error),
+            };
+            return Ok(Findings {
+                identity,
+                lost_entry: None,
+                damage,
+            });
+        }
         let files = opening.open()?;
         let lost = files.log.doubt().and_then(|doubt| doubt.lost);
         Ok(Findings {
