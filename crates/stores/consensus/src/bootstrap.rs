@@ -19,8 +19,10 @@
 //!
 //! The same task later corrects the addresses of this member in the group, and checks whether the group has removed it.
 
-use crate::cluster_id::ClusterId;
-use crate::founding::{Agreement, Answers, Next, PeerAnswers, agree, cluster_of, decide, derive_id, proposal_of};
+use crate::cluster_id::{ClusterId, Proposal};
+use crate::founding::{
+    Agreement, Answers, Choice, Next, PeerAnswers, agree, choose, cluster_of, decide, derive_id, repeat_proposal,
+};
 use crate::level::Level;
 use crate::node::Node;
 use crate::raft::current;
@@ -128,16 +130,13 @@ async fn find_entrance(node: &Node, identity: &mut Identity) -> Result<Entrance,
         let known = gather(node, identity, &answers);
         let next = decide(&known, &answers);
         match next {
-            Next::Bootstrap => match agree(&known, &answers, node.cluster_id().proposal(), derived_id(node, &known)) {
-                Agreement::Propose(id) => node.set_cluster_id(node.cluster_id().proposing(id)),
-                // It only lets the others found a group, whose leader then admits it.
-                Agreement::Take(_) if known.has_met_group => {}
+            Next::Bootstrap => match agree(&known, &answers, node.cluster_id(), derived_choice(node, &known)) {
+                Agreement::Propose(proposal) => propose(node, proposal),
                 Agreement::Take(cluster) => return Ok(Entrance::Founder(cluster)),
                 Agreement::Wait => {}
             },
-            Next::AskFounders if known.is_founder => {
-                node.set_cluster_id(node.cluster_id().proposing(proposal_of(&answers)));
-            }
+            Next::OnlyPropose => propose(node, choose(&answers, derived_choice(node, &known)).proposal()),
+            Next::AskFounders if known.is_founder => propose(node, repeat_proposal(&answers)),
             Next::ListsDiffer(other) if !identity.rejoining => {
                 node.fatal.set(format!(
                     "member {other} was started with other founders than this one; use the same list on all founders"
@@ -171,10 +170,17 @@ fn gather(node: &Node, identity: &Identity, answers: &Answers) -> PeerAnswers {
     }
 }
 
-/// Returns the id for a cluster of the founders that this member has heard. `None` if one of them does not know ids.
-fn derived_id(node: &Node, known: &PeerAnswers) -> Option<u64> {
-    let knows_ids = node.level_of_founders() >= Some(Level::FIFTH);
-    knows_ids.then(|| derive_id(known, node.marker))
+/// Returns the choice for a cluster of the founders that this member has heard.
+fn derived_choice(node: &Node, known: &PeerAnswers) -> Choice {
+    if node.level_of_founders() >= Some(Level::FIFTH) {
+        Choice::WithId(derive_id(known, node.marker))
+    } else {
+        Choice::WithoutId
+    }
+}
+
+fn propose(node: &Node, proposal: Proposal) {
+    node.set_cluster_id(node.cluster_id().proposing(proposal));
 }
 
 fn log_waiting(next: Next, others: &[MemberId], answers: &Answers) {

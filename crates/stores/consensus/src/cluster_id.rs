@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! Unknown ──> Proposed ──> Settled       a founder
+//! Unknown ──> Repeated ──> Settled       a founder that has not heard all others
 //! Unknown ───────────────> Settled       a member that the leader admits
 //! Unknown ──> Absent ──> Spreading ──> Settled       a member of a cluster that begins below feature level 5
 //! ```
@@ -23,12 +24,22 @@ pub(crate) enum ClusterId {
     Unknown,
     /// As `Unknown`, but the member would found the cluster with this id. It is only in memory, and can still change.
     Proposed(u64),
+    /// As `Proposed`, but the member has not heard all founders, and only confirms the proposal of another one.
+    Repeated(u64),
     /// The member belongs to a cluster below feature level 5, which has no id.
     Absent,
     /// The member has recorded the id. Other members may not have it yet, so nodes without an id are still accepted.
     Spreading(u64),
     /// All members have the id.
     Settled(u64),
+}
+
+/// What a founder answers to the others before it belongs to a cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Proposal {
+    Own(u64),
+    Repeated(u64),
+    Nothing,
 }
 
 impl ClusterId {
@@ -53,7 +64,11 @@ impl ClusterId {
         if answer.has_history || !answer.is_empty {
             return Self::Absent;
         }
-        answer.proposed_id.map_or(Self::Unknown, Self::Proposed)
+        match answer.proposed_id {
+            Some(id) if answer.is_proposal_repeated => Self::Repeated(id),
+            Some(id) => Self::Proposed(id),
+            None => Self::Unknown,
+        }
     }
 
     fn recorded(id: Option<u64>, is_strict: bool) -> Option<Self> {
@@ -64,21 +79,25 @@ impl ClusterId {
     pub(crate) fn id(self) -> Option<u64> {
         match self {
             Self::Spreading(id) | Self::Settled(id) => Some(id),
-            Self::Unknown | Self::Proposed(_) | Self::Absent => None,
+            Self::Unknown | Self::Proposed(_) | Self::Repeated(_) | Self::Absent => None,
         }
     }
 
     pub(crate) fn proposal(self) -> Option<u64> {
         match self {
-            Self::Proposed(id) => Some(id),
+            Self::Proposed(id) | Self::Repeated(id) => Some(id),
             _ => None,
         }
     }
 
     /// Returns the state after the member has changed its proposal. A member that belongs to a cluster proposes nothing.
-    pub(crate) fn proposing(self, id: Option<u64>) -> Self {
+    pub(crate) fn proposing(self, proposal: Proposal) -> Self {
         match self {
-            Self::Unknown | Self::Proposed(_) => id.map_or(Self::Unknown, Self::Proposed),
+            Self::Unknown | Self::Proposed(_) | Self::Repeated(_) => match proposal {
+                Proposal::Own(id) => Self::Proposed(id),
+                Proposal::Repeated(id) => Self::Repeated(id),
+                Proposal::Nothing => Self::Unknown,
+            },
             Self::Absent | Self::Spreading(_) | Self::Settled(_) => self,
         }
     }
@@ -100,7 +119,7 @@ impl ClusterId {
     /// Returns what the transport checks on each call.
     pub(crate) fn affiliation(self) -> Affiliation {
         match self {
-            Self::Unknown | Self::Proposed(_) => Affiliation::Pending,
+            Self::Unknown | Self::Proposed(_) | Self::Repeated(_) => Affiliation::Pending,
             Self::Absent => Affiliation::Unnamed,
             Self::Spreading(id) => Affiliation::Named { id, is_strict: false },
             Self::Settled(id) => Affiliation::Named { id, is_strict: true },

@@ -12,7 +12,7 @@
 //! Invariant: no two folders take different ids. From the start of its last round, a founder answers with its id and never with another
 //! one. So the founder whose last round begins later cannot hear its own, different id from all. The same holds for "no id".
 
-use crate::cluster_id::ClusterId;
+use crate::cluster_id::{ClusterId, Proposal};
 use crate::wire::HelloResponse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,6 +23,8 @@ pub(crate) type Answers = [(u64, HelloResponse)];
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Next {
     Bootstrap,
+    /// Propose an id, but take none. That lets the others found a group, whose leader then admits this member.
+    OnlyPropose,
     /// A group exists. Only its leader knows whether this member belongs to it; others may have old information.
     AskLeader,
     AskFounders,
@@ -58,11 +60,17 @@ pub(crate) fn decide(known: &PeerAnswers, answers: &Answers) -> Next {
     if ids.len() > 1 {
         return Next::ClustersDiffer;
     }
-    if group_exists(answers) {
+    let has_group = group_exists(answers);
+    let next = if has_group {
         beside_group(known, answers)
     } else {
         without_group(known, answers)
+    };
+    if next != Next::Bootstrap || !known.has_met_group {
+        return next;
     }
+    // This member may have voted before, so only a leader may let it in.
+    if has_group { Next::AskLeader } else { Next::OnlyPropose }
 }
 
 fn group_exists(answers: &Answers) -> bool {
@@ -92,7 +100,7 @@ fn beside_group(known: &PeerAnswers, answers: &Answers) -> Next {
     let was_empty = |member: u64, answer: &HelloResponse| known.uninitialized.get(&member) == Some(&answer.marker);
     let mut in_group = answers.iter().filter(|(_, answer)| answer.has_history);
     let is_group_new = in_group.all(|(member, answer)| was_empty(*member, answer));
-    if !is_group_new || !known.is_founder || known.has_met_group {
+    if !is_group_new || !known.is_founder {
         return Next::AskLeader;
     }
     // The list of a member that joins may be longer than that of the group, and a majority of it may be new members.
@@ -107,11 +115,42 @@ fn beside_group(known: &PeerAnswers, answers: &Answers) -> Next {
     Next::Bootstrap
 }
 
+/// How a new cluster is to be founded.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Choice {
+    WithId(u64),
+    /// One of the founders does not know ids.
+    WithoutId,
+}
+
+impl Choice {
+    pub(crate) fn proposal(self) -> Proposal {
+        match self {
+            Self::WithId(id) => Proposal::Own(id),
+            Self::WithoutId => Proposal::Nothing,
+        }
+    }
+
+    fn is_confirmed_by(self, answer: &HelloResponse) -> bool {
+        match self {
+            Self::WithId(id) => answer.proposed_id == Some(id),
+            Self::WithoutId => answer.proposed_id.is_none(),
+        }
+    }
+
+    fn taken(self) -> ClusterId {
+        match self {
+            Self::WithId(id) => ClusterId::Settled(id),
+            Self::WithoutId => ClusterId::Absent,
+        }
+    }
+}
+
 /// What a founder does about the id after a round.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Agreement {
-    /// Answer with this id from now on, and ask again. `None`: the cluster gets no id.
-    Propose(Option<u64>),
+    /// Answer with this proposal from now on, and ask again.
+    Propose(Proposal),
     Wait,
     Take(ClusterId),
 }
@@ -121,29 +160,45 @@ pub(crate) fn derive_id(known: &PeerAnswers, marker: u64) -> u64 {
     known.uninitialized.values().fold(marker, |id, marker| id ^ marker)
 }
 
-/// Decides for a founder that may bootstrap. It has answered with `proposed` during the round, and has now `derived` this id.
-pub(crate) fn agree(known: &PeerAnswers, answers: &Answers, proposed: Option<u64>, derived: Option<u64>) -> Agreement {
-    let taken = cluster_of(answers);
-    let is_taken = taken != ClusterId::Unknown;
-    let wanted = if is_taken { taken.id() } else { derived };
-    // The only founder has nobody to tell.
-    if proposed != wanted && known.founders > 1 {
-        return Agreement::Propose(wanted);
+/// Returns the choice of a founder that has taken one already, or else the `derived` one.
+pub(crate) fn choose(answers: &Answers, derived: Choice) -> Choice {
+    match cluster_of(answers) {
+        ClusterId::Spreading(id) | ClusterId::Settled(id) => Choice::WithId(id),
+        ClusterId::Absent => Choice::WithoutId,
+        ClusterId::Unknown | ClusterId::Proposed(_) | ClusterId::Repeated(_) => derived,
     }
-    if is_taken {
+}
+
+/// Decides for a founder that may bootstrap. It was in the state `own` during the round, and has now `derived` this choice.
+pub(crate) fn agree(known: &PeerAnswers, answers: &Answers, own: ClusterId, derived: Choice) -> Agreement {
+    let choice = choose(answers, derived);
+    let has_proposed = own.proposing(choice.proposal()) == own;
+    // The only founder has nobody to tell.
+    if !has_proposed && known.founders > 1 {
+        return Agreement::Propose(choice.proposal());
+    }
+    let taken = cluster_of(answers);
+    if taken != ClusterId::Unknown {
         return Agreement::Take(taken);
     }
     // Only answers of this round count. A founder that is silent now may have taken another id.
-    let agreeing = answers.iter().filter(|(_, answer)| answer.proposed_id == wanted);
+    let agreeing = answers.iter().filter(|(_, answer)| choice.is_confirmed_by(answer));
     if agreeing.count() + 1 < known.founders {
         return Agreement::Wait;
     }
-    Agreement::Take(wanted.map_or(ClusterId::Absent, ClusterId::Settled))
+    Agreement::Take(choice.taken())
 }
 
-/// Returns the proposal of another founder. One that has not heard all founders repeats it, so that a cut link does not stop the others.
-pub(crate) fn proposal_of(answers: &Answers) -> Option<u64> {
-    answers.iter().find_map(|(_, answer)| answer.proposed_id)
+/// Returns the proposal of a founder that has not heard all others. It repeats that of another one, so that a cut link does not stop them.
+///
+/// A repeated proposal is not repeated again. Otherwise two founders could keep an id alive that nobody derives any more.
+pub(crate) fn repeat_proposal(answers: &Answers) -> Proposal {
+    for (_, answer) in answers {
+        if let ClusterId::Proposed(id) = ClusterId::of_answer(answer) {
+            return Proposal::Repeated(id);
+        }
+    }
+    Proposal::Nothing
 }
 
 /// Returns the cluster that the answering members belong to. `Unknown` if none of them belongs to one.
@@ -154,7 +209,7 @@ pub(crate) fn cluster_of(answers: &Answers) -> ClusterId {
             named @ (ClusterId::Spreading(_) | ClusterId::Settled(_)) => return named,
             // Another member may have applied the id already.
             ClusterId::Absent => found = ClusterId::Absent,
-            ClusterId::Unknown | ClusterId::Proposed(_) => {}
+            ClusterId::Unknown | ClusterId::Proposed(_) | ClusterId::Repeated(_) => {}
         }
     }
     found
@@ -274,37 +329,41 @@ mod tests {
             ..known(3, &[2, 3])
         };
         assert_eq!(decide(&rejoining, &[says(2, true), says(3, true)]), Next::AskLeader);
+        assert_eq!(decide(&rejoining, &[says(2, false), says(3, false)]), Next::OnlyPropose);
     }
 
     #[test]
     fn a_founder_takes_only_an_id_that_it_has_proposed_and_the_others_confirm() {
         use Agreement::{Propose, Take, Wait};
-        use ClusterId::{Absent, Proposed, Settled, Unknown};
+        use Choice::{WithId, WithoutId};
+        use ClusterId::{Absent, Proposed, Repeated, Settled, Unknown};
+        use Proposal::{Nothing, Own};
         let answer = |state: ClusterId| HelloResponse {
             cluster_id: state.id(),
             is_strict: state.is_settled(),
             proposed_id: state.proposal(),
-            is_empty: matches!(state, Unknown | Proposed(_)),
+            is_empty: matches!(state, Unknown | Proposed(_) | Repeated(_)),
             ..HelloResponse::default()
         };
-        for (proposed, derived, others, expected) in [
-            (None, Some(7), &[Proposed(7), Proposed(7)][..], Propose(Some(7))),
-            (Some(7), Some(7), &[Proposed(7), Proposed(7)], Take(Settled(7))),
-            (Some(7), Some(7), &[Proposed(7), Proposed(8)], Wait),
-            (Some(7), Some(7), &[Proposed(7), Unknown], Wait),
-            (Some(7), Some(7), &[Proposed(7)], Wait),
-            (Some(7), Some(8), &[Proposed(7), Proposed(7)], Propose(Some(8))),
+        for (own, derived, others, expected) in [
+            (Unknown, WithId(7), &[Proposed(7), Proposed(7)][..], Propose(Own(7))),
+            (Repeated(7), WithId(7), &[Proposed(7), Proposed(7)], Propose(Own(7))),
+            (Proposed(7), WithId(7), &[Proposed(7), Repeated(7)], Take(Settled(7))),
+            (Proposed(7), WithId(7), &[Proposed(7), Proposed(8)], Wait),
+            (Proposed(7), WithId(7), &[Proposed(7), Unknown], Wait),
+            (Proposed(7), WithId(7), &[Proposed(7)], Wait),
+            (Proposed(7), WithId(8), &[Proposed(7), Proposed(7)], Propose(Own(8))),
             // A founder of version 0.4.0 proposes nothing, and the others follow it.
-            (Some(7), Some(7), &[Settled(8)], Propose(Some(8))),
-            (Some(8), Some(7), &[Settled(8)], Take(Settled(8))),
-            (None, None, &[Unknown, Unknown], Take(Absent)),
-            (None, None, &[Unknown, Proposed(7)], Wait),
-            (Some(7), Some(7), &[Absent, Unknown], Propose(None)),
-            (None, Some(7), &[Absent, Unknown], Take(Absent)),
+            (Proposed(7), WithId(7), &[Settled(8)], Propose(Own(8))),
+            (Proposed(8), WithId(7), &[Settled(8)], Take(Settled(8))),
+            (Unknown, WithoutId, &[Unknown, Unknown], Take(Absent)),
+            (Unknown, WithoutId, &[Unknown, Proposed(7)], Wait),
+            (Proposed(7), WithId(7), &[Absent, Unknown], Propose(Nothing)),
+            (Unknown, WithId(7), &[Absent, Unknown], Take(Absent)),
         ] {
             let answers: Vec<_> = (2..).zip(others.iter().copied().map(answer)).collect();
-            let decided = agree(&known(3, &[2, 3]), &answers, proposed, derived);
-            assert_eq!(decided, expected, "{proposed:?} {derived:?} {others:?}");
+            let decided = agree(&known(3, &[2, 3]), &answers, own, derived);
+            assert_eq!(decided, expected, "{own:?} {derived:?} {others:?}");
         }
     }
 }

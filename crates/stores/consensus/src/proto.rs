@@ -417,6 +417,9 @@ pub(crate) struct HelloResponse {
     /// The id with which this member would found the cluster. Since 0.5.0.
     #[prost(fixed64, optional, tag = "70")]
     pub proposed_id: ::core::option::Option<u64>,
+    /// The member has not heard all founders, and only repeats the proposal of another one. Since 0.5.0.
+    #[prost(bool, tag = "72")]
+    pub is_proposal_repeated: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct LogEnd {

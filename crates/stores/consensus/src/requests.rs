@@ -1,6 +1,7 @@
 //! Requests to the leader: how a member sends them, and how the leader handles them.
 
 use crate::batcher::write_forwarded;
+use crate::cluster_id::ClusterId;
 use crate::error::ProposeError;
 use crate::node::{BACKOFF, Node};
 use crate::proto::RelayVote;
@@ -205,6 +206,7 @@ impl Node {
             known_level: self.levels.known().0,
             cluster_id: cluster.id(),
             proposed_id: cluster.proposal(),
+            is_proposal_repeated: matches!(cluster, ClusterId::Repeated(_)),
             is_strict: cluster.is_settled(),
             marker: self.marker,
             process: self.process,

@@ -181,3 +181,50 @@ async fn three_of_five_founders_start_the_cluster_while_the_other_two_cannot_rea
     cluster.leader().await;
     cluster.stop().await;
 }
+
+/// Founders 2 and 3 miss founder 1, so they only repeat proposals, and each asks the other one first.
+#[tokio::test(start_paused = true)]
+async fn founders_that_only_repeat_a_proposal_do_not_keep_an_old_one_alive() {
+    let mut cluster = Cluster::new(7);
+    let network = cluster.network.clone();
+    let separate = |one, other| {
+        network.close(MemberId(one), MemberId(other));
+        network.close(MemberId(other), MemberId(one));
+    };
+    // Founder 1 is heard once. Nobody takes an id while it cannot confirm one.
+    for other in 2..=7 {
+        network.close(MemberId(other), MemberId(1));
+    }
+    separate(1, 2);
+    separate(1, 3);
+    for member in 1..=7 {
+        cluster.start(member).await;
+    }
+    sleep(Duration::from_secs(3)).await;
+    cluster.crash(1).await;
+    cluster.replace_disk(1);
+    cluster.start(1).await;
+    sleep(Duration::from_secs(3)).await;
+    network.heal();
+    separate(1, 2);
+    separate(1, 3);
+    eventually("a leader", || async { cluster.status(4).leader }).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn three_founders_start_the_cluster_in_any_order_once_a_cut_link_is_repaired() {
+    for order in [[1, 2, 3], [1, 3, 2], [2, 1, 3], [2, 3, 1], [3, 1, 2], [3, 2, 1]] {
+        let mut cluster = Cluster::new(3);
+        cluster.network.cut(MemberId(1), MemberId(3));
+        cluster.network.cut(MemberId(3), MemberId(1));
+        for member in order {
+            cluster.start(member).await;
+            sleep(Duration::from_secs(3)).await;
+        }
+        assert_eq!(cluster.status(2).leader, None, "{order:?}");
+        cluster.network.heal();
+        cluster.leader().await;
+        cluster.stop().await;
+    }
+}
