@@ -487,12 +487,7 @@ impl Connection {
 
     /// Asks the client to move, if it is known to follow and to register its instances at the next node. Returns whether it was asked.
     pub(crate) fn ask_to_move(&self, server: Option<SocketAddr>, limits_requests: bool) -> bool {
-        let is_safe = match self.moves() {
-            Moves::OncePerSignal | Moves::WhenAsked => true,
-            // A rate limit could refuse its only attempt to register.
-            Moves::AfterFailedCheck => !limits_requests,
-            Moves::AfterFailedIdleCheck | Moves::Unknown => false,
-        };
+        let is_safe = self.moves().is_safe(limits_requests);
         let now = self.clock.now();
         is_safe && self.invite(server, |asked| now < asked + ASK_AGAIN_AFTER)
     }

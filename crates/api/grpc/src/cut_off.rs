@@ -3,8 +3,7 @@
 //! The connection is served as before, and so is the next one if the client comes back. Its instances get a lease for the time between.
 
 use crate::connection::Connection;
-use crate::setup::Moves;
-use muster_net::cut_off::{Cost, Rhythm, Rounds, Turn};
+use muster_net::cut_off::{Rounds, Turn};
 use muster_runtime::SourceShare;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -34,7 +33,7 @@ impl CutOff {
     /// Notes whether the node is cut off.
     pub(crate) fn set(&self, is_cut_off: bool) {
         match (self.is_cut_off.swap(is_cut_off, Ordering::Relaxed), is_cut_off) {
-            (false, true) => tracing::warn!("this node reaches no majority: it asks its clients to try other nodes"),
+            (false, true) => tracing::warn!("this node reaches no majority: it asks gRPC clients to try other nodes"),
             (true, false) => self.rounds.clear(),
             _ => {}
         }
@@ -42,14 +41,17 @@ impl CutOff {
 
     /// Asks the client once in each of its rounds. Call it every second while the node is cut off.
     pub(crate) fn ask(&self, connection: &Connection, now: Instant) {
+        if !connection.moves().is_safe(self.limits_requests) {
+            // The other nodes may be down, and then the client would be harmed for nothing.
+            return;
+        }
         if now < connection.opened + SETTLING {
             return;
         }
         let Some(info) = connection.info() else { return };
         let description = (info.client_ip, info.version, info.labels);
-        let rhythm = Rhythm::of(self.cost(connection.moves()));
-        let began = match self.rounds.turn(connection.peer.ip(), description, rhythm, now) {
-            Turn::First | Turn::Next => now,
+        let began = match self.rounds.turn(connection.peer.ip(), description, now) {
+            Turn::Begins => now,
             Turn::Since(began) => began,
             Turn::Never => return,
         };
@@ -58,17 +60,6 @@ impl CutOff {
         if is_due && !has_come_back {
             // This node does not know which members run. Clients have their own lists of servers.
             connection.invite(None, |asked| asked >= began);
-        }
-    }
-
-    fn cost(&self, moves: Moves) -> Cost {
-        match moves {
-            // They use the old connection until they have the next one.
-            Moves::OncePerSignal | Moves::WhenAsked => Cost::Low,
-            Moves::AfterFailedCheck if !self.limits_requests => Cost::Low,
-            // A rate limit could refuse its only attempt to register.
-            Moves::AfterFailedCheck => Cost::High,
-            Moves::AfterFailedIdleCheck | Moves::Unknown => Cost::High,
         }
     }
 }

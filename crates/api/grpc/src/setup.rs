@@ -39,6 +39,19 @@ pub(crate) enum Moves {
 }
 
 impl Moves {
+    /// Whether the client is known to go on working while it moves, and to register its instances at the next node in time. Only such a
+    /// client is asked to leave a node that can serve it.
+    pub(crate) fn is_safe(self, limits_requests: bool) -> bool {
+        match self {
+            Moves::OncePerSignal | Moves::WhenAsked => true,
+            // A rate limit could refuse its only attempt to register.
+            Moves::AfterFailedCheck => !limits_requests,
+            // Its calls fail meanwhile, and it registers again by a timer of 30 s, which can outlast the lease.
+            Moves::AfterFailedIdleCheck => false,
+            Moves::Unknown => false,
+        }
+    }
+
     /// Whether the client may be told the address of its next server.
     pub(crate) fn takes_name(self) -> bool {
         matches!(self, Moves::OncePerSignal | Moves::WhenAsked)

@@ -25,58 +25,25 @@ use std::time::{Duration, Instant};
 /// Limit on the clients that are remembered. Further ones are served and not asked, because their return would not be recognized.
 const CLIENTS_MAX: usize = 200_000;
 
-/// A client that was not seen for this time is forgotten, unless its rhythm allows a longer absence.
+/// A client that was not seen for this time has used another node. It is forgotten, so its pauses begin again.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(45);
 
-/// What it costs a client to try other nodes in vain.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Cost {
-    /// It goes on working meanwhile. The pauses stay so short that it finds a majority within 30 s, whenever one appears.
-    Low,
-    /// Its calls fail meanwhile, or it misses an update.
-    High,
-}
+const PAUSE_FIRST: Duration = Duration::from_secs(4);
 
-impl Cost {
-    /// Returns the pause after so many rounds.
-    fn pause(self, rounds: u32) -> Duration {
-        let (first, longest) = match self {
-            Cost::Low => (Duration::from_secs(4), Duration::from_secs(20)),
-            Cost::High => (Duration::from_secs(15), Duration::from_secs(300)),
-        };
-        let factor = 2_u32.saturating_pow(rounds.saturating_sub(1));
-        first.saturating_mul(factor).min(longest)
-    }
-}
+/// So short that a client finds a majority within 30 s, whenever one appears.
+const PAUSE_MAX: Duration = Duration::from_secs(20);
 
-/// How a kind of client is asked.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Rhythm {
-    pub cost: Cost,
-    /// The time from the beginning of a round to the beginning of its pause.
-    pub round: Duration,
-    /// A client that was not seen for this time has used another node, so its pauses begin again.
-    pub away_after: Duration,
-}
-
-impl Rhythm {
-    /// For a client that stays at its node until it is asked, and is asked once in a round.
-    pub const fn of(cost: Cost) -> Self {
-        Self {
-            cost,
-            round: Duration::ZERO,
-            away_after: FORGOTTEN_AFTER,
-        }
-    }
+/// Returns the pause after so many rounds.
+fn pause(rounds: u32) -> Duration {
+    let factor = 2_u32.saturating_pow(rounds.saturating_sub(1));
+    PAUSE_FIRST.saturating_mul(factor).min(PAUSE_MAX)
 }
 
 /// Where a client stands in its rounds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Turn {
-    /// The client is new, and its first round begins now.
-    First,
-    /// A further round begins now.
-    Next,
+    /// A round begins now.
+    Begins,
     /// The last round has begun at this time.
     Since(Instant),
     /// There is no room to remember the client.
@@ -99,7 +66,6 @@ struct Table {
 
 struct Client {
     seen: Instant,
-    away_after: Duration,
     last_round: Instant,
     rounds: u32,
     _room: Permit,
@@ -107,20 +73,19 @@ struct Client {
 
 impl Client {
     fn is_forgotten(&self, now: Instant) -> bool {
-        now >= self.seen + self.away_after.max(FORGOTTEN_AFTER)
+        now >= self.seen + FORGOTTEN_AFTER
     }
 
-    fn turn(&mut self, rhythm: Rhythm, now: Instant) -> Turn {
-        let was_forgotten = self.is_forgotten(now);
-        let was_away = was_forgotten || now >= self.seen + self.away_after;
-        let is_pause_over = now >= self.last_round + rhythm.round + rhythm.cost.pause(self.rounds);
+    fn turn(&mut self, now: Instant) -> Turn {
+        let was_away = self.is_forgotten(now);
+        let is_pause_over = now >= self.last_round + pause(self.rounds);
         self.seen = now;
         if !was_away && !is_pause_over {
             return Turn::Since(self.last_round);
         }
         self.rounds = if was_away { 1 } else { self.rounds.saturating_add(1) };
         self.last_round = now;
-        if was_forgotten { Turn::First } else { Turn::Next }
+        Turn::Begins
     }
 }
 
@@ -138,11 +103,11 @@ impl Rounds {
     }
 
     /// Notes that the client at `source` with this description is here, and begins its next round if that is due.
-    pub fn turn(&self, source: IpAddr, description: impl Hash, rhythm: Rhythm, now: Instant) -> Turn {
+    pub fn turn(&self, source: IpAddr, description: impl Hash, now: Instant) -> Turn {
         let key = self.hasher.hash_one((source, description));
         let mut table = self.table.lock();
         if let Some(client) = table.clients.get_mut(&key) {
-            return client.turn(rhythm, now);
+            return client.turn(now);
         }
         if table.swept.is_none_or(|swept| now >= swept + FORGOTTEN_AFTER) {
             table.clients.retain(|_, client| !client.is_forgotten(now));
@@ -153,13 +118,12 @@ impl Rounds {
         };
         let client = Client {
             seen: now,
-            away_after: rhythm.away_after,
             last_round: now,
             rounds: 1,
             _room: room,
         };
         table.clients.insert(key, client);
-        Turn::First
+        Turn::Begins
     }
 
     /// Forgets all clients, because the node has a majority.
@@ -176,40 +140,23 @@ mod tests {
     const SOURCE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
     /// Returns the seconds at which rounds begin for a client that is seen at `seconds`.
-    fn beginnings(rhythm: Rhythm, seconds: impl IntoIterator<Item = u64>) -> Vec<u64> {
+    fn beginnings(seconds: impl IntoIterator<Item = u64>) -> Vec<u64> {
         let (rounds, start) = (Rounds::new(&SourceShare::default()), Clock::system().now());
         let begins = |second: &u64| {
-            let turn = rounds.turn(SOURCE, "client", rhythm, start + Duration::from_secs(*second));
-            matches!(turn, Turn::First | Turn::Next)
+            let turn = rounds.turn(SOURCE, "client", start + Duration::from_secs(*second));
+            turn == Turn::Begins
         };
         seconds.into_iter().filter(begins).collect()
     }
 
     #[test]
     fn a_client_that_comes_back_is_asked_after_growing_pauses() {
-        assert_eq!(beginnings(Rhythm::of(Cost::Low), 0..70), [0, 4, 12, 28, 48, 68]);
-        assert_eq!(
-            beginnings(Rhythm::of(Cost::High), 0..1_100),
-            [0, 15, 45, 105, 225, 465, 765, 1_065]
-        );
-    }
-
-    #[test]
-    fn the_pause_begins_at_the_end_of_a_round() {
-        let rhythm = Rhythm {
-            round: Duration::from_secs(10),
-            ..Rhythm::of(Cost::Low)
-        };
-        assert_eq!(beginnings(rhythm, 0..40), [0, 14, 32]);
+        assert_eq!(beginnings(0..70), [0, 4, 12, 28, 48, 68]);
     }
 
     #[test]
     fn the_pauses_begin_again_for_a_client_that_has_used_another_node() {
-        let rhythm = Rhythm {
-            away_after: Duration::from_secs(8),
-            ..Rhythm::of(Cost::Low)
-        };
-        assert_eq!(beginnings(rhythm, [0, 5, 10, 15, 25, 30, 35]), [0, 5, 15, 25, 30]);
+        assert_eq!(beginnings((0..15).chain(60..75)), [0, 4, 12, 60, 64, 72]);
     }
 
     #[test]
@@ -217,12 +164,12 @@ mod tests {
         let (rounds, start) = (Rounds::with_room(2, &SourceShare::default()), Clock::system().now());
         let turn = |client, second| {
             let now = start + Duration::from_secs(second);
-            rounds.turn(SOURCE, client, Rhythm::of(Cost::High), now)
+            rounds.turn(SOURCE, client, now)
         };
-        assert_eq!([turn(1, 0), turn(2, 0)], [Turn::First, Turn::First]);
+        assert_eq!([turn(1, 0), turn(2, 0)], [Turn::Begins, Turn::Begins]);
         assert_eq!([turn(3, 1), turn(1, 1)], [Turn::Never, Turn::Since(start)]);
-        assert_eq!(turn(3, 45), Turn::First);
+        assert_eq!(turn(3, 45), Turn::Begins);
         rounds.clear();
-        assert_eq!(turn(3, 46), Turn::First);
+        assert_eq!(turn(3, 46), Turn::Begins);
     }
 }

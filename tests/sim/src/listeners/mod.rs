@@ -18,7 +18,7 @@ use muster_model::{
     Principal, ServiceSettings, ServiceSnapshot,
 };
 use muster_naming::{Beat, BeatAnswer, Context, Ending, Error, Naming};
-use muster_net::cut_off::{Cost, Rhythm, Rounds, Turn};
+use muster_net::cut_off::{Rounds, Turn};
 use muster_push::{Delivery, SendOutcome, Sink, SubscriptionInfo, SubscriptionKey, Target};
 use muster_runtime::{Clock, SourceShare, TaskKind, Tasks};
 use parking_lot::Mutex;
@@ -185,8 +185,7 @@ impl Listeners {
     }
 
     fn begins_round(&self, port: u16, now: Instant) -> bool {
-        let turn = self.rounds.turn(CLIENTS, port, Rhythm::of(Cost::Low), now);
-        matches!(turn, Turn::First | Turn::Next)
+        self.rounds.turn(CLIENTS, port, now) == Turn::Begins
     }
 
     fn end(&self, connection: ConnectionId, mut ending: Ending) {

@@ -40,13 +40,13 @@ impl Rig {
     }
 
     /// Starts a node that loses its majority now.
-    pub(super) async fn without_majority() -> Self {
+    pub(super) async fn without_majority(change: impl FnOnce(&mut Config)) -> Self {
         let clock = Clock::system();
         let parts = Parts {
             membership: Some(without_majority(clock.now(), &clock)),
             ..Parts::default()
         };
-        let rig = Self::start(parts, |_| {}).await;
+        let rig = Self::start(parts, change).await;
         rig.begin();
         rig
     }
