@@ -1,8 +1,8 @@
 //! [`Listener`] tells one client when its configurations change.
 //!
 //! A client that comes from another node can have a newer copy than this node. So a copy that differs is not reported at once, unless
-//! this node has seen the client with it before the change. The listener is *held* until a read barrier succeeds, or the node has that
-//! content. The history cannot replace the barrier: a content that this node knows as old may be the newest again, after a rollback.
+//! this node has seen the client with it before the change. The listener is *held* until a read barrier succeeds. The history
+//! cannot replace the barrier: a content that this node knows as old may be the newest again, after a rollback.
 
 use crate::listeners::{ClientCopy, ListenerInfo, Mailbox, State};
 use crate::store::resource;

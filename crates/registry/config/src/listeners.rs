@@ -64,6 +64,33 @@ pub(crate) enum State {
     Held(u64),
 }
 
+/// What this node can say about a copy without a read barrier.
+enum Verdict {
+    Current,
+    Outdated,
+    InDoubt,
+}
+
+/// Judges the copy with this MD5. `before` is its state if the listener has named the same copy before, and `is_equal` says whether it is
+/// the content that this node has.
+///
+/// Only a barrier ends a hold. A node that catches up can pass through a content that equals the copy, and then through one that was
+/// rolled back.
+fn judge(before: Option<State>, md5: &str, is_equal: bool, has_leader: bool) -> Verdict {
+    match (before, is_equal) {
+        (Some(State::Held(_)), _) => Verdict::InDoubt,
+        (Some(State::Equal | State::Told), true) => Verdict::Current,
+        // This node has had the copy, or has found it older.
+        (Some(State::Equal | State::Told), false) => Verdict::Outdated,
+        (None, true) if has_leader => Verdict::Current,
+        // The copy may be that of a rollback which this node has missed.
+        (None, true) => Verdict::InDoubt,
+        // An application that starts needs a content, also from a node without a leader.
+        (None, false) if md5.is_empty() => Verdict::Outdated,
+        (None, false) => Verdict::InDoubt,
+    }
+}
+
 /// The copy that a client names in a request.
 pub(crate) struct ClientCopy<'a> {
     pub(crate) key: &'a ConfigKey,
@@ -107,8 +134,9 @@ impl Subscription {
     /// Tells the listener of a change, unless the client has this content already, or may have a newer one.
     fn compare(&mut self, key: &ConfigKey, current: &Current) {
         match self.state {
-            State::Equal | State::Held(_) if self.has(current) => self.state = State::Equal,
+            // Also if the content equals the copy: the copy may be from a later rollback to this content.
             State::Held(_) => {}
+            State::Equal if self.has(current) => {}
             State::Equal | State::Told => {
                 self.state = State::Told;
                 self.mailbox.put(key);
@@ -161,15 +189,10 @@ impl Listeners {
             CONFIG_LISTENED.set(registry.listened as i64);
         }
         let is_equal = current().md5_of(client) == md5;
-        let state = match of_same_copy {
-            // The copy may be that of a rollback which this node has missed. The node would report the content that was rolled back,
-            // while it catches up.
-            Some(State::Held(_)) | None if is_equal && !has_leader => State::Held(barrier()),
-            _ if is_equal => State::Equal,
-            // This node has had the copy, or has found it older.
-            Some(State::Equal | State::Told) => State::Told,
-            _ if md5.is_empty() => State::Told,
-            Some(State::Held(_)) | None => State::Held(barrier()),
+        let state = match judge(of_same_copy, md5, is_equal, has_leader) {
+            Verdict::Current => State::Equal,
+            Verdict::Outdated => State::Told,
+            Verdict::InDoubt => State::Held(barrier()),
         };
         let listened = Subscription {
             client: Arc::clone(client),

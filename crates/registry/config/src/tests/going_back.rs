@@ -65,6 +65,7 @@ async fn a_held_listener_is_not_told_of_the_versions_on_the_way_to_its_copy() {
         assert!(!is_told(&listener).await, "{content}");
     }
     apply(&rig, "four").await;
+    rig.bed.set_leader(true);
     assert!(is_told(&listener).await);
 }
 
@@ -79,7 +80,30 @@ async fn a_node_that_has_missed_a_change_and_its_rollback_reports_neither_while_
         assert!(!is_told(&listener).await, "{content}");
     }
     apply(&rig, "better").await;
+    rig.bed.set_leader(true);
     assert!(is_told(&listener).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hold_does_not_end_when_the_node_passes_through_the_copy_on_its_way_to_a_rollback() {
+    for names_it_again in [false, true] {
+        let rig = node_with(&["old"]).await;
+        let listener = rig.store.listener();
+        rig.bed.set_leader(false);
+        assert!(!is_reported(&rig, &listener, "a", "good").await);
+        rig.bed.set_leader(true);
+        for content in ["good", "bad", "good"] {
+            apply(&rig, content).await;
+            if names_it_again {
+                assert!(!is_reported(&rig, &listener, "a", "good").await, "{content}");
+            }
+            assert!(!is_told(&listener).await, "{content}");
+        }
+        rig.bed.refuse_writes(None);
+        assert!(!is_told(&listener).await, "the barrier confirms the copy");
+        apply(&rig, "better").await;
+        assert!(is_told(&listener).await);
+    }
 }
 
 #[tokio::test(start_paused = true)]
