@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 9664d30cf08d6ef1
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 111393e6c1343b95
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
