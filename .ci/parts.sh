@@ -121,6 +121,7 @@ part_clients() {
   step loopback cargo xtask compat node java go --only steps --listen 127.0.0.1
   # The step clients has installed the libraries of these examples.
   step examples .ci/isolate tests/tutorial/clients.py "$muster"
+  step moves tests/compat/moves/run.py "$muster"
 }
 
 part_logins() {

@@ -1,0 +1,213 @@
+#!/usr/bin/env python3
+"""Real clients follow the majority when their node is cut off, and lose no registration when they move.
+
+    run.py MUSTER [partition] [race] [--rounds N]
+
+It needs root for a network namespace, nft, JDK 17, Maven and Go.
+
+A program is started as `PROGRAM SERVERS PORT`. It registers its port in the service `shop`, and listens to the configuration `color`.
+It prints `value color CONTENT` for each change, and `error TEXT` for each call that fails. It prints `done` after each command:
+
+    start       only tells that the program runs
+    call        makes a call five times a second from now on
+    burst       registers new services without a pause
+    rest        ends that, and prints `value tried COUNT`
+    clear       deregisters those services
+"""
+
+import argparse
+import ctypes
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+from collections import defaultdict
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("testkit", "compat/migration")]
+from programs import CACHE, Judge, Program
+from sides import COMPAT, servers
+from testkit import Server, call, eventually, node_arguments, send
+
+HERE, FOLDER = Path(__file__).resolve().parent, CACHE / "moves"
+PORTS = [18848, 18858, 18868]
+ADDRESSES = [f"127.0.0.1:{port}" for port in PORTS]
+# All nodes have one IP address, so the rules of the firewall know the packets of the third node by its group.
+THIRD_GROUP = 4003
+PARTITION_SECONDS = 50
+FOLLOWS_WITHIN_SECONDS = 30
+
+
+def install() -> None:
+    for name in ("java2", "go2"):
+        servers.install(name)
+    shutil.rmtree(FOLDER, ignore_errors=True)
+    FOLDER.mkdir(parents=True)
+    subprocess.run(["javac", "-proc:none", "-cp", CACHE / "java2/2.0.4/lib/*", "-d", FOLDER, HERE / "App.java"], check=True)
+    settings = {"GOPATH": str(CACHE / "go"), "GOFLAGS": "-mod=readonly -modcacherw", "GOTOOLCHAIN": "local"}
+    subprocess.run(["go", "build", "-o", FOLDER / "go-app", "./moves"], cwd=COMPAT / "go2", env=os.environ | settings, check=True)
+
+
+def command(kind: str) -> list[Any]:
+    if kind == "go":
+        return [FOLDER / "go-app"]
+    java = ["java", *servers.JAVA_OPTIONS, "-Duser.home=.", "-Dcom.alibaba.nacos.client.naming.local.ip=127.0.0.1", "-cp"]
+    return [*java, f"{FOLDER}:{CACHE}/java2/{kind.removeprefix('java-')}/lib/*", "App"]
+
+
+def firewall(*rules: str) -> None:
+    """Replaces the rules of the namespace."""
+    lines = ["flush ruleset", "table inet test {", "chain output {", "type filter hook output priority 0;", *rules, "}", "}", ""]
+    subprocess.run(["nft", "-f", "-"], input="\n".join(lines), text=True, check=True)
+
+
+def ask(node: int, path: str) -> Any:
+    return json.loads(call(ADDRESSES[node], f"/nacos{path}"))
+
+
+def listed(node: int) -> dict[int, bool]:
+    """Returns the ports of the programs that a node lists, and whether each is healthy."""
+    page = ask(node, "/v3/admin/ns/instance/list?serviceName=shop")
+    return {host["port"]: host["healthy"] for host in page["data"]}
+
+
+def publish(content: str) -> bool:
+    return send(PORTS[0], "POST", f"/nacos/v1/cs/configs?dataId=color&group=G&content={content}").status == 200
+
+
+class Scene:
+    def __init__(self, muster: Path, name: str, stack: ExitStack) -> None:
+        self.folder, self.stack, self.judge = FOLDER / name, stack, Judge()
+        self.programs: dict[int, Program] = {}
+        firewall()
+        nodes = []
+        for port, address in zip(PORTS, ADDRESSES, strict=True):
+            group = ["setpriv", f"--regid={THIRD_GROUP}", "--clear-groups"] if port == PORTS[2] else []
+            nodes.append(Server([*group, muster, *node_arguments(address, "data", members=ADDRESSES)], port, self.folder / str(port)))
+            stack.callback(nodes[-1].kill)
+        for node in nodes:
+            node.wait()
+        eventually("the configuration is published", lambda: publish("red"))
+
+    def start(self, kind: str, addresses: list[str]) -> int:
+        """Starts a program, and returns the port that it registers."""
+        port = len(self.programs) + 1
+        name = f"{kind}-{port}"
+        program = Program(name, [*command(kind), ",".join(addresses), str(port)], "", self.judge, False, self.folder / name)
+        self.stack.callback(program.kill)
+        program.tell("start")
+        self.programs[port] = program
+        return port
+
+    def partition(self) -> None:
+        """One program of each kind knows all nodes, and one only the third. All begin at the third node, which is then cut off."""
+        others = ", ".join(str(port + offset) for port in PORTS[:2] for offset in (0, 1000))
+        firewall(f"tcp dport {{ {others} }} reject with tcp reset")
+        kinds = ["java-2.4.3", "go"]
+        free = [self.start(kind, ADDRESSES) for kind in kinds]
+        bound = [self.start(kind, ADDRESSES[2:]) for kind in kinds]
+        eventually("all have the configuration", lambda: all(it.values.get("color") == "red" for it in self.programs.values()))
+        firewall()
+        eventually("all are listed", lambda: all(len(listed(node)) == len(self.programs) for node in range(3)))
+        for port in bound:
+            self.programs[port].tell("call")
+        self.judge.faults.clear()
+
+        first, second, third = (port + 1001 for port in PORTS)
+        firewall(f"tcp dport {third} drop", f"tcp sport {third} drop", f"meta skgid {THIRD_GROUP} tcp dport {{ {first}, {second} }} drop")
+        began = time.monotonic()
+        eventually("the majority takes a change", lambda: publish("green"))
+        followed: dict[int, float] = {}
+        absent: dict[int, list[float]] = defaultdict(list)
+        while (seconds := time.monotonic() - began) < PARTITION_SECONDS:
+            at_majority, at_minority = listed(0), listed(2)
+            for port, program in self.programs.items():
+                if program.values["color"] == "green":
+                    followed.setdefault(port, seconds)
+                if not (at_majority if port in free else at_minority).get(port):
+                    absent[port].append(seconds)
+            time.sleep(0.25)
+
+        for port, program in self.programs.items():
+            change = f"has the change after {followed[port]:.1f} s" if port in followed else "has stayed"
+            gap = f"missing or unhealthy from {absent[port][0]:.1f} to {absent[port][-1]:.1f} s" if absent[port] else "always listed"
+            print(f"    {program.name}: {change}, {gap}", flush=True)
+        assert all(followed.get(port, PARTITION_SECONDS) <= FOLLOWS_WITHIN_SECONDS for port in free), "a client has not followed"
+        assert all(at_majority.get(port) for port in free), f"in the end, the majority lists {at_majority}"
+        assert not any(absent.values()), "a living instance was missing"
+        assert not self.judge.faults, self.judge.faults
+
+    def race(self, rounds: int) -> None:
+        """The programs register while they are moved. Afterwards their new connections must have all registrations."""
+        for kind in ("java-2.0.4", "java-2.4.3", "java-3", "go"):
+            self.start(kind, ADDRESSES)
+        moves, lost = 0, 0
+        for _ in range(rounds):
+            for program in self.programs.values():
+                self.move_during_burst(program)
+                moves += 1
+            tried = sum(int(program.values["tried"]) + 1 for program in self.programs.values())
+            deadline = time.monotonic() + 10
+            while (found := sum(map(len, publishers().values()))) < tried and time.monotonic() < deadline:
+                time.sleep(0.25)
+            lost += tried - found
+            for program in self.programs.values():
+                program.tell("clear")
+        print(f"    {moves} moves, {lost} registrations lost, {self.judge.faults.total()} calls failed {dict(self.judge.faults)}", flush=True)
+        assert lost == 0
+
+    def move_during_burst(self, program: Program) -> None:
+        port = next(port for port, it in self.programs.items() if it is program)
+        node, name = next(place for place, ports in publishers().items() if port in ports)
+        program.tell("burst")
+        call(ADDRESSES[node], f"/nacos/v2/core/loader/reloadClient?connectionId={name}")
+        eventually(f"{program.name} has moved", lambda: name not in ask(node, "/v2/core/loader/current"), pause_s=0.02)
+        program.tell("rest")
+
+
+def publishers() -> dict[tuple[int, str], list[int]]:
+    """Returns the port of each registration, by node and name of the connection."""
+    found = {}
+    for node in range(3):
+        for name in ask(node, "/v2/core/loader/current"):
+            published = ask(node, f"/v2/ns/client/publish/list?clientId={name}")["data"]
+            found[node, name] = [it["registeredInstance"]["port"] for it in published]
+    return found
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("muster", type=Path, help="the program")
+    parser.add_argument("scenes", nargs="*", default=["partition", "race"], help="partition, race or both")
+    parser.add_argument("--rounds", type=int, default=10, help="how often each program of the scene race is moved")
+    given = parser.parse_args()
+    if unknown := set(given.scenes) - {"partition", "race"}:
+        parser.error(f"no scene is called {unknown.pop()}")
+    install()
+    print(f"the logs are in {FOLDER}", flush=True)
+    enter_new_network()
+    for name in given.scenes:
+        with ExitStack() as stack:
+            scene = Scene(given.muster.resolve(), name, stack)
+            if name == "partition":
+                scene.partition()
+            else:
+                scene.race(given.rounds)
+            print(f"ok  {name}", flush=True)
+
+
+def enter_new_network() -> None:
+    """From now on, this process and its children have only loopback, and a firewall of their own."""
+    new_network = 0x40000000
+    if ctypes.CDLL(None, use_errno=True).unshare(new_network) != 0:
+        raise OSError(ctypes.get_errno(), "cannot make a network namespace")
+    os.environ["PATH"] += ":/usr/sbin:/sbin"
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+
+
+if __name__ == "__main__":
+    main()
