@@ -6,11 +6,13 @@ import subprocess
 import textwrap
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
-from applications import DUBBO, EUREKA, HERE, SPRING, Caller, Provider, Stack, compile_sources
+from applications import DUBBO, EUREKA, SPRING, Caller, Provider, Stack, compile_sources
 from testkit import Case, kill, node_arguments
 
 MUSTER = os.environ["MUSTER"]
+MANUAL = Path(__file__).resolve().parents[2] / "docs/drains.md"
 NODE_IPS = ["127.0.1.1", "127.0.1.2", "127.0.1.3"]
 NODES = [f"{ip}:8848" for ip in NODE_IPS]
 # For the calls that are under way when the hook ends.
@@ -18,7 +20,7 @@ FINISH_SECONDS = 2
 
 
 def documented_hook() -> str:
-    script = re.search(r"- -c\n +- \|\n(.*?)```", (HERE / "../../docs/drains.md").read_text(), re.DOTALL)
+    script = re.search(r"- -c\n +- \|\n(.*?)```", MANUAL.read_text(), re.DOTALL)
     assert script, "the manual has no hook"
     return textwrap.dedent(script[1])
 
