@@ -115,9 +115,10 @@ async fn a_node_that_is_cut_off_leads_no_listener_back() {
         .post_form(&address, "/nacos/v1/cs/configs/listener", &form)
         .await;
     assert_eq!(polled.unwrap().ok().unwrap().body.trim(), "");
-    for md5 in ["", &older] {
+    // A copy that the node knows as old may be the newest one, after a rollback that the node has missed.
+    for (md5, expected) in [("", true), (&*older, false)] {
         let other = GrpcClient::connect(&stale).await.unwrap();
-        assert!(is_reported(&other, "a", md5).await, "{md5:?}");
+        assert_eq!(is_reported(&other, "a", md5).await, expected, "{md5:?}");
     }
 
     publish(&current, "a", "5").await;
