@@ -206,7 +206,8 @@ test('who has not confirmed the new list is named, and the instance can be enabl
   await once(silent, 'listening')
   const udpPort = silent.address().port
   const list = `/nacos/v1/ns/instance/list?serviceName=prices&clientIP=127.0.0.1&udpPort=${udpPort}`
-  const ask = () => fetch(`http://127.0.0.1:${port}${list}`, { headers: { 'User-Agent': 'Nacos-Java-Client:v1.4.6' } })
+  // With Java's client, the drain would also wait for the cache of a load balancer.
+  const ask = () => fetch(`http://127.0.0.1:${port}${list}`, { headers: { 'User-Agent': 'Nacos-Go-Client:v1.1.4' } })
   assert.equal((await ask()).status, 200)
   const tab = await open(t, 'service?name=prices')
   await tab.getByRole('link', { name: 'Disable…' }).first().click()
