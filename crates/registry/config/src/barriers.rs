@@ -47,9 +47,18 @@ impl Barrier {
 }
 
 impl Barriers {
+    /// The number of the first barrier that begins after this call.
+    pub(crate) fn next_number(&self) -> u64 {
+        self.begun.load(Ordering::SeqCst) + 1
+    }
+
     pub(crate) fn request(&self) -> Barrier {
+        self.request_number(self.next_number())
+    }
+
+    /// Requests a barrier for an earlier result of [`Barriers::next_number`]. It may have succeeded already.
+    pub(crate) fn request_number(&self, number: u64) -> Barrier {
         let passed = self.passed.subscribe();
-        let number = self.begun.load(Ordering::SeqCst) + 1;
         self.wanted.fetch_max(number, Ordering::SeqCst);
         self.asked.notify_one();
         Barrier { number, passed }

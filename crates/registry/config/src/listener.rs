@@ -2,7 +2,8 @@
 //!
 //! A client that comes from another node can have a newer copy than this node. So a copy that differs is not reported at once, unless
 //! this node has seen the client with it before the change. The listener is *held* until a read barrier succeeds. The history
-//! cannot replace the barrier: a content that this node knows as old may be the newest again, after a rollback.
+//! cannot replace the barrier: a content that this node knows as old may be the newest again, after a rollback. For the same
+//! reason, a copy that equals the node's content needs a barrier before its first change is reported.
 
 use crate::listeners::{ClientCopy, ListenerInfo, Mailbox, State};
 use crate::store::resource;
@@ -70,7 +71,7 @@ impl Listener {
             listener: self,
             barrier: None,
         };
-        let has_leader = self.store.persistent().has_leader();
+        let next_barrier = self.store.barriers().next_number();
         for config in configs {
             let (key, md5) = parts(config);
             if let Err(error) = self.store.check_read(context, resource(key)) {
@@ -82,10 +83,10 @@ impl Listener {
                 key,
                 client,
                 md5,
-                has_leader,
+                next_barrier,
             };
             match self.add(named, &mut doubts.barrier)? {
-                State::Equal => {}
+                State::Equal | State::Unconfirmed(_) => {}
                 state => differing.push((config, state)),
             }
         }
@@ -137,6 +138,14 @@ impl Listener {
         self.store.listeners().release(key, self.id, passed, current)
     }
 
+    /// Lets [`Listener::changed`] wait for `barrier`. A newer barrier stands for all older ones.
+    fn await_barrier(&self, barrier: Barrier) {
+        let mut awaited = self.awaited.lock();
+        if awaited.as_ref().is_none_or(|awaited| awaited.number < barrier.number) {
+            *awaited = Some(barrier);
+        }
+    }
+
     /// Waits for `barrier`, and reports the held configurations that differ then.
     async fn release_after(&self, mut barrier: Barrier) {
         let passed = tokio::select! {
@@ -185,6 +194,9 @@ impl Listener {
             if !changed.is_empty() {
                 return changed;
             }
+            if let Some(number) = self.mailbox.take_needed_barrier() {
+                self.await_barrier(self.store.barriers().request_number(number));
+            }
             let awaited = self.awaited.lock().clone();
             match awaited {
                 Some(barrier) => Box::pin(self.release_after(barrier)).await,
@@ -212,10 +224,7 @@ struct PendingBarrier<'a> {
 impl Drop for PendingBarrier<'_> {
     fn drop(&mut self) {
         if let Some(barrier) = self.barrier.take() {
-            let mut awaited = self.listener.awaited.lock();
-            if awaited.as_ref().is_none_or(|awaited| awaited.number < barrier.number) {
-                *awaited = Some(barrier);
-            }
+            self.listener.await_barrier(barrier);
             self.listener.mailbox.wake();
         }
     }

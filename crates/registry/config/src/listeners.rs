@@ -58,6 +58,9 @@ struct Subscription {
 pub(crate) enum State {
     /// It is the content that this node has.
     Equal,
+    /// It equals the content of this node, but may come from a later rollback to that content. The first change holds the listener until
+    /// the read barrier with this number has succeeded. So a long poll without a change costs no barrier.
+    Unconfirmed(u64),
     /// The client was told of a change since it has last named its copy. It may have any copy that this node has served.
     Told,
     /// It may be newer. The client is told nothing until the read barrier with this number has succeeded.
@@ -67,6 +70,7 @@ pub(crate) enum State {
 /// What this node can say about a copy without a read barrier.
 enum Verdict {
     Current,
+    LooksCurrent,
     Outdated,
     InDoubt,
 }
@@ -76,18 +80,17 @@ enum Verdict {
 ///
 /// Only a barrier ends a hold. A node that catches up can pass through a content that equals the copy, and then through one that was
 /// rolled back.
-fn judge(before: Option<State>, md5: &str, is_equal: bool, has_leader: bool) -> Verdict {
+fn judge(before: Option<State>, md5: &str, is_equal: bool) -> Verdict {
     match (before, is_equal) {
         (Some(State::Held(_)), _) => Verdict::InDoubt,
         (Some(State::Equal | State::Told), true) => Verdict::Current,
         // This node has had the copy, or has found it older.
         (Some(State::Equal | State::Told), false) => Verdict::Outdated,
-        (None, true) if has_leader => Verdict::Current,
         // The copy may be that of a rollback which this node has missed.
-        (None, true) => Verdict::InDoubt,
+        (None | Some(State::Unconfirmed(_)), true) => Verdict::LooksCurrent,
         // An application that starts needs a content, also from a node without a leader.
         (None, false) if md5.is_empty() => Verdict::Outdated,
-        (None, false) => Verdict::InDoubt,
+        (None | Some(State::Unconfirmed(_)), false) => Verdict::InDoubt,
     }
 }
 
@@ -96,14 +99,16 @@ pub(crate) struct ClientCopy<'a> {
     pub(crate) key: &'a ConfigKey,
     pub(crate) client: &'a Arc<Client>,
     pub(crate) md5: &'a str,
-    /// Whether the node knows a leader when the request arrives.
-    pub(crate) has_leader: bool,
+    /// The number of the first read barrier that begins after the request has arrived.
+    pub(crate) next_barrier: u64,
 }
 
 /// What a listener has not been told yet.
 #[derive(Default)]
 pub(crate) struct Mailbox {
     changed: Mutex<BTreeSet<ConfigKey>>,
+    /// The number of the newest read barrier that a change has made necessary, until the listener requests it.
+    needed_barrier: Mutex<Option<u64>>,
     filled: Notify,
 }
 
@@ -115,6 +120,16 @@ impl Mailbox {
 
     pub(crate) fn take(&self) -> BTreeSet<ConfigKey> {
         std::mem::take(&mut *self.changed.lock())
+    }
+
+    fn need_barrier(&self, number: u64) {
+        let mut needed = self.needed_barrier.lock();
+        *needed = (*needed).max(Some(number));
+        self.wake();
+    }
+
+    pub(crate) fn take_needed_barrier(&self) -> Option<u64> {
+        self.needed_barrier.lock().take()
     }
 
     pub(crate) fn wake(&self) {
@@ -136,7 +151,11 @@ impl Subscription {
         match self.state {
             // Also if the content equals the copy: the copy may be from a later rollback to this content.
             State::Held(_) => {}
-            State::Equal if self.has(current) => {}
+            State::Equal | State::Unconfirmed(_) if self.has(current) => {}
+            State::Unconfirmed(barrier) => {
+                self.state = State::Held(barrier);
+                self.mailbox.need_barrier(barrier);
+            }
             State::Equal | State::Told => {
                 self.state = State::Told;
                 self.mailbox.put(key);
@@ -170,7 +189,7 @@ impl Listeners {
             key,
             client,
             md5,
-            has_leader,
+            next_barrier,
         } = named;
         let mut registry = self.0.lock();
         let is_full = registry.listened >= listened_max;
@@ -189,8 +208,9 @@ impl Listeners {
             CONFIG_LISTENED.set(registry.listened as i64);
         }
         let is_equal = current().md5_of(client) == md5;
-        let state = match judge(of_same_copy, md5, is_equal, has_leader) {
+        let state = match judge(of_same_copy, md5, is_equal) {
             Verdict::Current => State::Equal,
+            Verdict::LooksCurrent => State::Unconfirmed(next_barrier),
             Verdict::Outdated => State::Told,
             Verdict::InDoubt => State::Held(barrier()),
         };
@@ -212,7 +232,7 @@ impl Listeners {
     /// tell the client of a change.
     pub(crate) fn release(&self, key: &ConfigKey, id: u64, passed: u64, current: impl FnOnce() -> Current) -> bool {
         if let Some(listened) = self.0.lock().get_mut(key, id)
-            && let State::Held(barrier) = listened.state
+            && let State::Held(barrier) | State::Unconfirmed(barrier) = listened.state
             && barrier <= passed
         {
             let differs = !listened.has(&current());

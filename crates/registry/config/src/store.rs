@@ -129,6 +129,10 @@ impl Store {
         self.inner.barriers.request()
     }
 
+    pub(crate) fn barriers(&self) -> &Barriers {
+        &self.inner.barriers
+    }
+
     #[cfg(test)]
     pub(crate) fn barriers_begun(&self) -> u64 {
         self.inner.barriers.begun()

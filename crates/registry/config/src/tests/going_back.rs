@@ -71,17 +71,20 @@ async fn a_held_listener_is_not_told_of_the_versions_on_the_way_to_its_copy() {
 
 #[tokio::test(start_paused = true)]
 async fn a_node_that_has_missed_a_change_and_its_rollback_reports_neither_while_it_catches_up() {
-    let rig = node_with(&["good"]).await;
-    let listener = rig.store.listener();
-    rig.bed.set_leader(false);
-    assert!(!is_reported(&rig, &listener, "a", "good").await);
-    for content in ["bad", "good"] {
-        apply(&rig, content).await;
-        assert!(!is_told(&listener).await, "{content}");
+    for knows_a_leader in [true, false] {
+        let rig = node_with(&["good"]).await;
+        let listener = rig.store.listener();
+        rig.bed.set_leader(knows_a_leader);
+        rig.bed.refuse_writes(Some(NOT_CONFIRMED));
+        assert!(!is_reported(&rig, &listener, "a", "good").await);
+        for content in ["bad", "good"] {
+            apply(&rig, content).await;
+            assert!(!is_told(&listener).await, "{content}");
+        }
+        apply(&rig, "better").await;
+        rig.bed.set_leader(true);
+        assert!(is_told(&listener).await);
     }
-    apply(&rig, "better").await;
-    rig.bed.set_leader(true);
-    assert!(is_told(&listener).await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -164,10 +167,12 @@ async fn barriers_are_shared_and_run_only_while_a_copy_is_in_doubt() {
     let rig = node_with(&["one"]).await;
     let (listener, other) = (rig.store.listener(), rig.store.listener());
     assert!(!is_reported(&rig, &listener, "a", "one").await);
+    assert!(!is_told(&listener).await);
+    assert_eq!(rig.store.barriers_begun(), 0);
     rig.publish("a", "two", None).await.unwrap();
     assert!(is_told(&listener).await);
     assert!(is_reported(&rig, &listener, "a", "one").await);
-    assert_eq!(rig.store.barriers_begun(), 0);
+    assert_eq!(rig.store.barriers_begun(), 1, "the first change needs one");
 
     let both = tokio::join!(
         is_reported(&rig, &listener, "a", "x"),
@@ -175,7 +180,7 @@ async fn barriers_are_shared_and_run_only_while_a_copy_is_in_doubt() {
     );
     assert_eq!(both, (true, true));
     assert!(!is_told(&listener).await, "the answer has told it");
-    assert_eq!(rig.store.barriers_begun(), 1);
+    assert_eq!(rig.store.barriers_begun(), 2);
 
     rig.bed.set_leader(false);
     assert!(!is_reported(&rig, &other, "a", "z").await && !is_told(&other).await);
