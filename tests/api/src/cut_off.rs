@@ -1,4 +1,4 @@
-//! A node without a majority tells load balancers so, and goes on serving its HTTP clients.
+//! A node without a majority tells load balancers so, asks its HTTP clients to try other nodes, and serves those that stay.
 
 use super::rig::{JAVA, Rig};
 use muster_model::Kind;
@@ -17,15 +17,90 @@ async fn load_balancers_learn_of_a_lost_majority_before_clients_are_asked() {
     assert_eq!(rig.get_root("/health/ready").await.status, 200);
 }
 
-/// A client with a single address would report a refusal to its application.
+const BEAT: &str = "/v1/ns/instance/beat?serviceName=orders&ip=10.0.0.1&port=80";
+const SUBSCRIBE: &str = "/v1/ns/instance/list?serviceName=orders&udpPort=9&clientIP=127.0.0.1";
+
+async fn cut_off() -> Rig {
+    Rig::without_majority(Duration::from_secs(7)).await
+}
+
 #[tokio::test]
-async fn a_node_that_is_cut_off_answers_beats_and_polls() {
-    let rig = Rig::without_majority(Duration::from_secs(7)).await;
-    assert!(rig.bed.naming.is_cut_off());
+async fn a_refused_beat_takes_effect_and_closes_its_connection() {
+    let rig = cut_off().await;
+    let full = "/v1/ns/instance/beat?serviceName=orders&beat=%7B%22ip%22:%2210.0.0.1%22,%22port%22:80%7D";
+    let refused = rig.call_as(JAVA, "PUT", full).await;
+    assert_eq!((refused.status, refused.header("connection")), (503, Some("close")));
+    assert_eq!(rig.listed("orders").await.len(), 1);
+}
+
+#[tokio::test]
+async fn a_client_always_learns_that_it_must_register_again() {
+    let rig = cut_off().await;
+    assert_eq!(rig.call_as(JAVA, "PUT", BEAT).await.json()["code"], 20_404);
+    assert_eq!(eureka(&rig, "PUT", "ORDERS/one?lastDirtyTimestamp=1", "").await, 404);
+}
+
+#[tokio::test]
+async fn no_call_that_an_application_waits_for_is_refused() {
+    let rig = cut_off().await;
     rig.register("orders", "10.0.0.1:80", Kind::Ephemeral).await;
-    let beat = "/v1/ns/instance/beat?serviceName=orders&ip=10.0.0.1&port=80";
-    assert_eq!(rig.call_as(JAVA, "PUT", beat).await.status, 200);
-    let poll = rig.form("POST", "/v1/cs/configs/listener", "Listening-Configs=a%02G%02%01");
-    assert_eq!(poll.await.status, 200);
-    assert_eq!(rig.get_root("/eureka/apps/delta").await.status, 200);
+    for (agent, method, path) in [
+        (JAVA, "POST", "/v1/ns/instance?serviceName=orders&ip=10.0.0.2&port=80"),
+        (JAVA, "GET", "/v1/ns/instance/list?serviceName=orders&udpPort=0"),
+        (JAVA, "GET", SUBSCRIBE),
+        (JAVA, "DELETE", "/v1/ns/instance?serviceName=orders&ip=10.0.0.2&port=80"),
+        ("curl/8.5.0", "PUT", BEAT),
+        ("Nacos-Python-Client:v1.0.0", "PUT", BEAT),
+    ] {
+        assert_eq!(
+            rig.call_as(agent, method, path).await.status,
+            200,
+            "{agent} {method} {path}"
+        );
+    }
+    let comparison = rig.form("POST", "/v1/cs/configs/listener", "Listening-Configs=a%02G%02%01");
+    assert_eq!(comparison.await.status, 200);
+    assert_eq!(rig.get_root("/eureka/apps").await.status, 200);
+}
+
+#[tokio::test]
+async fn a_subscriber_gets_each_list_of_a_node_that_is_cut_off_once() {
+    let rig = cut_off().await;
+    for address in ["10.0.0.1:80", "10.0.0.2:80"] {
+        rig.register("orders", address, Kind::Ephemeral).await;
+        for status in [200, 304] {
+            assert_eq!(rig.call_as(JAVA, "GET", SUBSCRIBE).await.status, status);
+            tokio::time::pause();
+            tokio::time::advance(Duration::from_secs(3)).await;
+            tokio::time::resume();
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_long_poll_without_a_change_is_sent_on() {
+    let rig = cut_off().await;
+    let poll = b"POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01 HTTP/1.1\r\nHost: h\r\n\
+        Long-Pulling-Timeout: 30000\r\nContent-Length: 0\r\n\r\n";
+    assert_eq!(rig.raw(poll).await.status, 503);
+}
+
+#[tokio::test]
+async fn libraries_of_eureka_are_sent_on_and_scripts_are_not() {
+    let rig = cut_off().await;
+    let instance = r#"{"instance":{"instanceId":"one","app":"ORDERS","hostName":"10.0.0.1","ipAddr":"10.0.0.1",
+        "status":"UP","port":{"$":80,"@enabled":"true"},"dataCenterInfo":{"name":"MyOwn"}}}"#;
+    assert_eq!(eureka(&rig, "POST", "ORDERS", instance).await, 204);
+    assert_eq!(eureka(&rig, "PUT", "ORDERS/one", "").await, 200);
+    assert_eq!(eureka(&rig, "PUT", "ORDERS/one?lastDirtyTimestamp=1", "").await, 503);
+    assert_eq!(eureka(&rig, "GET", "delta", "").await, 503);
+}
+
+async fn eureka(rig: &Rig, method: &str, path: &str, body: &str) -> u16 {
+    let headers = format!(
+        "Host: h\r\nContent-Type: application/json\r\nContent-Length: {}",
+        body.len()
+    );
+    let request = format!("{method} /eureka/apps/{path} HTTP/1.1\r\n{headers}\r\n\r\n{body}");
+    rig.raw(request.as_bytes()).await.status
 }

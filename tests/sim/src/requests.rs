@@ -133,6 +133,8 @@ pub enum Reply {
     Broken,
     /// 503: the node does not serve clients now. Nothing was changed.
     NotReady,
+    /// The node is cut off. It has renewed the lease.
+    TryOthers,
     /// Nothing was changed, for this reason.
     Refused(String),
     /// The outcome is unknown.
@@ -153,6 +155,7 @@ impl Reply {
             Reply::Config(_) => "config",
             Reply::Broken => "broken",
             Reply::NotReady => "not ready",
+            Reply::TryOthers => "try others",
             Reply::Refused(_) => "refused",
             Reply::OutcomeUnknown(_) => "outcome unknown",
             Reply::NoListener => "no listener",

@@ -102,7 +102,7 @@ fn an_address_stays_listed_while_other_replicas_behind_it_come_and_go() {
 
 #[test]
 #[ignore = "slow: a further seed"]
-fn the_connected_clients_of_a_minority_are_served_by_the_majority_within_thirty_seconds() {
+fn the_clients_of_a_minority_are_served_by_the_majority_within_thirty_seconds() {
     run(1, "minority", FULL);
     run(2, "minority", FULL);
 }

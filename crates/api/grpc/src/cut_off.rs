@@ -3,7 +3,8 @@
 //! The connection is served as before, and so is the next one if the client comes back. Its instances get a lease for the time between.
 
 use crate::connection::Connection;
-use muster_net::cut_off::{Rounds, Turn};
+use crate::setup::Moves;
+use muster_net::cut_off::{Pace, Rounds};
 use muster_runtime::SourceShare;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -14,10 +15,18 @@ const SETTLING: Duration = Duration::from_secs(5);
 /// The clients of a round are asked within so many seconds, so that they do not all arrive at the other nodes at once.
 const SPREAD_S: u64 = 3;
 
+/// After a move, Python subscribes again by a timer of 30 s, and gets no pushes until then. So a client that comes back is soon left alone.
+const PYTHON_PACE: Pace = Pace {
+    pause_first: Duration::from_secs(15),
+    pause_max: Duration::from_secs(300),
+    ..Pace::QUICK
+};
+
 /// The gRPC clients of a node that may be cut off.
 pub(crate) struct CutOff {
     is_cut_off: AtomicBool,
     rounds: Rounds,
+    python_rounds: Rounds,
     limits_requests: bool,
 }
 
@@ -25,7 +34,8 @@ impl CutOff {
     pub(crate) fn new(share: &SourceShare) -> Self {
         Self {
             is_cut_off: AtomicBool::new(false),
-            rounds: Rounds::new(share),
+            rounds: Rounds::new(Pace::QUICK, share),
+            python_rounds: Rounds::new(PYTHON_PACE, share),
             limits_requests: share.requests_per_second_max > 0,
         }
     }
@@ -33,28 +43,32 @@ impl CutOff {
     /// Notes whether the node is cut off.
     pub(crate) fn set(&self, is_cut_off: bool) {
         match (self.is_cut_off.swap(is_cut_off, Ordering::Relaxed), is_cut_off) {
-            (false, true) => tracing::warn!("this node reaches no majority: it asks gRPC clients to try other nodes"),
-            (true, false) => self.rounds.clear(),
+            (false, true) => tracing::warn!("this node reaches no majority: it asks its clients to try other nodes"),
+            (true, false) => {
+                self.rounds.clear();
+                self.python_rounds.clear();
+            }
             _ => {}
         }
     }
 
     /// Asks the client once in each of its rounds. Call it every second while the node is cut off.
     pub(crate) fn ask(&self, connection: &Connection, now: Instant) {
-        if !connection.moves().is_safe(self.limits_requests) {
-            // The other nodes may be down, and then the client would be harmed for nothing.
-            return;
-        }
+        let rounds = match connection.moves() {
+            Moves::AfterFailedIdleCheck => &self.python_rounds,
+            moves if moves.is_safe(self.limits_requests) => &self.rounds,
+            // The client could lose its registrations for good, and the other nodes may be down.
+            _ => return,
+        };
         if now < connection.opened + SETTLING {
             return;
         }
         let Some(info) = connection.info() else { return };
         let description = (info.client_ip, info.version, info.labels);
-        let began = match self.rounds.turn(connection.peer.ip(), description, now) {
-            Turn::Begins => now,
-            Turn::Since(began) => began,
-            Turn::Never => return,
+        let Some(round) = rounds.visit(connection.peer.ip(), description, now) else {
+            return;
         };
+        let began = round.began;
         let has_come_back = connection.opened >= began;
         let is_due = now >= began + Duration::from_secs(connection.id.0 % SPREAD_S);
         if is_due && !has_come_back {

@@ -77,9 +77,13 @@ pub(crate) struct Departure {
 }
 
 impl Departure {
+    fn must_leave(&self) -> bool {
+        self.is_dismissed || self.unready_since.is_some()
+    }
+
     /// Notes that the client must use another node. Returns whether to send the request to move.
     pub(crate) fn dismiss(&mut self, moves: Moves, now: Instant) -> bool {
-        let was_told = self.is_dismissed || self.unready_since.is_some();
+        let was_told = self.must_leave();
         self.is_dismissed = true;
         !was_told && self.request(moves, now)
     }
@@ -87,8 +91,7 @@ impl Departure {
     /// Notes that the client should move, although it may stay. Returns whether to send the request to move. `is_recent` says whether
     /// the time of the last invitation rules out another one.
     pub(crate) fn invite(&mut self, moves: Moves, is_recent: impl FnOnce(Instant) -> bool, now: Instant) -> bool {
-        let must_leave = self.is_dismissed || self.unready_since.is_some();
-        if must_leave || self.invited.is_some_and(is_recent) || !self.request(moves, now) {
+        if self.must_leave() || self.invited.is_some_and(is_recent) || !self.request(moves, now) {
             return false;
         }
         self.invited = Some(now);
@@ -144,9 +147,9 @@ impl Departure {
             (Moves::OncePerSignal, Signal::Request(at)) if now < at + CHECK_CROSSES => return false,
             // Java sends no checks while it moves. So it has ignored the request, as it does after a call has failed.
             (Moves::OncePerSignal | Moves::WhenAsked, _) => must_leave,
-            // The request alone does not move the other libraries.
-            (_, Signal::Request(_)) => true,
-            (_, Signal::None | Signal::Failure(_)) => must_leave,
+            // The request alone does not move the other libraries. It lapses, because a busy client can send its next check hours later.
+            (_, Signal::Request(at)) if now < at + MOVE_LASTS => true,
+            _ => must_leave,
         };
         self.signal = if fails { Signal::Failure(now) } else { Signal::None };
         fails
@@ -156,6 +159,10 @@ impl Departure {
     pub(crate) fn fails_request(&mut self, moves: Moves, now: Instant) -> bool {
         let is_overdue = matches!(self.signal, Signal::Request(at) if now >= at + IDLE_CHECK_WITHIN);
         if moves != Moves::AfterFailedIdleCheck || !is_overdue {
+            return false;
+        }
+        if !self.must_leave() {
+            // Python repeats the call for only 200 ms. A client that may stay must not lose a call.
             return false;
         }
         // Invariant 1: Python moves once for each refusal.

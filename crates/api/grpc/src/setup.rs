@@ -40,7 +40,7 @@ pub(crate) enum Moves {
 
 impl Moves {
     /// Whether the client is known to go on working while it moves, and to register its instances at the next node in time. Only such a
-    /// client is asked to leave a node that can serve it.
+    /// client is asked to leave a node that has a majority.
     pub(crate) fn is_safe(self, limits_requests: bool) -> bool {
         match self {
             Moves::OncePerSignal | Moves::WhenAsked => true,

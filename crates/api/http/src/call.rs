@@ -1,5 +1,6 @@
 //! A request as the handlers for Nacos's and Eureka's clients see it. It borrows everything, so that a beat copies nothing.
 
+use crate::cut_off::Dispensable;
 use crate::failure::Failure;
 use crate::reply::Reply;
 use crate::stage::Stage;
@@ -11,6 +12,7 @@ use muster_auth::Auth;
 use muster_naming::{Context, Naming};
 use muster_net::request_bytes::RequestBytes;
 use muster_wire::{Agent, Form, Refusal, v1, v2};
+use std::hash::Hash;
 use std::net::SocketAddr;
 use std::ops::Deref;
 
@@ -86,6 +88,19 @@ impl CheckedRequest<'_> {
     /// Reads an instance from the form. If the form does not say whether it is ephemeral, a switch decides.
     pub fn instance_form(&self) -> Result<v1::InstanceForm, Refusal> {
         v2::instance(&self.form, self.naming.switches().default_ephemeral)
+    }
+
+    /// Whether this node is [cut off](crate::cut_off).
+    pub fn is_cut_off(&self) -> bool {
+        self.server.cut_off.is_cut_off(self.naming, &self.server.clock)
+    }
+
+    /// Returns the reply that sends the client to another node, or `None` if the client gets `answer`. Call it only while the node
+    /// [is cut off](Self::is_cut_off). `description` tells the clients at one address apart.
+    pub fn send_on(&self, answer: Dispensable, description: impl Hash) -> Option<Reply> {
+        self.server
+            .cut_off
+            .ask(answer, self.peer.ip(), description, self.context.received)
     }
 
     /// The client library that sent the request.

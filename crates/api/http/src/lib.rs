@@ -21,6 +21,7 @@ pub mod call;
 pub mod code;
 mod config;
 mod connections;
+pub mod cut_off;
 pub mod describe;
 pub mod dialect;
 pub mod document;

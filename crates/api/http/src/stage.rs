@@ -2,6 +2,7 @@
 
 use crate::budget::Budget;
 use crate::config::Config;
+use crate::cut_off::CutOff;
 use crate::document::Document;
 use crate::failure::Failure;
 use crate::listings::Listings;
@@ -21,6 +22,7 @@ pub struct ServerState {
     pub started: Instant,
     pub listings: Listings,
     pub budget: Budget,
+    pub(crate) cut_off: CutOff,
     /// Begins when the node is about to stop.
     pub stopping: Shutdown,
 }
@@ -30,6 +32,7 @@ impl ServerState {
         Self {
             budget: Budget::new(&config.source_share),
             listings: Listings::new(&config.source_share),
+            cut_off: CutOff::new(&config.source_share, &clock),
             config,
             started: clock.now(),
             clock,

@@ -25,33 +25,53 @@ use std::time::{Duration, Instant};
 /// Limit on the clients that are remembered. Further ones are served and not asked, because their return would not be recognized.
 const CLIENTS_MAX: usize = 200_000;
 
-/// A client that was not seen for this time has used another node. It is forgotten, so its pauses begin again.
-const FORGOTTEN_AFTER: Duration = Duration::from_secs(45);
-
-const PAUSE_FIRST: Duration = Duration::from_secs(4);
-
-/// So short that a client finds a majority within 30 s, whenever one appears.
-const PAUSE_MAX: Duration = Duration::from_secs(20);
-
-/// Returns the pause after so many rounds.
-fn pause(rounds: u32) -> Duration {
-    let factor = 2_u32.saturating_pow(rounds.saturating_sub(1));
-    PAUSE_FIRST.saturating_mul(factor).min(PAUSE_MAX)
+/// How often one kind of client is asked.
+#[derive(Clone, Copy, Debug)]
+pub struct Pace {
+    /// The time from the beginning of the first round to the second round. It doubles with each round.
+    pub pause_first: Duration,
+    pub pause_max: Duration,
+    /// A client that was not seen for this time has used another node. It is forgotten, so its pauses begin again.
+    pub forgotten_after: Duration,
 }
 
-/// Where a client stands in its rounds.
+impl Pace {
+    /// For clients that lose nothing by a vain search. They find a majority within 30 s, whenever one appears.
+    pub const QUICK: Self = Self {
+        pause_first: Duration::from_secs(4),
+        pause_max: Duration::from_secs(20),
+        forgotten_after: Duration::from_secs(45),
+    };
+
+    fn pause_after(&self, round: u32) -> Duration {
+        let factor = 2_u32.saturating_pow(round - 1);
+        self.pause_first.saturating_mul(factor).min(self.pause_max)
+    }
+}
+
+/// The latest round of a client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Turn {
-    /// A round begins now.
-    Begins,
-    /// The last round has begun at this time.
-    Since(Instant),
-    /// There is no room to remember the client.
-    Never,
+pub struct Round {
+    /// Counts from 1.
+    pub number: u32,
+    pub began: Instant,
+    /// How often the client was seen in this round. The visit that begins the round is the first.
+    pub visits: u32,
 }
 
-/// The rounds of the clients of one listener.
+impl Round {
+    fn begin(number: u32, now: Instant) -> Self {
+        Self {
+            number,
+            began: now,
+            visits: 1,
+        }
+    }
+}
+
+/// The rounds of all clients of one kind.
 pub struct Rounds {
+    pace: Pace,
     room: Arc<Quota>,
     hasher: RandomState,
     table: Mutex<Table>,
@@ -66,64 +86,63 @@ struct Table {
 
 struct Client {
     seen: Instant,
-    last_round: Instant,
-    rounds: u32,
+    round: Round,
     _room: Permit,
 }
 
 impl Client {
-    fn is_forgotten(&self, now: Instant) -> bool {
-        now >= self.seen + FORGOTTEN_AFTER
+    fn is_forgotten(&self, pace: &Pace, now: Instant) -> bool {
+        now >= self.seen + pace.forgotten_after
     }
 
-    fn turn(&mut self, now: Instant) -> Turn {
-        let was_away = self.is_forgotten(now);
-        let is_pause_over = now >= self.last_round + pause(self.rounds);
-        self.seen = now;
-        if !was_away && !is_pause_over {
-            return Turn::Since(self.last_round);
+    fn visit(&mut self, pace: &Pace, now: Instant) -> Round {
+        let is_pause_over = now >= self.round.began + pace.pause_after(self.round.number);
+        if self.is_forgotten(pace, now) {
+            self.round = Round::begin(1, now);
+        } else if is_pause_over {
+            self.round = Round::begin(self.round.number.saturating_add(1), now);
+        } else {
+            self.round.visits = self.round.visits.saturating_add(1);
         }
-        self.rounds = if was_away { 1 } else { self.rounds.saturating_add(1) };
-        self.last_round = now;
-        Turn::Begins
+        self.seen = now;
+        self.round
     }
 }
 
 impl Rounds {
-    pub fn new(share: &SourceShare) -> Self {
-        Self::with_room(CLIENTS_MAX, share)
+    pub fn new(pace: Pace, share: &SourceShare) -> Self {
+        Self::with_room(CLIENTS_MAX, pace, share)
     }
 
-    fn with_room(clients_max: usize, share: &SourceShare) -> Self {
+    fn with_room(clients_max: usize, pace: Pace, share: &SourceShare) -> Self {
         Self {
+            pace,
             room: Quota::new(clients_max, share),
             hasher: RandomState::new(),
             table: Mutex::default(),
         }
     }
 
-    /// Notes that the client at `source` with this description is here, and begins its next round if that is due.
-    pub fn turn(&self, source: IpAddr, description: impl Hash, now: Instant) -> Turn {
+    /// Notes that the client at `source` with this description is here, and begins its next round if that is due. Returns `None` if
+    /// there is no room to remember the client.
+    pub fn visit(&self, source: IpAddr, description: impl Hash, now: Instant) -> Option<Round> {
         let key = self.hasher.hash_one((source, description));
         let mut table = self.table.lock();
         if let Some(client) = table.clients.get_mut(&key) {
-            return client.turn(now);
+            return Some(client.visit(&self.pace, now));
         }
-        if table.swept.is_none_or(|swept| now >= swept + FORGOTTEN_AFTER) {
-            table.clients.retain(|_, client| !client.is_forgotten(now));
+        if table.swept.is_none_or(|swept| now >= swept + self.pace.forgotten_after) {
+            table.clients.retain(|_, client| !client.is_forgotten(&self.pace, now));
             table.swept = Some(now);
         }
-        let Ok(room) = self.room.take(source, 1) else {
-            return Turn::Never;
-        };
+        let round = Round::begin(1, now);
         let client = Client {
             seen: now,
-            last_round: now,
-            rounds: 1,
-            _room: room,
+            round,
+            _room: self.room.take(source, 1).ok()?,
         };
         table.clients.insert(key, client);
-        Turn::Begins
+        Some(round)
     }
 
     /// Forgets all clients, because the node has a majority.
@@ -141,10 +160,10 @@ mod tests {
 
     /// Returns the seconds at which rounds begin for a client that is seen at `seconds`.
     fn beginnings(seconds: impl IntoIterator<Item = u64>) -> Vec<u64> {
-        let (rounds, start) = (Rounds::new(&SourceShare::default()), Clock::system().now());
+        let (rounds, start) = (Rounds::new(Pace::QUICK, &SourceShare::default()), Clock::system().now());
         let begins = |second: &u64| {
-            let turn = rounds.turn(SOURCE, "client", start + Duration::from_secs(*second));
-            turn == Turn::Begins
+            let round = rounds.visit(SOURCE, "client", start + Duration::from_secs(*second));
+            round.unwrap().visits == 1
         };
         seconds.into_iter().filter(begins).collect()
     }
@@ -161,15 +180,18 @@ mod tests {
 
     #[test]
     fn a_full_table_asks_no_further_client_until_others_are_forgotten() {
-        let (rounds, start) = (Rounds::with_room(2, &SourceShare::default()), Clock::system().now());
-        let turn = |client, second| {
+        let (rounds, start) = (
+            Rounds::with_room(2, Pace::QUICK, &SourceShare::default()),
+            Clock::system().now(),
+        );
+        let visits = |client, second| {
             let now = start + Duration::from_secs(second);
-            rounds.turn(SOURCE, client, now)
+            rounds.visit(SOURCE, client, now).map(|round| round.visits)
         };
-        assert_eq!([turn(1, 0), turn(2, 0)], [Turn::Begins, Turn::Begins]);
-        assert_eq!([turn(3, 1), turn(1, 1)], [Turn::Never, Turn::Since(start)]);
-        assert_eq!(turn(3, 45), Turn::Begins);
+        assert_eq!([visits(1, 0), visits(2, 0)], [Some(1), Some(1)]);
+        assert_eq!([visits(3, 1), visits(1, 1)], [None, Some(2)]);
+        assert_eq!(visits(3, 45), Some(1));
         rounds.clear();
-        assert_eq!(turn(3, 46), Turn::Begins);
+        assert_eq!(visits(3, 46), Some(1));
     }
 }

@@ -74,6 +74,12 @@ impl Agent {
             .any(|(_, family, version_min)| *family == self.family && self.version >= *version_min)
     }
 
+    /// Whether the library sends beats and renews subscriptions in the background, and hides their failures from the application. Python's
+    /// library does not: applications send beats themselves, and a failed poll ends a subscription.
+    pub fn retries_in_background(&self) -> bool {
+        matches!(self.family, AgentFamily::Java | AgentFamily::Go)
+    }
+
     /// The size of the largest datagram that the client can receive.
     pub fn datagram_bytes_max(&self) -> usize {
         match self.family {

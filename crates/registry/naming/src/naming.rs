@@ -357,7 +357,7 @@ impl Naming {
         self.consensus().is_behind()
     }
 
-    /// Whether this node has reached no majority of the members for about 10 s. It still serves, but asks gRPC clients to try other nodes.
+    /// Whether this node has reached no majority of the members for about 10 s. It still serves, but asks its clients to try other nodes.
     pub fn is_cut_off(&self) -> bool {
         let view = self.membership().view();
         if view.quorum {
@@ -370,6 +370,17 @@ impl Naming {
         let has_long_heard_few =
             unchanged_for >= Duration::from_secs(1) && !view.has_heard_majority(now, CUT_OFF_AFTER * 2);
         unchanged_for >= CUT_OFF_AFTER || has_long_heard_few
+    }
+
+    /// Waits until this node may be [cut off](Naming::is_cut_off). If it is cut off already, the wait takes 7 s.
+    pub async fn until_cut_off(&self) {
+        let mut views = self.membership().watch();
+        if views.wait_for(|view| !view.quorum).await.is_err() {
+            // The node stops.
+            return std::future::pending().await;
+        }
+        // Boxed, because it is rare. The extra time outlasts the cache that callers keep of the answer.
+        Box::pin(tokio::time::sleep(CUT_OFF_AFTER + Duration::from_millis(200))).await;
     }
 
     /// Waits until this node is not behind. A stream calls it before it checks permissions, and sends something.

@@ -127,6 +127,10 @@ impl Client for Beater {
                 self.stage = Stage::Beating;
                 self.publisher.go_on(hands, BEAT_EVERY_MS);
             }
+            (Stage::Beating, Reply::TryOthers) => {
+                self.publisher.server = hands.next_server(self.publisher.server);
+                self.publisher.wakes_ms = hands.now_ms + RETRY_MS;
+            }
             (Stage::Beating, Reply::Unknown) => {
                 self.stage = Stage::Registering;
                 self.ask(hands);

@@ -62,6 +62,12 @@ impl Hands<'_> {
         *self.random.pick(&others)
     }
 
+    /// Returns the server after `current` in the list.
+    pub fn next_server(&self, current: MemberId) -> MemberId {
+        let later = self.servers.iter().find(|id| **id > current);
+        *later.unwrap_or(&self.servers[0])
+    }
+
     pub fn any_server(&mut self) -> MemberId {
         *self.random.pick(self.servers)
     }

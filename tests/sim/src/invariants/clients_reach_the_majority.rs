@@ -1,7 +1,7 @@
-//! G16: a client with a connection that can reach the majority is served by it within 30 s. Clients that send beats stay at their node.
+//! G16: a client that can reach the majority is served by it within 30 s.
 //!
-//! A publisher is served by a node when that node has its connection. The time counts from the last change of the network, or from when
-//! the majority has last served the client: clients also move by themselves, and can end up at the minority.
+//! A publisher is served by a node when that node has its connection, or accepts its beat. The time counts from the last change of the
+//! network, or from when the majority has last served the client: clients also move by themselves, and can end up at the minority.
 
 use super::{Invariant, Violation};
 use crate::names::Key;
@@ -25,11 +25,6 @@ impl Invariant for ClientsReachTheMajority {
             .filter_map(|node| Some(node.serves()?.run))
             .collect();
         for (key, life) in world.facts.lives.iter().filter(|(_, life)| life.lives()) {
-            let has_connection = life.claims.values().any(|claim| claim.connection.is_some());
-            let sends_beats = !has_connection && life.released_ms.is_none();
-            if sends_beats {
-                continue;
-            }
             let served_ms = self.served_ms.entry(*key).or_insert(now_ms);
             for claim in majority.iter().filter_map(|run| life.claims.get(run)) {
                 let at_ms = if claim.connection.is_some() {

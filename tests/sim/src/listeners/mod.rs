@@ -3,7 +3,7 @@
 //! They do the same as the dialects: they refuse requests while the node is not ready, make one call to `naming` for each request,
 //! and check connections by the rules of the gRPC server: a client that is silent for 20 s is asked, and the connection ends 5 s
 //! later. A node that is behind asks its connected clients to move. It still takes beats, and keeps the connections that stay. A
-//! node that is cut off asks connected clients to try the next node, in the rounds of the product.
+//! node that is cut off asks publishers to try the next node, in the rounds of the product.
 
 mod connection_list;
 
@@ -13,12 +13,13 @@ use crate::network::{Posted, Wire};
 use crate::requests::{List, Reply, Request, RequestId, Version};
 use muster_config::{Expect, Store};
 use muster_consensus::{MemberChangeError, ProposeError, Role};
+use muster_http::cut_off::{CutOff, Dispensable};
 use muster_model::{
     ClusterName, ClusterSettings, ConfigDraft, ConnectionId, HealthChecker, InstanceEdit, Kind, MetadataEdit,
     Principal, ServiceSettings, ServiceSnapshot,
 };
 use muster_naming::{Beat, BeatAnswer, Context, Ending, Error, Naming};
-use muster_net::cut_off::{Rounds, Turn};
+use muster_net::cut_off::{Pace, Rounds};
 use muster_push::{Delivery, SendOutcome, Sink, SubscriptionInfo, SubscriptionKey, Target};
 use muster_runtime::{Clock, SourceShare, TaskKind, Tasks};
 use parking_lot::Mutex;
@@ -65,6 +66,7 @@ pub struct Listeners {
     connections: Mutex<BTreeMap<ConnectionId, Connection>>,
     connected: AtomicU64,
     rounds: Rounds,
+    beaters: CutOff,
 }
 
 impl Listeners {
@@ -75,7 +77,8 @@ impl Listeners {
             stores: OnceLock::new(),
             open: AtomicBool::new(false),
             connections: Mutex::default(),
-            rounds: Rounds::new(&SourceShare::default()),
+            rounds: Rounds::new(Pace::QUICK, &SourceShare::default()),
+            beaters: CutOff::new(&SourceShare::default(), &Clock::system()),
             // In the product, the numbers begin again with each run of a process. Here they differ, so that a trace can be read.
             connected: AtomicU64::new(u64::from(run.number) * 10_000 + run.member.0 * 1_000),
         })
@@ -185,7 +188,9 @@ impl Listeners {
     }
 
     fn begins_round(&self, port: u16, now: Instant) -> bool {
-        self.rounds.turn(CLIENTS, port, now) == Turn::Begins
+        self.rounds
+            .visit(CLIENTS, port, now)
+            .is_some_and(|round| round.visits == 1)
     }
 
     fn end(&self, connection: ConnectionId, mut ending: Ending) {
@@ -273,7 +278,9 @@ impl Listeners {
                 match naming.beat(&context, &key.service.key(), beat) {
                     Ok(BeatAnswer::Renewed { .. }) => {
                         self.note_renewed(naming, key);
-                        Reply::Done
+                        let is_sent_on = naming.is_cut_off()
+                            && self.beaters.ask(Dispensable::Beat, CLIENTS, key.port, now).is_some();
+                        if is_sent_on { Reply::TryOthers } else { Reply::Done }
                     }
                     Ok(BeatAnswer::Unknown { .. }) => Reply::Unknown,
                     Err(error) => failed(error),

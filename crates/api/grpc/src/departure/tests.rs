@@ -81,11 +81,19 @@ fn only_a_python_client_that_is_too_busy_for_checks_gets_a_refusal_and_only_one(
     let at = clock();
     for moves in [JAVA, SDK, GO, PYTHON, Moves::Unknown] {
         let mut departure = Departure::default();
-        assert!(departure.invite(moves, |_| false, at(0)));
+        assert!(departure.dismiss(moves, at(0)));
         assert!(!departure.fails_request(moves, at(5_999)));
         assert_eq!(departure.fails_request(moves, at(6_000)), moves == PYTHON);
         assert!(!departure.fails_request(moves, at(6_001)));
     }
+}
+
+#[test]
+fn a_busy_python_client_that_may_stay_loses_no_call_and_its_invitation_lapses() {
+    let (at, mut departure) = (clock(), Departure::default());
+    assert!(departure.invite(PYTHON, |_| false, at(0)));
+    assert!(!departure.fails_request(PYTHON, at(6_000)));
+    assert!(!departure.fails_check(PYTHON, true, at(20_000)));
 }
 
 #[test]

@@ -48,14 +48,37 @@ async fn a_client_that_comes_back_is_served_stays_listed_and_is_asked_again_afte
 async fn a_client_that_a_move_could_harm_is_not_asked() {
     let time = StillTime::begin();
     let rig = Rig::without_majority(|config| config.source_share.requests_per_second_max = 1_000).await;
-    for version in ["Nacos-Python-Client:v2.0.11", "Nacos-Go-Client:v2.3.1", "unknown"] {
-        let mut client = rig.connect().await;
-        let name = client.call("ServerCheckRequest", "{}").await.text("connectionId");
-        let setup = format!(r#"{{"clientVersion":"{version}","labels":{{"source":"sdk","module":"naming"}}}}"#);
-        let mut stream = client.set_up(&setup).await;
-        rig.until_still("it is set up", |rig| rig.connections.find(&name).is_some())
-            .await;
+    for version in ["Nacos-Go-Client:v2.3.1", "unknown"] {
+        let (mut client, mut stream) = connect_as(&rig, version).await;
         let wait = seconds_until_asked(&rig, &time, &mut client, &mut stream).await;
         assert_eq!(wait, None, "{version}");
     }
+}
+
+#[tokio::test]
+async fn an_idle_python_client_is_sent_on_by_a_health_check_after_longer_pauses() {
+    let time = StillTime::begin();
+    let rig = Rig::without_majority(|_| {}).await;
+    for expected in [7..=9, 13..=17, 28..=32, 58..=62] {
+        let (mut client, stream) = connect_as(&rig, "Nacos-Python-Client:v2.0.11").await;
+        let mut waited = 0;
+        while waited < 100 && client.call("HealthCheckRequest", "{}").await.codes() == (200, 0) {
+            time.pass(Duration::from_secs(1)).await;
+            rig.connections.0.check_all(Duration::ZERO).await;
+            waited += 1;
+        }
+        assert!(expected.contains(&waited), "{waited} is not in {expected:?}");
+        drop((client, stream));
+        rig.until_still("it has left", |rig| rig.connections.count() == 0).await;
+    }
+}
+
+async fn connect_as(rig: &Rig, version: &str) -> (Client, Stream) {
+    let mut client = rig.connect().await;
+    let name = client.call("ServerCheckRequest", "{}").await.text("connectionId");
+    let setup = format!(r#"{{"clientVersion":"{version}","labels":{{"source":"sdk","module":"naming"}}}}"#);
+    let stream = client.set_up(&setup).await;
+    rig.until_still("it is set up", |rig| rig.connections.find(&name).is_some())
+        .await;
+    (client, stream)
 }

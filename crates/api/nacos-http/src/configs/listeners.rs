@@ -5,6 +5,7 @@ use super::version::Version;
 use crate::state::Call;
 use hyper::StatusCode;
 use muster_http::code::Code;
+use muster_http::cut_off::Dispensable;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigKey, Host, NamespaceId, Resource};
@@ -46,6 +47,9 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
     if changed.is_empty()
         && let Some(wait) = wait(call)
     {
+        if let Some(reply) = send_on(call) {
+            return Ok(reply);
+        }
         let _place = call.api.config_polls.take(call.peer.ip(), 1).map_err(|_| {
             let text = "this node has reached its limit of waiting requests, for all or for your address";
             Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text)
@@ -54,6 +58,8 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             keys = listener.changed() => keys,
             () = tokio::time::sleep_until(began + wait) => Default::default(),
             () = call.server.stopping.begun() => Default::default(),
+            // Only the next poll can be sent to another node.
+            () = call.naming.until_cut_off(), if !is_of_sdk(call) => Default::default(),
         };
         let tells = |key: &ConfigKey| keys.contains(key) && store.may_still_read(&call.context, key);
         changed.extend(configs.iter().filter(|config| tells(&config.key)));
@@ -64,6 +70,22 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
     Ok(Reply::plain(changed_configs(changed.into_iter())).not_cached())
 }
 
+/// Returns the reply that makes the client poll another node, if this node is cut off. All of Nacos's libraries poll again after a failure.
+/// muster's SDK reports the failure to its caller.
+fn send_on(call: &Call<'_>) -> Option<Reply> {
+    if !call.is_cut_off() || is_of_sdk(call) {
+        return None;
+    }
+    call.send_on(
+        Dispensable::LongPoll,
+        (call.agent_text(), LISTENING.value(&call.form).ok()),
+    )
+}
+
+fn is_of_sdk(call: &Call<'_>) -> bool {
+    call.agent_text().starts_with("muster-sdk")
+}
+
 /// How long the client wants to wait. `None` if it wants an answer at once.
 fn wait(call: &Call<'_>) -> Option<Duration> {
     if call.header("Long-Pulling-Timeout-No-Hangup") == Some("true") {
@@ -72,10 +94,7 @@ fn wait(call: &Call<'_>) -> Option<Duration> {
     let wanted = call.header("Long-Pulling-Timeout")?.trim().parse().ok()?;
     let wait = Duration::from_millis(wanted).min(WAIT_MAX).saturating_sub(ANSWER_AHEAD);
     // muster's SDK lets its caller choose any time, and gives up soon after it.
-    let is_exact = call
-        .header("User-Agent")
-        .is_some_and(|agent| agent.starts_with("muster-sdk"));
-    Some(if is_exact { wait } else { wait.max(WAIT_MIN) }).filter(|wait| !wait.is_zero())
+    Some(if is_of_sdk(call) { wait } else { wait.max(WAIT_MIN) }).filter(|wait| !wait.is_zero())
 }
 
 /// Lists the addresses that listen to a configuration, on all members.

@@ -1,8 +1,10 @@
 //! `PUT /v1/ns/instance/beat`.
 
 use crate::state::Call;
+use muster_http::cut_off::Dispensable;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
+use muster_model::ServiceKey;
 use muster_naming::{Beat, BeatAnswer};
 use muster_wire::v1;
 use std::time::Duration;
@@ -34,7 +36,16 @@ pub(crate) fn renew(call: &Call<'_>, form: v1::BeatForm) -> Result<Reply, Failur
         (None, None) => return Ok(answer(UNKNOWN, switches.client_beat_interval)),
     };
     Ok(match call.naming.beat(&call.context, &form.service, beat)? {
-        BeatAnswer::Renewed { interval } => answer(RENEWED, interval),
+        BeatAnswer::Renewed { interval } => send_on(call, &form.service).unwrap_or_else(|| answer(RENEWED, interval)),
         BeatAnswer::Unknown { interval } => answer(UNKNOWN, interval),
     })
+}
+
+/// Returns the reply that makes the client repeat the beat at another node, if this node is cut off.
+fn send_on(call: &Call<'_>, service: &ServiceKey) -> Option<Reply> {
+    if !call.is_cut_off() || !call.agent().retries_in_background() {
+        return None;
+    }
+    let instance = ["ip", "port", "clusterName", "beat"].map(|name| call.form.verbatim(name));
+    call.send_on(Dispensable::Beat, (service, instance))
 }

@@ -2,6 +2,7 @@
 
 use crate::state::Call;
 use bytes::Bytes;
+use muster_http::cut_off::Dispensable;
 use muster_http::failure::Failure;
 use muster_http::reply::{Reply, start_of};
 use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
@@ -52,14 +53,31 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         push_ip: call.form.optional("clientIP"),
         push_port: push_port(call.form.int("udpPort")?)?,
     };
-    let list = answer(call, query)?;
+    let is_subscription = query.push_port.is_some();
+    let (snapshot, list) = snapshot_and_answer(call, query)?;
+    if is_subscription && let Some(reply) = send_on(call, &snapshot) {
+        return Ok(reply);
+    }
     Ok(Reply::rendered_json(
         call.server.listings.count_cached(call.peer.ip(), list)?,
     ))
 }
 
+/// Returns the reply that lets a subscriber keep the majority's list, if this node is cut off and has already sent it `list`.
+fn send_on(call: &Call<'_>, list: &ServiceSnapshot) -> Option<Reply> {
+    if !call.is_cut_off() || !call.agent().retries_in_background() {
+        return None;
+    }
+    let subscriber = ["clientIP", "udpPort", "clusters"].map(|name| call.form.verbatim(name));
+    call.send_on(Dispensable::SubscribedList, (subscriber, &list.key, list.stamp_ms))
+}
+
 /// The list as JSON. Subscribes the client if it asks for that.
 pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Failure> {
+    snapshot_and_answer(call, query).map(|(_, answer)| answer)
+}
+
+fn snapshot_and_answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<(Arc<ServiceSnapshot>, Bytes), Failure> {
     let switches = call.naming.switches();
     let (clusters, healthy_only, bare_names) = (query.clusters, query.healthy_only, query.bare_names);
     let rule = query.rule;
@@ -73,7 +91,8 @@ pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Fai
         cache_ms,
         bare_names,
     };
-    Ok(rendered(rule, &snapshot, &filter))
+    let answer = rendered(rule, &snapshot, &filter);
+    Ok((snapshot, answer))
 }
 
 /// The list for a client that gets no pushes.
