@@ -7,7 +7,7 @@ import java.io.InputStreamReader;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 
-/** An application with Nacos's client 2.x or 3.x. run.py describes its commands and its output. */
+/** An application with Nacos's client for Java. run.py describes its commands and its output. */
 public final class App {
     private static final int BURST_MAX = 2000;
     private static NamingService naming;
@@ -27,6 +27,13 @@ public final class App {
         } catch (NacosException error) {
             System.out.println("error " + error.toString().replace('\n', ' '));
         }
+    }
+
+    private static void look() throws NacosException {
+        naming.getAllInstances("shop", false);
+        StringBuilder line = new StringBuilder("list shop");
+        naming.getAllInstances("shop", true).forEach(instance -> line.append(' ').append(instance.getPort()));
+        System.out.println(line);
     }
 
     private static void burst() {
@@ -51,7 +58,7 @@ public final class App {
             switch (line) {
                 case "start" -> { }
                 case "call" -> Executors.newSingleThreadScheduledExecutor().scheduleWithFixedDelay(
-                        () -> attempt(() -> naming.getAllInstances("shop", false)), 0, 200, TimeUnit.MILLISECONDS);
+                        () -> attempt(App::look), 0, 200, TimeUnit.MILLISECONDS);
                 case "burst" -> {
                     isResting = false;
                     bursting = new Thread(App::burst);
