@@ -1,6 +1,9 @@
 // An application with Nacos's client for Node. run.py describes its commands and its output.
 'use strict';
 
+// Programs with the same port here share one client for configurations.
+process.env.NODE_CLUSTER_CLIENT_PORT = 7000 + Number(process.argv[3]);
+
 const readline = require('node:readline');
 const { NacosConfigClient, NacosNamingClient } = require('nacos');
 

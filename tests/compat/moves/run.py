@@ -65,8 +65,7 @@ def command(kind: str) -> list[Any]:
     if kind == "go":
         return [FOLDER / "go-app"]
     if kind == "node":
-        # Otherwise all programs of the machine share the client of the first one.
-        return ["env", "NODE_CLUSTER_CLIENT_SINGLE_MODE=1", f"NODE_PATH={CACHE}/node/node_modules", "node", HERE / "app.js"]
+        return ["env", f"NODE_PATH={CACHE}/node/node_modules", "node", HERE / "app.js"]
     if kind == "python":
         return [CACHE / "python-3/bin/python", HERE / "app.py"]
     java = ["java", *servers.JAVA_OPTIONS, "-Duser.home=.", "-Dcom.alibaba.nacos.client.naming.local.ip=127.0.0.1", "-cp"]
