@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Unpacks Debian's packages of OpenLDAP and Samba into .cache/root: `install.sh`. Packages that the machine has are left out. Nothing is
-# installed in the system, so no service starts. Also installs the Java client and the driver of the browser.
+# Unpacks Debian's packages of OpenLDAP, 389 Directory Server and Samba into .cache/root: `install.sh`. Packages that the machine has are
+# left out. Nothing is installed in the system, so no service starts. Also installs the Java client and the driver of the browser.
 set -euo pipefail
 cd "$(dirname "$0")"
-packages=(slapd ldap-utils samba samba-ad-provision samba-dsdb-modules samba-vfs-modules)
+packages=(slapd ldap-utils 389-ds-base samba samba-ad-provision samba-dsdb-modules samba-vfs-modules)
 
 if [ "$(cat .cache/stamp 2> /dev/null)" != "${packages[*]}" ]; then
   command -v apt-get > /dev/null || { echo "install.sh: this needs Debian or Ubuntu" >&2; exit 1; }

@@ -1,4 +1,4 @@
-"""What the tests of both directories share: certificates, nodes, and the ways to log in."""
+"""What the tests of all directories share: certificates, nodes, and the ways to log in."""
 
 import base64
 import json

@@ -118,10 +118,32 @@ class OpenLdap(Rig):
 
         self.muster("login", "alice", typed=PASSWORD + "\n")
         self.assertIn("user:LDAP_alice 127.0.0.1 log in command line done", self.muster("audit"))
-        self.assertIn("all servers of the LDAP directory answer", self.doctor())
+        self.assertIn("ldap.roles gives the role unix, which does not exist", self.doctor())
+        self.muster("permission", "add", "unix", "public:*:*", "r")
+        self.assertRegex(self.doctor(), "(?s)no problem found.*all servers of the LDAP directory answer")
         for file in [self.folder / "node-0.log", *(self.folder / "data-0").rglob("*")]:
             stored = file.read_bytes() if file.is_file() else b""
             self.assertFalse(PASSWORD.encode() in stored or SERVICE_PASSWORD.encode() in stored, file)
+
+    def test_commands_say_what_they_do_to_the_login_of_a_person(self) -> None:
+        self.cluster()
+        self.session("alice")
+        for command in (("remove", "dev", "LDAP_alice"), ("delete", "unix")):
+            refused = self.try_tool(MUSTER, "role", *command, "--server", self.address)
+            self.assertEqual(refused.returncode, 1)
+            self.assertIn("change the group in the directory, or the rule in ldap.roles", refused.stdout)
+        for command, said, person, status in [
+            ("role add dev LDAP_dave", "can now log in", "dave", 200),
+            ("role remove dev LDAP_dave", "has no role left", "dave", 403),
+            ("role add dev LDAP_alice", "no longer needs a group", "alice", 200),
+            ("role remove dev LDAP_alice", "still has the role dev", "alice", 200),
+            ("user delete LDAP_alice", "alice can log in again", "alice", 200),
+            ("user create alice", "hides LDAP_alice", "alice", 403),
+            ("user delete alice", "no longer keeps alice", "alice", 200),
+            ("user password LDAP_alice", "alice cannot log in", "alice", 403),
+        ]:
+            self.assertIn(said, self.muster(*command.split(), typed="own\n"))
+            self.assertEqual(self.login(person).status, status, command)
 
     def test_a_name_means_one_person_and_needs_that_password(self) -> None:
         self.change(f"uid=dave,{PEOPLE}", "changetype: modify\nadd: employeeType\nemployeeType: guest")
@@ -269,7 +291,7 @@ class OpenLdap(Rig):
         kill(self.slapd)
         self.configure(has_tls=False)
         self.start_slapd(self.ldap)
-        refuses("StartTLS has failed", url=self.ldap)
+        refuses("set ldap.plaintext = true", url=self.ldap)
         self.assertEqual(self.binds(SERVICE), 0)
 
         plaintext = {"url": self.ldap, "plaintext": True}

@@ -11,8 +11,8 @@ use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
 use hyper::StatusCode;
-use muster_admin_model::answers::{LdapServer, MemberReport};
-use muster_admin_model::envelopes::{AccessEvents, LdapServers};
+use muster_admin_model::answers::{LdapServer, LdapServers, MemberReport};
+use muster_admin_model::envelopes::AccessEvents;
 use muster_admin_model::pods::PodsStatus;
 use muster_http::accounts::HASHING;
 use muster_http::code::Code;
@@ -183,7 +183,7 @@ async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
         Query::Ldap => {
             let checked = admin.auth.check_directory().await.into_iter();
             let servers = checked.map(|(url, problem)| LdapServer::new(url, problem)).collect();
-            to_json(&LdapServers { servers })
+            to_json(&LdapServers::new(servers, admin.auth.unknown_group_roles()))
         }
         Query::Pods => to_json(&crate::pods::own_status(admin, |_| true)),
         Query::Report => {

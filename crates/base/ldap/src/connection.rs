@@ -1,9 +1,9 @@
 //! A connection to one server, and the operations on it.
 
 use crate::config::{Config, Server};
-use crate::entry::{Entry, LOCKS, UID};
-use crate::error::{Error, SEARCH_BIND};
-use crate::filters;
+use crate::entry::{Entry, LOCKS, UID, values};
+use crate::error::Error;
+use crate::filters::{self, Members};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Fuse, try_join_all};
 use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, Scope, SearchEntry, SearchOptions, SearchResult, StdStream};
@@ -15,6 +15,7 @@ use tokio_rustls::rustls::ClientConfig;
 
 const SUCCESS: u32 = 0;
 const SIZE_LIMIT_EXCEEDED: u32 = 4;
+const INVALID_CREDENTIALS: u32 = 49;
 /// The results of a bind that concern the account: constraintViolation, inappropriateAuthentication, invalidCredentials,
 /// insufficientAccessRights and unwillingToPerform. Servers differ in which one means "locked".
 const BIND_REFUSALS: [u32; 5] = [19, 48, 49, 50, 53];
@@ -22,6 +23,11 @@ const BIND_REFUSALS: [u32; 5] = [19, 48, 49, 50, 53];
 const NO_SUCH_ENTRY: [u32; 3] = [10, 32, 34];
 /// Asks for no attributes (RFC 4511, 4.5.1.8).
 const NO_ATTRIBUTES: [&str; 1] = ["1.1"];
+/// The results of a server that may answer later: timeLimitExceeded, adminLimitExceeded, busy, unavailable and other.
+const TRANSIENT: [u32; 5] = [3, 11, 51, 52, 80];
+/// An attribute of the root DSE, and its values in Active Directory's Domain Services and Lightweight Directory Services.
+const CAPABILITIES: &str = "supportedCapabilities";
+const ACTIVE_DIRECTORY: [&str; 2] = ["1.2.840.113556.1.4.800", "1.2.840.113556.1.4.1851"];
 
 /// A connection that is bound as the account for searches. Dropping it closes it. Do not use it after an error.
 pub struct Connection<'d> {
@@ -29,6 +35,8 @@ pub struct Connection<'d> {
     /// Set when an operation fails, so that the next connection prefers another server.
     has_failed: &'d AtomicBool,
     ldap: Ldap,
+    /// `None` until the server has been asked.
+    members: Option<Members>,
     /// Reads and writes the socket. It runs only during an operation, so a connection needs no task.
     driver: Fuse<BoxFuture<'static, ()>>,
 }
@@ -53,6 +61,7 @@ impl<'d> Connection<'d> {
                 config,
                 has_failed,
                 ldap,
+                members: None,
                 // If it ends, the waiting operation fails.
                 driver: driver.drive().map(drop).boxed().fuse(),
             };
@@ -119,7 +128,11 @@ impl<'d> Connection<'d> {
     /// # Errors
     /// The server has not answered, or has refused a search. A group that does not exist has no members.
     pub async fn groups_of(&mut self, person: &Entry, name: &str) -> Result<Vec<&'d str>, Error> {
-        let filter = filters::group_with(&person.dn, person.uid(name));
+        if self.config.groups.is_empty() {
+            return Ok(Vec::new());
+        }
+        let members = self.searchable_members().await?;
+        let filter = filters::group_with(&person.dn, person.uid(name), members);
         let (groups, ldap) = (&self.config.groups, self.ldap.clone());
         let mut searches = Vec::new();
         for group in groups {
@@ -130,11 +143,25 @@ impl<'d> Connection<'d> {
         Ok(with_person.map(|(group, _)| group.as_str()).collect())
     }
 
+    /// Asks the server what kind it is, once for each connection.
+    async fn searchable_members(&mut self) -> Result<Members, Error> {
+        if let Some(known) = self.members {
+            return Ok(known);
+        }
+        let members = self.run(read_root_dse(self.ldap.clone())).await?;
+        self.members = Some(members);
+        Ok(members)
+    }
+
     /// Checks that the search for people finds anybody. Otherwise a person who is not found need not have been removed.
     ///
     /// # Errors
     /// The server has not answered, has refused the search, or shows nobody.
     pub async fn check_people(&mut self) -> Result<(), Error> {
+        self.any_person().await.map(drop)
+    }
+
+    async fn any_person(&mut self) -> Result<Entry, Error> {
         let (config, mut ldap) = (self.config, self.ldap.clone());
         let anybody = format!(
             "(&({}=*){})",
@@ -143,26 +170,42 @@ impl<'d> Connection<'d> {
         );
         let searching = async {
             ldap.with_search_options(SearchOptions::new().sizelimit(1));
-            let SearchResult(found, result) = ldap
-                .search(&config.base_dn, Scope::Subtree, &anybody, NO_ATTRIBUTES)
+            let SearchResult(mut found, result) = ldap
+                .search(
+                    &config.base_dn,
+                    Scope::Subtree,
+                    &anybody,
+                    [config.user_attribute.as_str(), UID],
+                )
                 .await?;
             match result.rc {
-                SUCCESS | SIZE_LIMIT_EXCEEDED => Ok(!found.is_empty()),
+                SUCCESS | SIZE_LIMIT_EXCEEDED => Ok(found.pop().map(SearchEntry::construct)),
                 _ => Err(Error::refused("the search below ldap.base_dn", &result)),
             }
         };
         match self.run(searching).await? {
-            true => Ok(()),
-            false => Err(Error(format!("no visible entry below ldap.base_dn matches {anybody}"))),
+            Some(found) => Ok(Entry::new(found, &config.user_attribute)),
+            None => Err(Error::Other(format!(
+                "no visible entry below ldap.base_dn matches {anybody}"
+            ))),
         }
     }
 
-    /// Checks that the account for searches can see people and all groups.
+    /// Makes the requests of a login for some person, except the bind with that person's password. Also checks that all groups exist.
     pub(crate) async fn check(&mut self) -> Result<(), Error> {
-        self.check_people().await?;
+        let person = self.any_person().await?;
+        let Some(name) = person.names.first() else {
+            return Err(Error::Other(format!(
+                "ldap.user_attribute of {} cannot be read",
+                person.dn
+            )));
+        };
+        self.find(name).await?;
+        self.bind_for_searches().await?;
+        self.groups_of(&person, name).await?;
         for group in &self.config.groups {
             if !self.run(matches(self.ldap.clone(), group, filters::ANY)).await? {
-                return Err(Error(format!("the group {group} of ldap.roles is not visible")));
+                return Err(Error::Other(format!("the group {group} of ldap.roles is not visible")));
             }
         }
         Ok(())
@@ -171,13 +214,16 @@ impl<'d> Connection<'d> {
     async fn bind_for_searches(&mut self) -> Result<(), Error> {
         let (account, mut ldap) = (self.config.account.as_ref(), self.ldap.clone());
         let (what, dn, password) = match account {
-            Some(account) => (SEARCH_BIND, &*account.dn, &*account.password),
+            Some(account) => ("the bind as ldap.bind_dn", &*account.dn, &*account.password),
             None => ("the anonymous bind", "", ""),
         };
         self.run(async {
             let result = ldap.simple_bind(dn, password).await?;
             match result.rc {
                 SUCCESS => Ok(()),
+                INVALID_CREDENTIALS if account.is_some() => {
+                    Err(Error::SearchPassword(Error::refused(what, &result).to_string()))
+                }
                 _ => Err(Error::refused(what, &result)),
             }
         })
@@ -198,6 +244,24 @@ impl<'d> Connection<'d> {
     }
 }
 
+/// Reads from the server's description of itself (RFC 4512, 5.1) which members it can find. Active Directory shows that entry to
+/// everybody, so a server that hides it is of another kind.
+async fn read_root_dse(mut ldap: Ldap) -> Result<Members, Error> {
+    let SearchResult(mut found, result) = ldap.search("", Scope::Base, filters::ANY, [CAPABILITIES]).await?;
+    // A guess would take the roles from the members of nested groups.
+    if TRANSIENT.contains(&result.rc) {
+        return Err(Error::refused("the search for the root DSE", &result));
+    }
+    let Some(root) = found.pop().map(SearchEntry::construct) else {
+        return Ok(Members::Direct);
+    };
+    let capabilities = values(&root, CAPABILITIES);
+    match capabilities.iter().any(|oid| ACTIVE_DIRECTORY.contains(&oid.as_str())) {
+        true => Ok(Members::Nested),
+        false => Ok(Members::Direct),
+    }
+}
+
 /// Whether the entry `dn` exists and matches `filter`.
 async fn matches(mut ldap: Ldap, dn: &str, filter: &str) -> Result<bool, Error> {
     let SearchResult(found, result) = ldap.search(dn, Scope::Base, filter, NO_ATTRIBUTES).await?;
@@ -212,7 +276,10 @@ async fn matches(mut ldap: Ldap, dn: &str, filter: &str) -> Result<bool, Error> 
 async fn bounded<T>(config: &Config, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
     match tokio::time::timeout(config.timeout, AssertUnwindSafe(work).catch_unwind()).await {
         Ok(Ok(done)) => done,
-        Ok(Err(_)) => Err(Error("the answer is not valid LDAP".to_owned())),
-        Err(_) => Err(Error(format!("no answer within {} ms", config.timeout.as_millis()))),
+        Ok(Err(_)) => Err(Error::Other("the answer is not valid LDAP".to_owned())),
+        Err(_) => Err(Error::Other(format!(
+            "no answer within {} ms",
+            config.timeout.as_millis()
+        ))),
     }
 }

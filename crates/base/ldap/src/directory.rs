@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use tokio_rustls::rustls::ClientConfig;
 
 /// The pause after a server has refused the password of the account for searches. A few failures in a row can lock that account, and
-/// so stop the logins at all nodes.
+/// so stop the logins at all nodes. Only that server is paused: it may be a replica that has not got a new password yet.
 const WRONG_PASSWORD_PAUSE: Duration = Duration::from_secs(600);
 
 #[derive(Debug)]
@@ -21,8 +21,8 @@ pub struct Directory {
     tls: Arc<ClientConfig>,
     /// For each server, whether its last use has failed.
     has_failed: Vec<AtomicBool>,
-    /// When a server has refused that password, unless one has accepted it since.
-    refusal: Mutex<Option<(Instant, Error)>>,
+    /// For each server, when it has refused that password, unless it has accepted it since.
+    refusals: Vec<Mutex<Option<(Instant, Error)>>>,
 }
 
 impl Directory {
@@ -33,9 +33,9 @@ impl Directory {
     pub fn new(config: Config) -> Result<Self, Error> {
         let tls = muster_certificates::client_config(config.authority.as_deref(), None);
         Ok(Self {
-            tls: Arc::new(tls.map_err(|error| Error(format!("ldap.authority: {error}")))?),
+            tls: Arc::new(tls.map_err(|error| Error::Other(format!("ldap.authority: {error}")))?),
             has_failed: config.servers.iter().map(|_| AtomicBool::new(false)).collect(),
-            refusal: Mutex::default(),
+            refusals: config.servers.iter().map(|_| Mutex::default()).collect(),
             config,
         })
     }
@@ -45,20 +45,16 @@ impl Directory {
     /// # Errors
     /// No server answers. The error has the reason for each one.
     pub async fn connect(&self) -> Result<Connection<'_>, Error> {
-        let refusal = self.refusal.lock().clone();
-        if let Some((_, error)) = refusal.filter(|(at, _)| at.elapsed() < WRONG_PASSWORD_PAUSE) {
-            return Err(error);
-        }
         let mut order: Vec<_> = (0..self.config.servers.len()).collect();
         order.sort_by_cached_key(|index| self.has_failed[*index].load(Ordering::Relaxed));
         let mut reasons = Vec::new();
         for index in order {
-            match self.open(index).await {
+            match self.open_unless_paused(index).await {
                 Ok(connection) => return Ok(connection),
                 Err(error) => reasons.push(format!("{}: {error}", self.config.servers[index])),
             }
         }
-        Err(Error(reasons.join("; ")))
+        Err(Error::Other(reasons.join("; ")))
     }
 
     /// Tries all servers now, also after a refused password. Returns each one with the reason why it cannot serve logins, if there is one.
@@ -70,13 +66,23 @@ impl Directory {
         join_all(checks).await
     }
 
+    async fn open_unless_paused(&self, index: usize) -> Result<Connection<'_>, Error> {
+        let refusal = self.refusals[index].lock().clone();
+        match refusal {
+            Some((at, error)) if at.elapsed() < WRONG_PASSWORD_PAUSE => Err(error),
+            _ => self.open(index).await,
+        }
+    }
+
     async fn open(&self, index: usize) -> Result<Connection<'_>, Error> {
         let (server, has_failed) = (&self.config.servers[index], &self.has_failed[index]);
         let opened = Connection::open(&self.config, &self.tls, server, has_failed).await;
         match &opened {
-            Ok(_) => *self.refusal.lock() = None,
-            Err(error) if error.is_wrong_password() => *self.refusal.lock() = Some((Instant::now(), error.clone())),
-            Err(_) => {}
+            Ok(_) => *self.refusals[index].lock() = None,
+            Err(error @ Error::SearchPassword(_)) => {
+                *self.refusals[index].lock() = Some((Instant::now(), error.clone()))
+            }
+            Err(Error::Other(_)) => {}
         }
         opened
     }

@@ -5,24 +5,24 @@ use std::io;
 
 /// The most characters of a server's message that are repeated.
 const MESSAGE_CHARS_MAX: usize = 200;
-pub(crate) const SEARCH_BIND: &str = "the bind as ldap.bind_dn";
 
-/// A sentence for the operator. It contains no password.
+/// Displayed as a sentence for the operator, which contains no password.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct Error(pub(crate) String);
+pub enum Error {
+    /// A server has refused the password of the account for searches.
+    #[error("{0}")]
+    SearchPassword(String),
+    #[error("{0}")]
+    Other(String),
+}
 
 impl Error {
-    /// Whether the server has refused the password of the account for searches.
-    pub(crate) fn is_wrong_password(&self) -> bool {
-        self.0.starts_with(&format!("{SEARCH_BIND} has failed with result 49,"))
-    }
-
     /// The server has answered an operation with a failure (RFC 4511, appendix A).
     pub(crate) fn refused(what: &str, result: &LdapResult) -> Self {
         let meaning = match result.rc {
             8 | 13 => ", the server requires TLS",
             10 => ", a referral, which is not followed",
+            12 => ", the server does not support a part of the request",
             32 => ", no such entry, or no right to read it",
             34 => ", not a DN",
             49 => ", wrong DN or password",
@@ -32,7 +32,7 @@ impl Error {
         };
         let message = result.text.replace(char::is_control, "");
         let separator = if message.is_empty() { "" } else { ": " };
-        Self(format!(
+        Self::Other(format!(
             "{what} has failed with result {}{meaning}{separator}{message:.MESSAGE_CHARS_MAX$}",
             result.rc
         ))
@@ -41,7 +41,7 @@ impl Error {
 
 impl From<io::Error> for Error {
     fn from(error: io::Error) -> Self {
-        Self(muster_certificates::explain(&error))
+        Self::Other(muster_certificates::explain(&error))
     }
 }
 
@@ -50,11 +50,14 @@ impl From<LdapError> for Error {
         match error {
             LdapError::Io { source } => source.into(),
             // The results of all other operations are values.
-            LdapError::LdapResult { result } => Self::refused("StartTLS", &result),
-            LdapError::OpSend { .. } | LdapError::ResultRecv { .. } | LdapError::EndOfStream => {
-                Self("the server has closed the connection; ldaps:// and ldap:// need different ports".to_owned())
-            }
-            other => Self(muster_certificates::explain(&other)),
+            LdapError::LdapResult { result } => Self::Other(format!(
+                "{}; use ldaps://, or set ldap.plaintext = true to send passwords without TLS",
+                Self::refused("StartTLS", &result)
+            )),
+            LdapError::OpSend { .. } | LdapError::ResultRecv { .. } | LdapError::EndOfStream => Self::Other(
+                "the server has closed the connection; ldaps:// and ldap:// need different ports".to_owned(),
+            ),
+            other => Self::Other(muster_certificates::explain(&other)),
         }
     }
 }

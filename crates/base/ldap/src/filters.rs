@@ -4,8 +4,16 @@ use ldap3::{ldap_escape, parse_filter};
 
 /// Matches every entry.
 pub(crate) const ANY: &str = "(objectClass=*)";
-/// The matching rule by which Active Directory also finds the members of nested groups. Other servers ignore that part of a filter.
+/// The matching rule by which Active Directory also finds the members of nested groups. 389 Directory Server refuses a search with it.
 const IN_CHAIN: &str = "1.2.840.113556.1.4.1941";
+
+/// Which members of a group a server can find.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Members {
+    Direct,
+    /// Also those of the groups in the group.
+    Nested,
+}
 
 /// Whether this is the name of an attribute (RFC 4512, 1.4).
 pub fn is_attribute(text: &str) -> bool {
@@ -24,10 +32,14 @@ pub(crate) fn person(attribute: &str, name: &str, also: Option<&str>) -> String 
 }
 
 /// Matches a group of the kinds `group`, `groupOfNames`, `groupOfUniqueNames` and `posixGroup` that has this member.
-pub(crate) fn group_with(dn: &str, uid: Option<&str>) -> String {
+pub(crate) fn group_with(dn: &str, uid: Option<&str>, members: Members) -> String {
     let dn = ldap_escape(dn);
     let by_uid = uid.map_or_else(String::new, |uid| format!("(memberUid={})", ldap_escape(uid)));
-    format!("(|(member={dn})(uniqueMember={dn}){by_uid}(member:{IN_CHAIN}:={dn}))")
+    let nested = match members {
+        Members::Direct => String::new(),
+        Members::Nested => format!("(member:{IN_CHAIN}:={dn})"),
+    };
+    format!("(|(member={dn})(uniqueMember={dn}){by_uid}{nested})")
 }
 
 #[cfg(test)]
@@ -41,7 +53,7 @@ mod tests {
             assert_eq!(filter, format!("(&(uid={escaped})(ou=it))"));
             assert!(is_filter(&filter));
         }
-        let filter = group_with(r"cn=Lee\, Ann (IT),dc=a", Some("*"));
+        let filter = group_with(r"cn=Lee\, Ann (IT),dc=a", Some("*"), Members::Nested);
         assert!(
             filter.starts_with(r"(|(member=cn=Lee\5c, Ann \28IT\29,dc=a)"),
             "{filter}"

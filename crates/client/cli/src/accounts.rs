@@ -3,14 +3,18 @@
 //! Servers report success if the thing to delete does not exist. These commands fail then. Otherwise an operator with a wrong
 //! name would believe that a right has ended.
 
+mod people;
+
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
-use crate::output::{Output, Table};
+use crate::output::{Output, Table, note};
 use crate::{password, recovery};
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
+use muster_model::NACOS_LDAP_PREFIX;
 use muster_sdk::Client;
-use muster_sdk::answers::Permission;
+use muster_sdk::answers::{Permission, UserDetails};
+use people::{Change, END_GROUP_ROLE, has_from_group};
 use serde::Serialize;
 use serde_json::json;
 use std::path::PathBuf;
@@ -123,30 +127,36 @@ pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Out
         }
         UserCommand::RecoverAdmin { data_dir } => recovery::recover_admin(&data_dir, client, output).await,
         UserCommand::Create { name, generate } => {
+            warn(Change::Create(&name), client).await;
             let password = new_password(generate)?;
             client.create_user(&name, &password).await?;
             report(&format!("created user {name}"), generate.then_some(&password), output)
         }
         UserCommand::Password { name, generate } => {
+            // Other users change their own passwords, and the audit would record their attempt to list the users.
+            if name.starts_with(NACOS_LDAP_PREFIX) {
+                warn(Change::SetPassword(&name), client).await;
+            }
             let password = new_password(generate)?;
             client.set_password(&name, &password).await?;
             let done = format!("changed the password of user {name}");
             report(&done, generate.then_some(&password), output)
         }
         UserCommand::Delete { name } => {
-            let users = client.users().await?;
+            let users = client.user_details().await?;
             ensure!(
-                users.iter().any(|user| user.username == name),
+                users.iter().any(|it| it.user.username == name),
                 "there is no user {name}"
             );
             client.delete_user(&name).await?;
+            explain(Change::Delete(&name), &users);
             output.done(&format!("deleted user {name}"))
         }
         UserCommand::List => {
             let users = client.user_details().await?;
             let has_people = users.iter().any(|user| user.ldap_roles.is_some());
             let header = &["USER", "ROLES", "LOGIN", "ROLES FROM GROUPS"][..if has_people { 4 } else { 2 }];
-            let row = |it: &muster_sdk::answers::UserDetails| {
+            let row = |it: &UserDetails| {
                 let (login, of_groups) = match &it.ldap_roles {
                     Some(roles) => ("ldap", roles.join(",")),
                     None => ("local", String::new()),
@@ -161,6 +171,19 @@ pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Out
             };
             list(header, &users, row, output)
         }
+    }
+}
+
+/// Says what a change does to people of the LDAP directory. `users` are those before the change.
+fn explain(change: Change<'_>, users: &[UserDetails]) {
+    people::effects(change, users).into_iter().for_each(note);
+}
+
+/// Explains a change before its password is asked for, so that the operator can still stop.
+async fn warn(change: Change<'_>, client: &Client) {
+    // Only administrators may list the users. Whether the change itself is possible, its own request says.
+    if let Ok(users) = client.user_details().await {
+        explain(change, &users);
     }
 }
 
@@ -186,21 +209,20 @@ fn report(done: &str, generated: Option<&String>, output: &mut Output) -> anyhow
 pub(crate) async fn role(command: RoleCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     match command {
         RoleCommand::Add { role, user } => {
+            let users = match user.starts_with(NACOS_LDAP_PREFIX) {
+                true => client.user_details().await?,
+                false => Vec::new(),
+            };
             client.add_role(&role, &user).await?;
+            explain(Change::AddRole { user: &user }, &users);
             output.done(&format!("gave role {role} to user {user}"))
         }
         RoleCommand::Remove { role, user } => {
-            let held = client.roles().await?;
-            let is_held = held.iter().any(|held| held.role == role && held.username == user);
-            ensure!(is_held, "user {user} does not have the role {role}");
-            client.remove_role(&role, Some(&user)).await?;
+            remove_role(&role, &user, client).await?;
             output.done(&format!("took role {role} from user {user}"))
         }
         RoleCommand::Delete { role } => {
-            let (held, permissions) = (client.roles().await?, client.permissions().await?);
-            let exists = held.iter().any(|held| held.role == role) || permissions.iter().any(|of| of.role == role);
-            ensure!(exists, "there is no role {role}");
-            client.remove_role(&role, None).await?;
+            delete_role(&role, client).await?;
             output.done(&format!("deleted role {role}"))
         }
         RoleCommand::List => {
@@ -208,6 +230,35 @@ pub(crate) async fn role(command: RoleCommand, client: &Client, output: &mut Out
             list(&["ROLE", "USER"], &client.roles().await?, row, output)
         }
     }
+}
+
+async fn remove_role(role: &str, user: &str, client: &Client) -> anyhow::Result<()> {
+    let users = client.user_details().await?;
+    match users.iter().find(|it| it.user.username == user) {
+        Some(found) if found.user.roles.iter().any(|held| held == role) => {}
+        Some(found) if has_from_group(found, role) => {
+            bail!("user {user} has the role {role} from an LDAP group: {END_GROUP_ROLE}")
+        }
+        _ => bail!("user {user} does not have the role {role}"),
+    }
+    client.remove_role(role, Some(user)).await?;
+    explain(Change::RemoveRole { role, user }, &users);
+    Ok(())
+}
+
+async fn delete_role(role: &str, client: &Client) -> anyhow::Result<()> {
+    let users = client.user_details().await?;
+    let is_held = client.roles().await?.iter().any(|held| held.role == role);
+    let has_permissions = client.permissions().await?.iter().any(|of| of.role == role);
+    if !is_held && !has_permissions {
+        if users.iter().any(|user| has_from_group(user, role)) {
+            bail!("only an LDAP group gives the role {role}: {END_GROUP_ROLE}");
+        }
+        bail!("there is no role {role}");
+    }
+    client.remove_role(role, None).await?;
+    explain(Change::DeleteRole(role), &users);
+    Ok(())
 }
 
 pub(crate) async fn permission(

@@ -1,13 +1,14 @@
 //! Logins, users, roles, permissions and events of access control.
 
 use crate::answers::{
-    AccessEvent, FirstAdmin, Identity, Imported, LdapServer, Login, Permission, RoleOfUser, User, UserDetails,
+    AccessEvent, FirstAdmin, Identity, Imported, LdapServer, LdapServers, Login, Permission, RoleOfUser, User,
+    UserDetails,
 };
 use crate::client::Client;
 use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
 use hyper::Method;
-use muster_admin_model::envelopes::{AccessEvents, LdapServers};
+use muster_admin_model::envelopes::AccessEvents;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
@@ -133,9 +134,17 @@ impl Client {
     /// # Errors
     /// [`Error`]. A server before version 0.4.0 answers with status 404.
     pub async fn ldap_servers(&self, member: u64) -> Result<Vec<LdapServer>, Error> {
+        Ok(self.check_ldap(member).await?.servers)
+    }
+
+    /// As [`Client::ldap_servers`]. The member also checks its rules for groups.
+    ///
+    /// # Errors
+    /// [`Error`]. A server before version 0.4.0 answers with status 404.
+    pub async fn check_ldap(&self, member: u64) -> Result<LdapServers, Error> {
         let (path, parameters) = ("/v3/admin/muster/member/ldap", [("member", member.to_string())]);
         let answer = self.call_with_timeout(Method::GET, path, &parameters, Repeat::Harmless, PASSWORD_TIMEOUT);
-        Ok(answer.await?.json::<LdapServers>()?.servers)
+        answer.await?.json()
     }
 
     /// Gives a role to a user.

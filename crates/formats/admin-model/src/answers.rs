@@ -483,6 +483,25 @@ pub struct UserDetails {
     pub ldap_roles: Option<Vec<String>>,
 }
 
+/// The servers of the LDAP directory, as one node finds them.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct LdapServers {
+    /// Empty if the node has no directory.
+    pub servers: Vec<LdapServer>,
+    /// The roles in the node's setting `ldap.roles` that do not exist.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_roles: Vec<String>,
+}
+
+impl LdapServers {
+    /// Creates it from its fields.
+    pub fn new(servers: Vec<LdapServer>, unknown_roles: Vec<String>) -> Self {
+        Self { servers, unknown_roles }
+    }
+}
+
 /// A server of the LDAP directory.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

@@ -1,6 +1,6 @@
 //! Answers that only wrap a list or a number. The client library returns their content.
 
-use crate::answers::{AccessEvent, InstanceDetail, LdapServer, MemberSubscribers, OAuthClientDetails};
+use crate::answers::{AccessEvent, InstanceDetail, MemberSubscribers, OAuthClientDetails};
 use serde::{Deserialize, Serialize};
 
 /// The change is made.
@@ -52,14 +52,6 @@ pub struct Subscribers {
 pub struct AccessEvents {
     /// The newest first.
     pub events: Vec<AccessEvent>,
-}
-
-/// The servers of the LDAP directory, as one node finds them.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-pub struct LdapServers {
-    /// Empty if the node has no directory.
-    pub servers: Vec<LdapServer>,
 }
 
 /// The OAuth2 clients.

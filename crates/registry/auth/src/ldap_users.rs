@@ -84,6 +84,16 @@ impl Auth {
         texts.collect()
     }
 
+    /// Returns the roles that the rules for groups give, and that do not exist. Sorted.
+    pub fn unknown_group_roles(&self) -> Vec<String> {
+        let rules = self.inner.ldap.iter().flat_map(|ldap| &ldap.config.roles);
+        let mut roles: Vec<_> = rules.map(|rule| rule.role.clone()).collect();
+        roles.sort();
+        roles.dedup();
+        roles.retain(|role| !self.inner.accounts.role_exists(role));
+        roles
+    }
+
     /// Records that the directory has accepted a person who has `roles` from groups. Creates `user` if necessary. At its first login, it
     /// also gets the roles of `others`, which are further spellings of its name.
     ///

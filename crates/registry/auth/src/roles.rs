@@ -131,15 +131,26 @@ impl Accounts {
         .await
     }
 
+    /// Whether a role exists apart from the settings that name it.
+    pub(crate) fn role_exists(&self, role: &str) -> bool {
+        role == ADMIN_ROLE
+            || table::read::<RoleRecord>(&self.persistent, &role_key(role)).is_some()
+            || self.is_held(role)
+    }
+
+    /// Whether an administrator has given this role to a user or a client.
+    fn is_held(&self, role: &str) -> bool {
+        let has_role = |roles: &[String]| roles.iter().any(|held| held == role);
+        self.users().iter().any(|user| has_role(&user.roles))
+            || self.clients().iter().any(|client| has_role(&client.roles))
+    }
+
     /// Returns a role that gets permissions. It is new if it has none yet, and then somebody must have it.
     fn read_role(&self, draft: &mut Draft<'_>, role: &str) -> Result<RoleRecord, AccountError> {
         if let Some(held) = draft.read(&role_key(role)) {
             return Ok(held);
         }
-        let has_role = |roles: &[String]| roles.iter().any(|held| held == role);
-        let is_known = has_role(&self.external_roles)
-            || self.users().iter().any(|user| has_role(&user.roles))
-            || self.clients().iter().any(|client| has_role(&client.roles));
+        let is_known = self.external_roles.iter().any(|given| given == role) || self.is_held(role);
         if !is_known {
             return Err(AccountError::RoleNotFound(role.to_owned()));
         }

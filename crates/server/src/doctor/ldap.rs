@@ -2,17 +2,20 @@
 
 use futures_util::future::join_all;
 use muster_sdk::Client;
+use std::collections::BTreeSet;
 
 /// Returns a sentence for each problem, or a note if there is a directory without problems.
 pub(super) async fn examine(members: Vec<(u64, Client)>) -> (Vec<String>, Option<String>) {
-    let answers = join_all(members.iter().map(|(id, client)| client.ldap_servers(*id))).await;
+    let answers = join_all(members.iter().map(|(id, client)| client.check_ldap(*id))).await;
     let (mut problems, mut without, mut has_directory) = (Vec::new(), Vec::new(), false);
+    let mut unknown_roles = BTreeSet::new();
     for ((id, _), answer) in members.iter().zip(answers) {
         match answer {
-            Ok(servers) if servers.is_empty() => without.push(id),
-            Ok(servers) => {
+            Ok(found) if found.servers.is_empty() => without.push(id),
+            Ok(found) => {
                 has_directory = true;
-                problems.extend(servers.iter().filter_map(|server| {
+                unknown_roles.extend(found.unknown_roles);
+                problems.extend(found.servers.iter().filter_map(|server| {
                     let (url, problem) = (&server.url, server.problem.as_ref()?);
                     Some(format!(
                         "member {id} has a problem with the LDAP server {url}: {problem}"
@@ -30,5 +33,11 @@ pub(super) async fn examine(members: Vec<(u64, Client)>) -> (Vec<String>, Option
         ));
     }
     let note = (has_directory && problems.is_empty()).then(|| "all servers of the LDAP directory answer".to_owned());
+    for role in unknown_roles {
+        problems.push(format!(
+            "ldap.roles gives the role {role}, which does not exist: correct the rule, or run: muster permission add {role} \
+             RESOURCE ACTION"
+        ));
+    }
     (problems, note)
 }
