@@ -17,7 +17,7 @@ pub struct InstanceEdit {
     pub enabled: Option<bool>,
     pub healthy: Option<bool>,
     pub metadata: Option<MetadataEdit>,
-    /// See [`Instance::attachment`]. Persistent instances have none, so this field does nothing there.
+    /// See [`Instance::attachment`]. This field does nothing to persistent instances.
     pub attachment: Option<Arc<str>>,
     /// The operator. Without one, the change lasts only until the next registration.
     pub by: Option<Editor>,

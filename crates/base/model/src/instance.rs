@@ -141,7 +141,7 @@ pub struct Instance {
     /// Set if an operator has changed the instance since its client registered it.
     pub edited: Option<Arc<Edited>>,
     /// Additional data of one protocol, as text in its own format. Clients of other protocols do not see it. Persistent instances
-    /// have none.
+    /// can have only an [id](Instance::own_id) here.
     pub attachment: Option<Arc<str>>,
 }
 

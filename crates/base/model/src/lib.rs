@@ -29,6 +29,7 @@ mod names;
 mod namespace;
 mod networks;
 mod origin;
+mod own_id;
 mod pattern;
 mod permission;
 mod service;

@@ -1,7 +1,7 @@
 //! Where an instance is registered: in this cluster, or in a registry from which this cluster has a copy.
 //!
 //! Only this file knows that the attachment of a copy stores its origin. A field would take memory in each instance, also without copies.
-//! The attachments of clients are JSON objects, so no client can pose as a copy.
+//! The attachments of clients are JSON objects or begin with `#`, so no client can pose as a copy.
 
 use crate::{Instance, Kind, Metadata};
 use std::sync::{Arc, LazyLock};

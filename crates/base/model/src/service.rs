@@ -61,7 +61,8 @@ impl Default for ClusterSettings {
     }
 }
 
-/// Selects the instances that a client gets. It is stored and shown, but has no effect: every client gets all instances.
+/// Selects the instances that a client gets. It is stored and shown, but every client gets all instances, as in a Nacos without a CMDB
+/// plugin: only that plugin knows labels.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Selector {
     #[default]

@@ -283,7 +283,7 @@ impl fmt::Display for Grouped<'_> {
     }
 }
 
-/// The id of an instance: `IP#PORT#CLUSTER#GROUP@@NAME`.
+/// The id of an instance: the one that its client has chosen, or `IP#PORT#CLUSTER#GROUP@@NAME`.
 ///
 /// The `snowflake` generator of Nacos 2.4 replaces the address by a number. Here the number is a hash of the address,
 /// so that all nodes give the same id without storing it.
@@ -294,6 +294,9 @@ pub(crate) struct InstanceId<'a> {
 
 impl fmt::Display for InstanceId<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(id) = self.instance.own_id() {
+            return f.write_str(id);
+        }
         let Instance {
             key, cluster, metadata, ..
         } = self.instance;

@@ -9,7 +9,7 @@ use crate::metrics;
 use crate::proposer::Proposer;
 use crate::store::{KeysChanged, Store};
 use crate::{PersistentService, WriteError};
-use muster_consensus::{Consensus, ProposeError, StateMachine};
+use muster_consensus::{Consensus, Level, ProposeError, StateMachine};
 use muster_model::{
     ChangeId, ChangeSink, ClusterName, ClusterSettings, Instance, InstanceEdit, InstanceKey, ServiceKey,
     ServiceSettings,
@@ -173,9 +173,13 @@ impl Persistent {
     pub async fn register(
         &self,
         service: &ServiceKey,
-        instance: Instance,
+        mut instance: Instance,
         deadline: Instant,
     ) -> Result<Option<ChangeId>, WriteError> {
+        // Older releases accept this registration without its id. So it must neither fail during an upgrade nor prevent the rollback.
+        if self.certain_level() < Level::SIXTH {
+            instance = instance.with_own_id("");
+        }
         self.change(Action::Register(service.clone(), instance), deadline).await
     }
 

@@ -24,6 +24,7 @@ impl Action {
             Action::Deregister(..) | Action::DeleteService(_) | Action::SetCluster(..) | Action::SetSwitch(..) => {
                 Level::FIRST
             }
+            Action::Register(_, instance) if instance.own_id().is_some() => Level::SIXTH,
             Action::Register(_, instance) => second_if(instance.edited.is_some()),
             Action::Edit(_, _, edit) => second_if(edit.reset || edit.by.is_some()),
             Action::CreateService(_, settings) | Action::UpdateService { settings, .. } => {

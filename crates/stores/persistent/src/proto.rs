@@ -37,6 +37,9 @@ pub struct InstanceRecord {
     /// Set if an operator has changed the instance.
     #[prost(message, optional, tag = "8")]
     pub edited: ::core::option::Option<EditedRecord>,
+    /// The id that its client has chosen, if any. From feature level 6.
+    #[prost(string, tag = "9")]
+    pub own_id: ::prost::alloc::string::String,
 }
 /// Who has changed an instance, and what its client had registered.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -115,6 +115,7 @@ impl From<&Instance> for InstanceRecord {
             healthy: *healthy,
             metadata: pairs(metadata),
             edited: edited.as_deref().map(EditedRecord::from),
+            own_id: instance.own_id().unwrap_or_default().to_owned(),
         }
     }
 }
@@ -124,7 +125,7 @@ impl TryFrom<InstanceRecord> for Instance {
 
     fn try_from(record: InstanceRecord) -> Result<Self, DecodeError> {
         let wrong = |error| DecodeError::of("instance", error);
-        Ok(Instance {
+        let instance = Instance {
             key: InstanceKey::new(Host::parse(&record.host).map_err(wrong)?, short("port", record.port)?),
             kind: Kind::Persistent,
             cluster: ClusterName::parse(&record.cluster).map_err(wrong)?,
@@ -134,7 +135,8 @@ impl TryFrom<InstanceRecord> for Instance {
             metadata: metadata(record.metadata),
             edited: record.edited.map(Edited::try_from).transpose()?.map(Arc::new),
             attachment: None,
-        })
+        };
+        Ok(instance.with_own_id(&record.own_id))
     }
 }
 

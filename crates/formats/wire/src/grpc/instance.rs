@@ -10,6 +10,9 @@ use serde::de::Deserializer;
 /// The most pairs of metadata that are read. Dubbo sends about thirty.
 const PAIRS_MAX: usize = 1_024;
 
+/// The longest id of an instance. Each generated id fits, because clients also register instances that they have taken from a list.
+const ID_CHARS_MAX: usize = 2_048;
+
 /// The most instances in one batch: twice the number that one service should have on one node. Without this limit, a
 /// message of 10 MiB could take a gigabyte of memory.
 pub const BATCH_INSTANCES_MAX: usize = 20_000;
@@ -17,11 +20,12 @@ pub const BATCH_INSTANCES_MAX: usize = 20_000;
 /// The address that a deregistration without an address gets. No instance is registered there.
 const NOWHERE: &str = "0.0.0.0";
 
-/// The fields of an instance that are read. Clients leave the id and the name of the service empty or write anything
+/// The fields of an instance that are read. Clients leave the name of the service empty or write anything
 /// there, and `instanceHeartBeatInterval` and similar fields follow from the metadata.
 #[derive(Debug, Deserialize, Default)]
 #[serde(rename_all = "camelCase", default, bound(deserialize = "'de: 'a"))]
 pub(super) struct InstanceJson<'a> {
+    instance_id: Scalar<'a>,
     ip: Scalar<'a>,
     port: Scalar<'a>,
     weight: Scalar<'a>,
@@ -46,7 +50,14 @@ impl InstanceJson<'_> {
         instance.healthy = self.healthy.flag()?.unwrap_or(true);
         instance.enabled = self.enabled.flag()?.unwrap_or(true);
         instance.metadata = self.metadata.metadata()?;
-        Ok(instance)
+        let id = self.instance_id.text().unwrap_or_default();
+        if id.chars().count() > ID_CHARS_MAX {
+            return Err(Refusal::TooLong {
+                name: "instanceId",
+                chars_max: ID_CHARS_MAX,
+            });
+        }
+        Ok(instance.with_own_id(&id))
     }
 
     /// The address, which is all that a deregistration needs. Go sends it with weight 0 and false flags.

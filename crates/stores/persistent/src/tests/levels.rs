@@ -96,21 +96,21 @@ async fn the_level_rises_only_as_far_as_a_write_needs_and_then_nobody_is_asked()
     assert_eq!(persistent.store().level(), Level::FIRST);
     persistent.transact(put("config/a", "1"), in_seconds(5)).await.unwrap();
     assert_eq!(persistent.value(level::KEY).unwrap().value, "2");
-    group.set_members(members(&[5, 5, 0]));
+    group.set_members(members(&[6, 6, 0]));
     persistent.transact(put("config/b", "1"), in_seconds(5)).await.unwrap();
     let refused = persistent.finish_upgrade(in_seconds(5)).await;
     assert!(matches!(
         refused,
         Err(WriteError::Propose(ProposeError::UpgradeNeeded { .. }))
     ));
-    group.set_members(members(&[5, 5, 5]));
+    group.set_members(members(&[6, 6, 6]));
     assert_eq!(persistent.finish_upgrade(in_seconds(5)).await, Ok(Level::NEWEST));
     assert_eq!(persistent.store().level(), Level::NEWEST);
 }
 
 #[tokio::test]
 async fn an_edit_at_level_1_works_as_in_the_first_release() {
-    let (_dir, persistent, _group) = upgrading(&[5, 5, 5]);
+    let (_dir, persistent, _group) = upgrading(&[6, 6, 6]);
     let (a, deadline) = (service("a"), in_seconds(5));
     persistent.register(&a, instance(1), deadline).await.unwrap();
     let enabled = || persistent.service(&a).unwrap().instances.get(&key(1)).unwrap().enabled;
@@ -217,7 +217,7 @@ async fn a_plain_configuration_keeps_level_2_and_gets_a_history_after_the_upgrad
     };
     assert_eq!(publish("one", None).await, Ok(true));
     assert!(publish("secret", Some("key")).await.is_err());
-    group.set_members(members(&[5, 5, 5]));
+    group.set_members(members(&[6, 6, 6]));
     assert_eq!(
         (publish("two", None).await, publish("two", None).await),
         (Ok(true), Ok(false))
@@ -261,4 +261,34 @@ async fn an_annotation_is_dropped_below_level_4_unless_it_has_a_note() {
     assert_eq!(publish("two", "").await, Some((false, Level::THIRD)));
     assert_eq!(publish("three", "why").await, Some((true, Level::FOURTH)));
     assert_eq!(publish("four", "").await, Some((true, Level::FOURTH)));
+}
+
+#[tokio::test]
+async fn an_instance_keeps_its_own_id_once_the_upgrade_is_finished_and_never_finishes_it() {
+    let (_dir, persistent, _group) = upgrading(&[6, 6, 6]);
+    let (a, deadline) = (service("a"), in_seconds(5));
+    let named = instance(1).with_own_id("db-1");
+    let stored = || persistent.service(&a).unwrap().instances.get(&key(1)).unwrap().clone();
+    persistent.require(Level::FIFTH, deadline).await.unwrap();
+    persistent.register(&a, named.clone(), deadline).await.unwrap();
+    assert_eq!((stored().own_id(), persistent.store().level()), (None, Level::FIFTH));
+
+    persistent.finish_upgrade(deadline).await.unwrap();
+    persistent.register(&a, named.clone(), deadline).await.unwrap();
+    persistent.edit(&a, &key(1), disable(), deadline).await.unwrap();
+    assert_eq!(stored().own_id(), Some("db-1"));
+    assert_eq!(Action::Register(a.clone(), named).level(), Level::SIXTH);
+}
+
+#[test]
+fn the_stored_bytes_of_level_6_have_the_id_and_the_hash_covers_it() {
+    use crate::record::InstanceRecord;
+    use crate::state_hash::of_instance;
+    use prost::Message;
+
+    let bytes = b"\x0a\x01h\x10\x01\x1a\x01C\x4a\x04db-1";
+    let read = muster_model::Instance::try_from(InstanceRecord::decode(&bytes[..]).unwrap()).unwrap();
+    assert_eq!(read.own_id(), Some("db-1"));
+    assert_eq!(InstanceRecord::from(&read).encode_to_vec(), bytes);
+    assert_ne!(of_instance(&read), of_instance(&read.clone().with_own_id("db-2")));
 }

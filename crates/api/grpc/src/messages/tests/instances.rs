@@ -266,3 +266,36 @@ async fn an_ephemeral_instance_has_the_address_that_the_client_sends() {
         "as in Nacos, the field `ephemeral` of the instance does not count"
     );
 }
+
+#[tokio::test]
+async fn each_kind_of_registration_keeps_the_id_that_the_client_has_chosen() {
+    for (name, act) in [
+        ("InstanceRequest", "registerInstance"),
+        ("BatchInstanceRequest", "batchRegisterInstance"),
+        ("PersistentInstanceRequest", "registerInstance"),
+    ] {
+        let rig = Rig::start();
+        let (one, _asked) = rig.connect(1);
+        let too_long = "x".repeat(2_049);
+        for (sent, listed) in [
+            ("stock-worker-7", "stock-worker-7"),
+            ("\"库存\" 8", "\"库存\" 8"),
+            (too_long.as_str(), "\"库存\" 8"),
+            ("", "127.0.0.1#1#DEFAULT#DEFAULT_GROUP@@s"),
+        ] {
+            let instance = json!({"instanceId": sent, "ip": "127.0.0.1", "port": 1});
+            let body = json!({"serviceName": "s", "type": act, "instance": instance, "instances": [instance]});
+            let (_, answer) = rig.ask(&one, name, &body.to_string()).await;
+            assert_eq!(answer.contains("instanceId"), sent == too_long, "{answer}");
+            let list = rig
+                .json(
+                    &one,
+                    "ServiceQueryRequest",
+                    "QueryServiceResponse",
+                    r#"{"serviceName":"s"}"#,
+                )
+                .await;
+            assert_eq!(list["serviceInfo"]["hosts"][0]["instanceId"], listed, "{name}");
+        }
+    }
+}
