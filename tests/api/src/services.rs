@@ -241,3 +241,30 @@ async fn the_catalog_shows_disabled_instances_with_their_true_health() {
         .await
         .is(404, "service DEFAULT_GROUP@@none is not found!");
 }
+
+#[tokio::test]
+async fn a_label_selector_filters_the_list_of_v1_before_it_is_paged() {
+    let rig = Rig::open().await;
+    for (route, form) in [
+        ("/v1/ns/instance", "serviceName=a&ip=127.0.0.1&port=1&metadata=k=v"),
+        ("/v1/ns/service", "serviceName=b&metadata=k=v"),
+        ("/v1/ns/service", "serviceName=c&metadata=k=v,x.y=1"),
+    ] {
+        rig.form("POST", route, form).await.is(200, "ok");
+    }
+    let list = |expression: &str| {
+        format!(
+            "/v1/ns/service/list?pageNo=1&pageSize=1&selector=%7B%22type%22:%22label%22,%22expression%22:%22{expression}%22%7D"
+        )
+    };
+    for (expression, answer) in [
+        ("SERVICE.metadata.k+=+'v'", r#"{"count":2,"doms":["b"]}"#),
+        ("SERVICE.metadata.x.y=1", r#"{"count":1,"doms":["c"]}"#),
+        ("INSTANCE.metadata.k='v'", r#"{"count":1,"doms":["a"]}"#),
+        ("INSTANCE.metadata.k='w'", r#"{"count":0,"doms":[]}"#),
+        ("CONSUMER.label.k=PROVIDER.label.k", r#"{"count":3,"doms":["a"]}"#),
+    ] {
+        rig.call("GET", &list(expression)).await.is(200, answer);
+    }
+    assert_eq!(rig.call("GET", &list("SERVICE.metadata.k")).await.status, 400);
+}

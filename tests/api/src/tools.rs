@@ -193,3 +193,42 @@ async fn a_registration_in_xml_is_read_as_leniently_as_by_eureka() {
         ["UP", "v", "z"]
     );
 }
+
+#[tokio::test]
+async fn a_publication_clears_empty_tags_and_application_and_keeps_those_that_are_left_out() {
+    let rig = Rig::open().await;
+    for route in [
+        "/v1/cs/configs",
+        "/v2/cs/config",
+        "/v3/admin/cs/config",
+        "/v3/console/cs/config",
+    ] {
+        for (sent, app, tags) in [
+            ("appName=shop&config_tags=&configTags=a,b", "shop", "a,b"),
+            ("", "shop", "a,b"),
+            ("appName=", "", "a,b"),
+            ("config_tags=&configTags=", "", ""),
+        ] {
+            let form = format!("dataId=a&group=G&groupName=G&content=same&{sent}");
+            assert_eq!(rig.form("POST", route, &form).await.status, 200);
+            let stored = rig.data("/v3/console/cs/config?dataId=a&groupName=G").await;
+            assert_eq!(
+                [&stored["appName"], &stored["configTags"]],
+                [app, tags],
+                "{route} {sent}"
+            );
+        }
+    }
+}
+
+/// The console of Nacos 3 has a port of its own, without `/nacos`. Terraform's provider also manages accounts there.
+#[tokio::test]
+async fn accounts_are_managed_without_the_prefix_and_with_the_same_permission() {
+    let rig = Rig::enforced().await;
+    let token = rig.admin_token().await;
+    for kind in ["user", "role", "permission"] {
+        let list = format!("/v3/auth/{kind}/list?search=accurate&pageNo=1&pageSize=100");
+        assert_eq!(rig.get_root(&list).await.status, 403);
+        assert_eq!(rig.get_root(&format!("{list}&accessToken={token}")).await.status, 200);
+    }
+}

@@ -10,6 +10,8 @@ from testkit import Answer
 
 # Servers list in any order, so lists are sorted by these members.
 ORDER = ("ip", "port", "instanceId", "name", "serviceName", "dataId", "username", "role")
+# Details that a publication can clear. If the real server has `null` there, muster must have no value either.
+CLEARED = ("appName", "configTags", "desc", "use", "effect", "schema", "namespaceDesc")
 
 
 def matches(part: str, patterns: list[str] | tuple[str, ...]) -> bool:
@@ -59,7 +61,7 @@ def compare(part: str, real: Any, ours: Any) -> Iterator[tuple[str, Any, Any]]:
     # Metadata belongs to the user, so an additional key is a difference.
     if isinstance(real, dict) and isinstance(ours, dict) and not part.endswith("metadata"):
         for name, value in real.items():
-            if value is not None:
+            if value is not None or (name in CLEARED and ours.get(name)):
                 yield from compare(f"{part}.{name}".lstrip("."), value, ours.get(name))
     elif isinstance(real, list) and isinstance(ours, list) and len(real) == len(ours):
         for index, (theirs, mine) in enumerate(zip(sorted(real, key=order), sorted(ours, key=order))):

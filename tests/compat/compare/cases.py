@@ -1,8 +1,9 @@
 """Reads the files with cases. README.md describes their format."""
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
+from string import Template
 
 
 @dataclass(frozen=True)
@@ -12,6 +13,8 @@ class Explanation:
     parts: tuple[str, ...]
     row: str
     place: str
+    # If there are any, it holds only for these variants of a case.
+    variants: tuple[str, ...] = ()
 
 
 @dataclass
@@ -22,6 +25,7 @@ class Step:
     headers: dict[str, str] = field(default_factory=dict)
     body: str | None = None
     explanations: list[Explanation] = field(default_factory=list)
+    is_varied: bool = False
 
 
 @dataclass
@@ -57,14 +61,38 @@ def read(file: Path, target: str) -> list[Case]:
                 cases[-1].steps.append(Step(place, word, rest))
         elif not is_skipped and not (cases and is_step_skipped):
             add(shared, cases[-1].steps[-1] if cases else None, word, rest, place)
-    return cases
+    return [variant for case in cases for variant in variants_of(case)]
+
+
+def variants_of(case: Case) -> list[Case]:
+    """Returns the case, and two more for each parameter of a varied step: `NAME=` sends it empty, and `-NAME` leaves it out."""
+    varied = next((step for step in case.steps if step.is_varied), None)
+    if varied is None:
+        return [case]
+    route, _, query = Template(varied.path).safe_substitute(case.variables).partition("?")
+    pairs = query.split("&")
+    queries = {"complete": pairs}
+    for pair in pairs:
+        name = pair.partition("=")[0]
+        others = [other for other in pairs if other != pair]
+        queries[f"{name}="] = [*others, f"{name}="]
+        queries[f"-{name}"] = others
+
+    def changed(step: Step, variant: str) -> Step:
+        path = f"{route}?{'&'.join(queries[variant])}" if step is varied else step.path
+        return replace(step, path=path, explanations=[one for one in step.explanations if not one.variants or variant in one.variants])
+
+    return [replace(case, name=f"{case.name} ({variant})", steps=[changed(step, variant) for step in case.steps]) for variant in queries]
 
 
 def add(shared: Case, step: Step | None, word: str, rest: str, place: str) -> None:
     """Adds a line to a step, or before the first case to all cases."""
     name, _, value = rest.partition(": ")
     if word == "differs":
-        (step or shared).explanations.append(Explanation(tuple(name.split()), value, place))
+        parts, _, variants = name.partition(" if ")
+        (step or shared).explanations.append(Explanation(tuple(parts.split()), value, place, tuple(variants.split())))
+    elif word == "each" and step:
+        step.is_varied = True
     elif word == "header" and step:
         step.headers[name] = value
     elif word == "body" and step:

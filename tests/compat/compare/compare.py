@@ -30,11 +30,15 @@ PAGE = HERE.parents[2] / "docs/compat.md"
 LOGS = servers.COMPAT / ".cache/compare"
 # Each version of the HTTP API is compared with the Nacos that has introduced it. The build of 1.4 has no logins.
 NACOS = {"v1": "1.4.1", "v2": "2.2.4", "v3": "3.1.0", "v1-login": "2.2.4", "v3-login": "3.1.0"}
+NACOS |= {"v1-fields": "3.1.0", "v2-fields": "3.1.0", "v3-fields": "3.1.0"}
+FILES = {"eureka": ["eureka"], "login": ["logins"], "fields": ["fields"]}
 TARGETS = ["eureka", *NACOS]
 # Nacos shows a change about half a second after its answer. A request that only reads is repeated while the answers differ.
 NACOS_DELAY_S = 0.8
 READ_ATTEMPTS = 3
 CASES_AT_ONCE = 6
+# These cases are many, and mostly wait.
+FIELD_CASES_AT_ONCE = 30
 SHOWN_CHARS_MAX = 200
 
 
@@ -127,13 +131,14 @@ def compare(target: str, chosen: list[Case], program: Path, port: int | None) ->
         ours = running.enter_context(servers.muster(program, has_logins, folder / "muster"))
         delay_s = 0.0 if target == "eureka" else NACOS_DELAY_S
         # Eureka's cases also list all applications.
-        with ThreadPoolExecutor(1 if target == "eureka" else CASES_AT_ONCE) as pool:
+        at_once = 1 if target == "eureka" else FIELD_CASES_AT_ONCE if target.endswith("fields") else CASES_AT_ONCE
+        with ThreadPoolExecutor(at_once) as pool:
             return list(pool.map(lambda case: play(case, real, ours, delay_s), chosen))
 
 
 def cases_of(target: str) -> list[Case]:
-    files = ["eureka"] if target == "eureka" else ["logins"] if target.endswith("login") else ["naming", "configs"]
-    return [case for file in files for case in cases.read(HERE / f"{file}.cases", target)]
+    files = FILES.get(target.rpartition("-")[2], ["naming", "configs"])
+    return [case for file in files for case in cases.read(HERE / f"{file}.cases", target.removesuffix("-fields"))]
 
 
 def explanations_of(chosen: list[Case]) -> set[Explanation]:

@@ -50,21 +50,34 @@ pub fn config_key(namespace: &str, group: &str, id: &str) -> Result<ConfigKey, R
 
 /// Reads what a publication sends besides the key. `sent` returns a parameter by its name in Nacos.
 ///
-/// As in Nacos, the main content keeps its application and tags if they are absent, and loses its other details. A gray version keeps
-/// them all.
+/// As in Nacos, an empty detail clears the stored one. Of the details that are left out, the main content keeps its application and tags,
+/// and loses the others. A gray version keeps them all.
 pub fn config_draft(content: String, is_gray: bool, sent: impl Fn(&str) -> Option<String>) -> ConfigDraft {
-    let or_reset = |name| sent(name).or_else(|| (!is_gray).then(String::new));
+    let filled = |name: &str| sent(name).filter(|text| !text.trim().is_empty());
+    // Programs send a detail under its names of several versions. An empty one must not hide a value.
+    let detail = |names: &[&str]| {
+        let is_sent = names.iter().any(|name| sent(name).is_some());
+        is_sent.then(|| names.iter().find_map(|name| filled(name)).unwrap_or_default())
+    };
+    let or_reset = |detail: Option<String>| {
+        if is_gray {
+            detail
+        } else {
+            Some(detail.unwrap_or_default())
+        }
+    };
     ConfigDraft {
         content,
-        format: or_reset("type"),
-        app: sent("appName"),
-        description: or_reset("desc"),
-        tags: sent("config_tags").or_else(|| sent("configTags")),
-        usage: or_reset("use"),
-        effect: or_reset("effect"),
-        schema: or_reset("schema"),
+        // A content always has a format, so there is nothing to clear.
+        format: or_reset(filled("type")),
+        app: detail(&["appName"]),
+        description: or_reset(detail(&["desc"])),
+        tags: detail(&["config_tags", "configTags"]),
+        usage: or_reset(detail(&["use"])),
+        effect: or_reset(detail(&["effect"])),
+        schema: or_reset(detail(&["schema"])),
         data_key: Some(sent("encryptedDataKey").unwrap_or_default().trim().to_owned()),
-        author: sent("src_user").or_else(|| sent("srcUser")),
+        author: filled("src_user").or_else(|| filled("srcUser")),
     }
 }
 

@@ -51,5 +51,5 @@ pub use names::{check_cluster_filter, parse_cluster, parse_grouped, parse_host, 
 pub use parameter::{Parameter, ParameterKind, ParameterPlace};
 pub use protection::Protection;
 pub use refusal::Refusal;
-pub use selector::parse_selector;
+pub use selector::{MetadataSelector, parse_selector};
 pub use udp::{ACK_BYTES_MAX, Datagram, parse_ack, probe};

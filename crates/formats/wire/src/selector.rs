@@ -1,7 +1,7 @@
 //! Selectors of services as clients write and read them.
 
 use crate::Refusal;
-use muster_model::Selector;
+use muster_model::{Metadata, Selector, ServiceSnapshot};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::Value;
 
@@ -44,6 +44,58 @@ pub fn parse_selector(text: Option<&str>) -> Result<Selector, Refusal> {
             expression: member("expression").to_owned(),
         }),
         _ => Err(Refusal::Selector),
+    }
+}
+
+/// Selects services from a list, by an expression such as `SERVICE.metadata.team = 'shop'` or `INSTANCE.metadata.zone = 'a'`. This is
+/// the only use of a `label` selector for which Nacos needs no plugin.
+#[derive(Debug)]
+pub struct MetadataSelector {
+    owner: Owner,
+    key: String,
+    value: String,
+}
+
+/// Whose metadata must have the pair.
+#[derive(Debug)]
+enum Owner {
+    Service,
+    AnyInstance,
+}
+
+impl MetadataSelector {
+    /// Parses the parameter `selector` of a list of services. `None` if it selects all services, as every other expression does.
+    ///
+    /// # Errors
+    /// [`Refusal`]: it is no selector, or the expression compares with nothing.
+    pub fn parse(text: Option<&str>) -> Result<Option<Self>, Refusal> {
+        let Selector::Label { expression } = parse_selector(text)? else {
+            return Ok(None);
+        };
+        let (owner, comparison) = match expression.trim().split_once('.') {
+            Some(("SERVICE", comparison)) => (Owner::Service, comparison),
+            Some(("INSTANCE", comparison)) => (Owner::AnyInstance, comparison),
+            _ => return Ok(None),
+        };
+        let Some((path, value)) = comparison.split_once('=') else {
+            let text = "Param 'selector' is illegal, its expression should be like SERVICE.metadata.KEY = 'VALUE'";
+            return Err(Refusal::Text(text.to_owned()));
+        };
+        // As in Nacos, the word before the key does not matter.
+        let key = path.split_once('.').map_or(path, |(_, key)| key);
+        Ok(Some(Self {
+            owner,
+            key: key.trim().to_owned(),
+            value: value.trim().trim_matches('\'').to_owned(),
+        }))
+    }
+
+    pub fn selects(&self, service: &ServiceSnapshot) -> bool {
+        let has_pair = |metadata: &Metadata| metadata.get(&self.key) == Some(self.value.as_str());
+        match self.owner {
+            Owner::Service => has_pair(&service.settings.metadata),
+            Owner::AnyInstance => service.instances.iter().any(|instance| has_pair(&instance.metadata)),
+        }
     }
 }
 

@@ -70,11 +70,14 @@ pub(super) const DRAFT: &[Parameter] = &[
         "type",
         "text, json, yaml, properties, xml, html or toml; others count as text",
     ),
-    Parameter::text("appName", "application that it belongs to; unchanged if absent"),
+    Parameter::text(
+        "appName",
+        "application that it belongs to; unchanged if absent, cleared if empty",
+    ),
     DESCRIPTION,
     Parameter::text(
         "config_tags",
-        "words to search for, separated by commas; unchanged if absent",
+        "words to search for, separated by commas; unchanged if absent, cleared if empty",
     ),
     Parameter::text("src_user", "the author in the history, if the caller has not logged in"),
     Parameter::text(
@@ -85,9 +88,10 @@ pub(super) const DRAFT: &[Parameter] = &[
 
 /// Reads [`DRAFT`], and Nacos's further details.
 pub(super) fn draft(form: &Form<'_>, is_gray: bool) -> Result<ConfigDraft, Refusal> {
-    let sent = |name: &str| form.verbatim(name).filter(|text| !text.trim().is_empty());
     let content = CONTENT.value(form)?.to_owned();
-    Ok(config_draft(content, is_gray, |name| sent(name).map(str::to_owned)))
+    Ok(config_draft(content, is_gray, |name| {
+        form.verbatim(name).map(str::to_owned)
+    }))
 }
 
 /// What a publication may replace.

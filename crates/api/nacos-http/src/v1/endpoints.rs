@@ -213,7 +213,17 @@ static NAMING: &[Endpoint] = &[
     Endpoint::get("/v1/ns/service/list", READ, Sync(service::list))
         .expensive()
         .named("service_list", "Lists the services of a group")
-        .takes(&[PAGE, &[muster_wire::v2::GROUP, muster_wire::v2::NAMESPACE]])
+        .takes(&[
+            PAGE,
+            &[
+                muster_wire::v2::GROUP,
+                muster_wire::v2::NAMESPACE,
+                Parameter::json(
+                    "selector",
+                    "type label, with an expression such as SERVICE.metadata.k = 'v' or INSTANCE.metadata.k = 'v'",
+                ),
+            ],
+        ])
         .answers(Json(|| object([("count", count()), ("doms", list(text()))])))
         .limits(
             "groupName",

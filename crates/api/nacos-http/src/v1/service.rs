@@ -8,9 +8,9 @@ use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Metadata, NamespaceId, Resource, Selector, ServiceKey, ServiceSettings, ServiceSnapshot};
-use muster_naming::{Error, NamePattern, ServiceFilter};
+use muster_naming::{Error, NamePattern, Page, ServiceFilter};
 use muster_operations::subscribers::{self, Query, SubscriberInfo, SubscriberKey, Subscribers};
-use muster_wire::{Refusal, grouped_name, parse_metadata, parse_selector, v1};
+use muster_wire::{MetadataSelector, Refusal, grouped_name, parse_metadata, parse_selector, v1};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::json;
@@ -132,7 +132,10 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         namespace: v1::namespace(form)?,
         group: if all_groups { None } else { Some(v1::group(form)?) },
     };
-    let found = call.naming.services(&call.context, &filter, page.offset(), page.size)?;
+    let found = match MetadataSelector::parse(form.optional("selector"))? {
+        None => call.naming.services(&call.context, &filter, page.offset(), page.size)?,
+        Some(selector) => selected(call, &filter, &selector, &page)?,
+    };
     crate::pages::check(call, found.total)?;
     let doms: Vec<String> = found
         .services
@@ -143,6 +146,22 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         })
         .collect();
     Ok(Reply::json(&json!({ "count": found.total, "doms": doms })))
+}
+
+/// Returns a page of the services that also match `selector`. Only Nacos 1 reads that parameter, so only v1 does.
+fn selected(
+    call: &Call<'_>,
+    filter: &ServiceFilter,
+    selector: &MetadataSelector,
+    page: &PageRequest,
+) -> Result<Page, Error> {
+    let all = call.naming.services(&call.context, filter, 0, usize::MAX)?;
+    let mut snapshots = call.naming.snapshots(&call.context, &all.services)?;
+    snapshots.retain(|snapshot| selector.selects(snapshot));
+    Ok(Page {
+        total: snapshots.len(),
+        services: page.of(snapshots.iter()).map(|snapshot| snapshot.key.clone()).collect(),
+    })
 }
 
 /// Lists all names of services, under the key of 1.4 and under the one that 2.4 uses by mistake.

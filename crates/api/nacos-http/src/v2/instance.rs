@@ -67,11 +67,16 @@ pub(crate) async fn patch(call: &Call<'_>) -> Result<Reply, Failure> {
     let service = v2::grouped_service(form)?;
     let key = v2::instance_key(form)?;
     ClusterName::parse(PATCH_CLUSTER.value(form)?).map_err(Refusal::from)?;
+    // As in Nacos, the metadata must be sent, but an empty text keeps the stored pairs.
+    let metadata = match form.verbatim(METADATA_SENT.name) {
+        Some(_) => METADATA_SENT,
+        None => METADATA_SENT.required(),
+    };
     let edit = InstanceEdit {
         weight: v2::weight(&WEIGHT_SENT.required(), form)?,
         enabled: ENABLED_SENT.required().truth(form)?,
         healthy: None,
-        metadata: v2::metadata(&METADATA_SENT.required(), form)?.map(MetadataEdit::Replace),
+        metadata: v2::metadata(&metadata, form)?.map(MetadataEdit::Replace),
         ..InstanceEdit::default()
     };
     apply(call, &service, &key, edit).await?;

@@ -38,7 +38,7 @@ pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
         api(NAMING).needs_serving(),
         api(CORE)
             // The console of Nacos 3 has no prefix.
-            .also_unprefixed(&["/v3/console/", "/v3/auth/user/login"])
+            .also_unprefixed(&["/v3/console/", "/v3/auth/"])
             .claims(&["/v3/"]),
     ]
 }
