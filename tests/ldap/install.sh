@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Unpacks Debian's packages of OpenLDAP, 389 Directory Server and Samba into .cache/root: `install.sh`. Packages that the machine has are
-# left out. Nothing is installed in the system, so no service starts. Also installs the Java client and the driver of the browser.
+# left out. Nothing is installed in the system, so no service starts.
+# Also installs the Java client and the driver of the browser.
 set -euo pipefail
 cd "$(dirname "$0")"
 packages=(slapd ldap-utils 389-ds-base samba samba-ad-provision samba-dsdb-modules samba-vfs-modules)

@@ -59,7 +59,8 @@ class Directory389(Rig):
             # All other names stand for folders.
             return re.sub(r"%(\w+)%", lambda found: str(values.get(found[1], home)), (TEMPLATES / template).read_text())
 
-        own = ["listenhost: 127.0.0.1", "securelistenhost: 127.0.0.1", f"secureport: {port + 2}", "security: on", "accesslog-logbuffering: off"]
+        tls = ["security: on", "securelistenhost: 127.0.0.1", f"secureport: {port + 2}"]
+        own = ["listenhost: 127.0.0.1", "accesslog-logbuffering: off", *tls]
         settings = "".join(f"nsslapd-{line}\n" for line in own)
         (home / "dse.ldif").write_text(filled("template-dse.ldif").replace("cn: config\n", f"cn: config\n{settings}", 1))
         self.install_certificate(home)
