@@ -150,7 +150,7 @@ async fn a_cluster_with_a_member_of_the_second_release_gets_its_level() {
 #[tokio::test]
 async fn level_5_gives_a_cluster_an_id_and_keeps_the_one_that_its_sites_know() {
     for known in [None, Some(77)] {
-        let (_dir, persistent, _group) = upgrading(&[5]);
+        let (_dir, persistent, _group) = upgrading(&[6]);
         if known.is_some() {
             let written = persistent.transact(put(crate::CLUSTER_ID_KEY, "77"), in_seconds(5));
             written.await.unwrap();
@@ -164,7 +164,7 @@ async fn level_5_gives_a_cluster_an_id_and_keeps_the_one_that_its_sites_know() {
 
 #[tokio::test]
 async fn a_saved_state_does_not_carry_the_level_to_another_cluster() {
-    let (_dir, persistent, _group) = upgrading(&[5]);
+    let (_dir, persistent, _group) = upgrading(&[6]);
     persistent.finish_upgrade(in_seconds(5)).await.unwrap();
     let saved = SavedState::read(&persistent.saved().write().unwrap()).unwrap();
     assert_eq!(saved.summary().records, [].into());
