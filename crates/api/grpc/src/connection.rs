@@ -128,7 +128,7 @@ type Recorder = tokio::sync::mpsc::UnboundedSender<(&'static str, Bytes)>;
 pub(crate) enum AskError {
     #[error("the connection has ended")]
     Gone,
-    #[error("no response within {0:?}")]
+    #[error("no response within {0:.1?}")]
     Silent(Duration),
     #[error("the queue of the client's stream is full")]
     Busy,

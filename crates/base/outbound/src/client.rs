@@ -57,6 +57,6 @@ impl Client {
             Ok(Response::from_parts(head, body))
         };
         let answer = tokio::time::timeout(timeout, exchange).await;
-        answer.unwrap_or_else(|_| Err(format!("no answer within {timeout:?}")))
+        answer.unwrap_or_else(|_| Err(format!("no answer within {timeout:.1?}")))
     }
 }

@@ -143,7 +143,7 @@ impl Service<Uri> for Connector {
         let opening = self.open(url);
         Box::pin(async move {
             let opened = tokio::time::timeout(limit, opening).await;
-            opened.unwrap_or_else(|_| Err(format!("no connection within {limit:?}").into()))
+            opened.unwrap_or_else(|_| Err(format!("no connection within {limit:.1?}").into()))
         })
     }
 }

@@ -157,7 +157,7 @@ impl Transport for MemoryTransport {
             tokio::time::timeout(within, exchange).await.unwrap_or_else(|_| {
                 Err(Error::NoAnswer {
                     member: to,
-                    reason: format!("none in {within:?}"),
+                    reason: format!("none in {within:.1?}"),
                 })
             })
         })

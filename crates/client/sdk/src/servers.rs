@@ -217,7 +217,7 @@ impl Servers {
                     return Err(refusal(server, status, &body));
                 }
                 Ok(Err(reason)) => tried.push(format!("{server}: {reason}")),
-                Err(_) => tried.push(format!("{server}: no answer within {:?}", call.timeout)),
+                Err(_) => tried.push(format!("{server}: no answer within {:.1?}", call.timeout)),
             }
         }
         Err(Error::Unreachable { tried })
@@ -276,7 +276,7 @@ impl Servers {
         };
         match tokio::time::timeout(call.timeout, exchange).await {
             Ok(tried) => tried,
-            Err(_) => Attempt::NoAnswer(format!("no answer within {:?}", call.timeout)),
+            Err(_) => Attempt::NoAnswer(format!("no answer within {:.1?}", call.timeout)),
         }
     }
 }

@@ -173,7 +173,7 @@ fn parse_event(line: &[u8]) -> Result<Event, Error> {
 
 async fn within<T>(time: Duration, work: impl Future<Output = T>) -> Result<T, Error> {
     let done = tokio::time::timeout(time, work).await;
-    done.map_err(|_| Error::unavailable(format!("the API server has not answered within {time:?}")))
+    done.map_err(|_| Error::unavailable(format!("the API server has not answered within {time:.1?}")))
 }
 
 impl Access {

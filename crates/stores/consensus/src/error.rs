@@ -8,10 +8,10 @@ use std::time::Duration;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
     /// Nothing was done. The text is that of Nacos 2, because clients and scripts search for it.
-    #[error("did not find the Leader node: no leader for {waited:?}")]
+    #[error("did not find the Leader node: no leader for {waited:.1?}")]
     NoLeader { waited: Duration },
     /// The command may still be carried out. A retry with the same idempotency key is safe.
-    #[error("outcome unknown: no majority answered within {waited:?}")]
+    #[error("outcome unknown: no majority answered within {waited:.1?}")]
     OutcomeUnknown { waited: Duration },
     /// Nothing was done, because too many proposals wait.
     #[error("too many writes are waiting ({waiting})")]

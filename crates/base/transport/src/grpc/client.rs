@@ -75,7 +75,7 @@ impl Peer {
             Ok(Err(status)) => Err(self.broken(&status)),
             Err(_) => Err(Error::NoAnswer {
                 member: self.member,
-                reason: format!("none in {within:?}"),
+                reason: format!("none in {within:.1?}"),
             }),
         };
         if let Err(Error::WrongPeer(text)) = &outcome {
