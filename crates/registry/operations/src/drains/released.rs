@@ -63,7 +63,8 @@ pub fn add_sites(members: &mut [MemberSubscribers], sites: &[SiteFacts]) {
     };
     for site in sites {
         let state = match site.state {
-            SiteState::Confirmed => SiteDrain::Confirmed,
+            // These commands fail for an unconfirmed site, and have never counted clients that only poll.
+            SiteState::Confirmed | SiteState::PollersLeft => SiteDrain::Confirmed,
             SiteState::Waiting if site.asked_ago < PATIENCE => SiteDrain::Waiting,
             SiteState::Silent if site.asked_ago < RECONNECT => SiteDrain::Waiting,
             _ => SiteDrain::Unconfirmed,

@@ -40,6 +40,8 @@ pub enum SiteState {
     Silent,
     Waiting,
     Confirmed,
+    /// All have confirmed except clients that have stopped polling, such as a script that has ended.
+    PollersLeft,
     /// All have confirmed except clients that it does not wait for any more.
     Left,
     /// Some of its nodes reach no majority, so nobody there knows all clients.
@@ -177,7 +179,7 @@ impl Findings {
                 "has not confirmed, because some of its nodes are cut off",
                 Duration::ZERO,
             ),
-            SiteState::Left => (
+            SiteState::PollersLeft | SiteState::Left => (
                 Reason::Left,
                 "has clients that have left without confirming",
                 Duration::ZERO,
@@ -186,6 +188,6 @@ impl Findings {
         let mut blocker = Blocker::new(Kind::Site, reason, &site.name, format!("the site {} {text}", site.name));
         blocker.detail.clone_from(&site.note);
         let ms = patience.saturating_sub(site.asked_ago).as_millis() as u64;
-        self.wait_then_name(blocker, (is_ignored || site.state == SiteState::Left).then_some(ms));
+        self.wait_then_name(blocker, (is_ignored || reason == Reason::Left).then_some(ms));
     }
 }

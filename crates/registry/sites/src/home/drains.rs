@@ -72,6 +72,7 @@ impl Report {
         let note = self.notes.get(&reader);
         let state = match self.readers.get(&reader)? {
             SiteDrain::Waiting => SiteState::Waiting,
+            SiteDrain::Confirmed if note.is_some_and(|note| !note.is_empty()) => SiteState::PollersLeft,
             SiteDrain::Confirmed => SiteState::Confirmed,
             SiteDrain::Unconfirmed if note.is_some() => SiteState::Left,
             SiteDrain::Unconfirmed => SiteState::Split,
@@ -91,7 +92,9 @@ impl Drains {
         for question in self.questions.values_mut() {
             let result = results.iter().take(DRAINS_MAX).find(|(id, _)| *id == question.id);
             let note = notes.iter().take(DRAINS_MAX).find(|(id, _)| *id == question.id);
-            if result.is_some() || note.is_some() {
+            // The note of a result is a part of it, so a late note about waiting must not replace it.
+            let still_waits = note.is_some() && !question.results.contains_key(&reader);
+            if result.is_some() || still_waits {
                 let text = note.map_or("", |(_, text)| text).chars().filter(|it| !it.is_control());
                 question.notes.insert(reader, text.take(NOTE_CHARS_MAX).collect());
                 question.results.extend(result.map(|(_, result)| (reader, *result)));
@@ -286,5 +289,21 @@ mod tests {
             drains.ask(&drain, service("a"), None, now).unwrap().of(7).unwrap().0
         });
         assert_eq!(states, [SiteState::Left, SiteState::Split]);
+    }
+
+    #[test]
+    fn only_a_note_that_comes_with_a_confirmation_names_pollers() {
+        for (note, expected) in [("", SiteState::Confirmed), ("a script", SiteState::PollersLeft)] {
+            let (mut drains, now) = (Drains::default(), muster_runtime::Clock::system().now());
+            let drain = drain_of("h:1".to_owned());
+            drains.ask(&drain, service("a"), None, now);
+            let id = drains.open_for(7, |_| true, now)[0].0;
+            drains.answered(7, &[(id, SiteDrain::Confirmed)], &[(id, note.to_owned())]);
+            drains.answered(7, &[], &[(id, "waits".to_owned())]);
+            assert_eq!(
+                drains.ask(&drain, service("a"), None, now).unwrap().of(7).unwrap().0,
+                expected
+            );
+        }
     }
 }

@@ -4,7 +4,7 @@ use super::site::Site;
 use crate::Parts;
 use crate::protocol::{DRAINS_MAX, Drain};
 use futures_util::future::join_all;
-use muster_admin_model::drains::{Overrides, Verdict};
+use muster_admin_model::drains::{Kind, Overrides, Verdict};
 use muster_admin_model::sites::SiteDrain;
 use muster_operations::drain_times::CALLER_CACHE_MAX;
 use muster_operations::selection::address;
@@ -26,10 +26,11 @@ pub(super) async fn answer(parts: &Parts, site: &Site, operations: &Operations, 
     let (verdicts, mut answers) = (join_all(looks.collect::<Vec<_>>()).await, Answers::default());
     for ((id, _), verdict) in asked.iter().zip(verdicts) {
         let Some(verdict) = verdict else { continue };
-        let (result, rows) = match (verdict.safe_to_stop, verdict.unconfirmed.is_empty()) {
-            (false, _) => (None, verdict.blockers),
-            (true, false) => (Some(SiteDrain::Unconfirmed), verdict.unconfirmed),
-            (true, true) => (Some(SiteDrain::Confirmed), Vec::new()),
+        let result = result_of(&verdict);
+        let rows = if verdict.safe_to_stop {
+            verdict.unconfirmed
+        } else {
+            verdict.blockers
         };
         answers.results.extend(result.map(|result| (*id, result)));
         answers.notes.extend(rows.first().map(|first| match rows.len() - 1 {
@@ -38,6 +39,22 @@ pub(super) async fn answer(parts: &Parts, site: &Site, operations: &Operations, 
         }));
     }
     answers
+}
+
+/// `None` while the drain waits.
+///
+/// A home with version 0.3.0 fails a drain for `Unconfirmed`. So that result keeps the meaning that it had there: a subscriber has left.
+/// Clients that have stopped polling are only named in the note.
+fn result_of(verdict: &Verdict) -> Option<SiteDrain> {
+    if !verdict.safe_to_stop {
+        return None;
+    }
+    let has_only_pollers = verdict.omitted == 0 && verdict.unconfirmed.iter().all(|it| it.kind == Kind::Poller);
+    Some(if has_only_pollers {
+        SiteDrain::Confirmed
+    } else {
+        SiteDrain::Unconfirmed
+    })
 }
 
 /// `None` while this node has copies of the instances.
@@ -57,4 +74,24 @@ async fn verdict(parts: &Parts, site: &Site, operations: &Operations, drain: &Dr
         caller_cache,
     };
     drain.verdict(operations, None, Overrides::default()).await.ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use muster_admin_model::drains::{Blocker, Reason};
+
+    #[test]
+    fn a_script_that_has_stopped_listing_does_not_fail_the_drain_of_an_older_home() {
+        let script = || Blocker::new(Kind::Poller, Reason::NotAsked, "a", "a".to_owned());
+        let subscriber = Blocker::new(Kind::Subscriber, Reason::Left, "b", "b".to_owned());
+        for (blockers, unconfirmed, expected) in [
+            (vec![], vec![], Some(SiteDrain::Confirmed)),
+            (vec![script()], vec![], None),
+            (vec![], vec![script()], Some(SiteDrain::Confirmed)),
+            (vec![], vec![script(), subscriber], Some(SiteDrain::Unconfirmed)),
+        ] {
+            assert_eq!(result_of(&Verdict::new(0, blockers, unconfirmed)), expected);
+        }
+    }
 }
