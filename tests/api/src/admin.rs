@@ -479,3 +479,36 @@ async fn admin_calls_are_refused_as_documented() {
         assert!(answer.json()["message"].is_string());
     }
 }
+
+#[tokio::test]
+async fn the_list_of_services_counts_no_copy_of_a_silent_site_as_healthy() {
+    use muster_naming::testing::{instance, service};
+    let rig = Rig::open().await;
+    let mut site = muster_naming::SiteCopies::new("east");
+    let copy = instance("h:1", muster_model::Kind::Ephemeral).copied_from("east");
+    rig.bed.naming.set_site_copies(&site, &service("s"), vec![copy.into()]);
+    for (is_silent, healthy) in [(false, 1), (true, 0)] {
+        site.is_silent = is_silent;
+        rig.bed.naming.set_sites(vec![site.clone()]);
+        rig.bed.snapshot(&service("s"));
+        let listed = super::pages::get(&rig, "/nacos/v3/admin/muster/services", "")
+            .await
+            .body;
+        assert!(
+            listed.contains(&format!(r#""instances":1,"healthy":{healthy}"#)),
+            "{listed}"
+        );
+    }
+}
+
+#[test]
+fn an_error_rounds_the_time_that_it_has_waited() {
+    use muster_consensus::ProposeError;
+    let waited = std::time::Duration::from_nanos(5_001_184_508);
+    for error in [
+        ProposeError::NoLeader { waited },
+        ProposeError::OutcomeUnknown { waited },
+    ] {
+        assert!(error.to_string().ends_with(" 5.0s"), "{error}");
+    }
+}

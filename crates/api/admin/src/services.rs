@@ -14,7 +14,9 @@ use muster_http::endpoint::{Endpoint, READ};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_model::{Edited, Instance, Kind, ListEntry, Metadata, NamespaceId, ServiceKey, ServiceSnapshot, Withheld};
+use muster_model::{
+    Edited, Instance, InstanceCounts, Kind, ListEntry, Metadata, NamespaceId, ServiceKey, ServiceSnapshot, Withheld,
+};
 use muster_naming::ServiceFilter;
 use muster_wire::{Checker, Protection, Refusal};
 use schemars::JsonSchema;
@@ -108,7 +110,7 @@ fn service_row(snapshot: &ServiceSnapshot) -> ServiceSummary {
         group: snapshot.key.group().to_string(),
         name: snapshot.key.name().to_string(),
         instances: snapshot.instances.len() as u64,
-        healthy: count(|instance| instance.healthy),
+        healthy: InstanceCounts::of(snapshot).healthy as u64,
         enabled: snapshot.offered().count() as u64,
         ephemeral: count(|instance| instance.kind == Kind::Ephemeral),
         persistent: count(|instance| instance.kind == Kind::Persistent),
