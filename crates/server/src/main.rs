@@ -3,7 +3,7 @@
 use anyhow::Context;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
-use muster_cli::{Usage, run_with};
+use muster_cli::{Stdout, Usage, run_with};
 use muster_runtime::system;
 use muster_server::dev::{self, DevFlags};
 use muster_server::server_command::{self, ServerFlags};
@@ -30,7 +30,7 @@ const RUNTIME_SHUTDOWN: Duration = Duration::from_secs(1);
 #[command(
     name = "muster",
     version,
-    after_help = "To try muster, run `muster dev`. Commands use the cluster in --server or MUSTER_SERVER, else the current context, else 127.0.0.1:8848."
+    after_help = "To try muster, run `muster dev`. Commands use the cluster in --server or --context, else in MUSTER_SERVER or MUSTER_CONTEXT, else the current context, else 127.0.0.1:8848."
 )]
 struct Line {
     #[command(subcommand)]
@@ -156,7 +156,7 @@ fn print_new_key() -> anyhow::Result<()> {
 }
 
 fn print(text: &[u8]) -> ExitCode {
-    code_of(std::io::stdout().write_all(text).map_err(Into::into))
+    code_of(Stdout.write_all(text).map_err(Into::into))
 }
 
 fn write_man_pages(folder: &Path) -> anyhow::Result<()> {
@@ -178,7 +178,8 @@ fn code_of(ended: anyhow::Result<()>) -> ExitCode {
     match ended {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("muster: {error:#}");
+            // `eprintln` would panic if nobody reads it.
+            let _ = writeln!(std::io::stderr(), "muster: {error:#}");
             ExitCode::FAILURE
         }
     }

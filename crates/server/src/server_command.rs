@@ -145,7 +145,7 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
     let settings = layers.load()?;
     if flags.print_config {
         use std::io::Write;
-        std::io::stdout().write_all(print_effective(&settings, &layers).as_bytes())?;
+        muster_cli::Stdout.write_all(print_effective(&settings, &layers).as_bytes())?;
         return Ok(());
     }
     muster_egress::restrict(settings.egress.allowlist()?);

@@ -6,7 +6,7 @@ use crate::backup_file::{read, read_file};
 use crate::sealed::SealKey;
 use anyhow::{Context, anyhow, bail};
 use clap::Subcommand;
-use muster_cli::{Connection, Format, Usage, counted, past_time, refuse_old_server};
+use muster_cli::{Connection, Format, Stdout, Usage, counted, past_time, refuse_old_server};
 use muster_persistent::{ConfigChange, Difference, SavedState, Summary};
 use muster_runtime::Clock;
 use muster_runtime::files::{self, Existing, Readers};
@@ -122,10 +122,10 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             files::write(&file, &content, Existing::Refuse, Readers::Owner)
                 .with_context(|| file.display().to_string())?;
             if format == Format::Table {
-                writeln!(io::stdout(), "saved {} bytes to {}", content.len(), file.display())?;
+                writeln!(Stdout, "saved {} bytes to {}", content.len(), file.display())?;
                 if without_leader {
                     let lost = "this is what the node has: persistent changes after the last one below may be missing";
-                    writeln!(io::stdout(), "{lost}")?;
+                    writeln!(Stdout, "{lost}")?;
                 }
             }
             print(&summary, format)
@@ -142,7 +142,7 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
                 (Format::Table, 0) => "no restore is unfinished".to_owned(),
                 (Format::Table, count) => format!("dismissed unfinished restores: {count}"),
             };
-            Ok(writeln!(io::stdout(), "{text}")?)
+            Ok(writeln!(Stdout, "{text}")?)
         }
         SnapshotCommand::Restore {
             file,
@@ -170,10 +170,9 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
                 for ConfigChange { name, gray, .. } in saved.config_changes().filter(|it| !known.contains(&it.key())) {
                     let gray = gray.unwrap_or_default().name;
                     let (name, gray) = (name.escape_debug(), gray.escape_debug());
-                    writeln!(
-                        io::stderr(),
+                    warn(format!(
                         "left out the gray version {gray} of {name}, which may have been ended"
-                    )?;
+                    ));
                 }
                 saved = missing;
                 client
@@ -185,7 +184,7 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
                 let grays = remaining_grays(&saved, &state_of(connection).await?);
                 let restored = client.restore_overwriting(saved.write()?.into(), exceed_history).await;
                 let restored = restored.map_err(interrupted)?;
-                grays.iter().try_for_each(|line| writeln!(io::stderr(), "{line}"))?;
+                grays.iter().for_each(warn);
                 restored
             } else {
                 client
@@ -195,7 +194,7 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             };
             if is_linked {
                 let note = "Nacos does not get what has changed; see `muster migrate status`, and decide with `muster migrate resolve`";
-                writeln!(io::stderr(), "{note}")?;
+                warn(note);
             }
             if format == Format::Json {
                 return print_json(&restored);
@@ -212,12 +211,12 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
                     "added {} and {records} {kinds}",
                     counted(instances, "persistent instance")
                 );
-                return Ok(writeln!(io::stdout(), "{added}")?);
+                return Ok(writeln!(Stdout, "{added}")?);
             }
             let users = restored.records.get("auth/user").copied().unwrap_or(0);
             let passwords = if users == 1 { "the password" } else { "their passwords" };
             writeln!(
-                io::stdout(),
+                Stdout,
                 "restored {} with {}, and {} with {passwords}, as well as {}",
                 counted(restored.services, "service"),
                 counted(restored.instances, "persistent instance"),
@@ -231,6 +230,11 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
 
 const PARTLY: &str = "a part may be restored; `muster snapshot diff` shows the rest, and a second run adds it (with --overwrite if it asks for that)";
 const NEEDS_ADMIN: &str = "a file over 32 MiB needs the login of an administrator, also without access control";
+
+/// A closed pipe must not end a restore.
+fn warn(line: impl std::fmt::Display) {
+    let _ = writeln!(io::stderr(), "{line}");
+}
 
 /// A restore needs many writes.
 fn interrupted(error: Error) -> anyhow::Error {
@@ -268,7 +272,7 @@ fn remaining_grays(saved: &SavedState, cluster: &SavedState) -> Vec<String> {
 }
 
 fn print_differences(differences: &[Difference], format: Format) -> anyhow::Result<()> {
-    let mut output = io::stdout();
+    let mut output = Stdout;
     let in_cluster = |it: &Difference| if it.is_missing { "missing" } else { "different" };
     if format == Format::Json {
         let row = |it: &Difference| serde_json::json!({"kind": it.kind, "name": it.name, "in_cluster": in_cluster(it)});
@@ -291,7 +295,7 @@ fn print_differences(differences: &[Difference], format: Format) -> anyhow::Resu
 }
 
 fn print_json(content: &Restored) -> anyhow::Result<()> {
-    Ok(writeln!(io::stdout(), "{}", serde_json::to_string_pretty(content)?)?)
+    Ok(writeln!(Stdout, "{}", serde_json::to_string_pretty(content)?)?)
 }
 
 fn print(summary: &Summary, format: Format) -> anyhow::Result<()> {
@@ -305,7 +309,7 @@ fn print(summary: &Summary, format: Format) -> anyhow::Result<()> {
             records: records.map(|(kind, count)| (kind.clone(), *count as u64)).collect(),
         });
     }
-    let mut output = io::stdout();
+    let mut output = Stdout;
     let last_change = match summary.stamp.millis() {
         0 => "never".to_owned(),
         at_ms => past_time(at_ms, Clock::system().wall_ms()),

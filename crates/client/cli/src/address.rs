@@ -1,12 +1,77 @@
 //! Parses the addresses of servers, in all forms that people have in their settings for Nacos or in their browser.
 
 use anyhow::{Context, anyhow, ensure};
+use std::fmt;
 use std::net::Ipv6Addr;
 
 /// Nacos's clients use it for an address without a port and without a scheme.
 const DEFAULT_PORT: u16 = 8848;
 /// With these segments, a path continues below the prefix: the console, and the APIs.
 const BELOW_PREFIX: [&str; 6] = ["ui", "index.html", "v1", "v2", "v3", "actuator"];
+
+pub(crate) const DEFAULT_SERVER: &str = "127.0.0.1:8848";
+pub(crate) const DEFAULT_PREFIX: &str = "/nacos";
+
+/// A server with the prefix of its paths. Only both together name a cluster, because a proxy can serve several at one address.
+#[derive(Clone, Debug)]
+pub(crate) struct Endpoint {
+    pub(crate) server: String,
+    /// Begins with a slash.
+    pub(crate) prefix: String,
+}
+
+impl Endpoint {
+    pub(crate) fn new(server: &str, prefix: &str) -> Self {
+        Self {
+            server: server.trim().trim_end_matches('/').to_owned(),
+            prefix: format!("/{}", prefix.trim_matches('/')),
+        }
+    }
+
+    pub(crate) fn all(servers: &[String], prefix: &str) -> Vec<Self> {
+        servers.iter().map(|server| Self::new(server, prefix)).collect()
+    }
+
+    /// Parses what `Display` writes.
+    pub(crate) fn parse(text: &str) -> Self {
+        let address = without_scheme(text);
+        match address.find('/') {
+            Some(slash) => {
+                let (server, prefix) = text.split_at(text.len() - address.len() + slash);
+                Self::new(server, prefix)
+            }
+            None => Self::new(text, DEFAULT_PREFIX),
+        }
+    }
+}
+
+/// A server is the same with and without its scheme.
+impl PartialEq for Endpoint {
+    fn eq(&self, other: &Self) -> bool {
+        without_scheme(&self.server) == without_scheme(&other.server) && self.prefix == other.prefix
+    }
+}
+
+/// Leaves out the default prefix.
+impl fmt::Display for Endpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let prefix = if self.prefix == DEFAULT_PREFIX {
+            ""
+        } else {
+            &self.prefix
+        };
+        write!(f, "{}{prefix}", self.server)
+    }
+}
+
+/// Names a cluster, in all output and in the stored logins.
+pub(crate) fn listed(endpoints: &[Endpoint]) -> String {
+    endpoints.iter().map(Endpoint::to_string).collect::<Vec<_>>().join(",")
+}
+
+pub(crate) fn without_scheme(server: &str) -> &str {
+    server.split_once("://").map_or(server, |(_, address)| address)
+}
 
 /// The servers of one cluster.
 #[derive(Debug, Default, PartialEq)]

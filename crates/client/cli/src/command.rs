@@ -329,6 +329,9 @@ mod tests {
     fn invalid_values_are_refused_before_a_request_is_sent() {
         for line in [
             "muster instance register svc 10.0.0.1",
+            "muster instance register svc http://10.0.0.1:80",
+            "muster instance register svc 10.0.0.1:80:80",
+            "muster instance register svc 10.0.0.1:80,10.0.0.2:80",
             "muster instance register svc 10.0.0.1:99999",
             "muster instance register svc 10.0.0.1:80 --weight -1",
             "muster instance register svc 10.0.0.1:80 --ephemeral --persistent",

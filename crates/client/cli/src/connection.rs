@@ -1,8 +1,9 @@
 //! The cluster that a command uses, and the login for it.
 
+use crate::address::{DEFAULT_PREFIX, Endpoint, listed, without_scheme};
 use crate::context_file::Context;
 use crate::output::{self, Format};
-use crate::tokens::{self, Login};
+use crate::tokens::{Login, Logins};
 use futures_util::future::select_ok;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use muster_model::{GroupName, NamespaceId};
@@ -11,7 +12,6 @@ use muster_sdk::Client;
 use std::path::PathBuf;
 use std::time::Duration;
 
-pub(crate) const DEFAULT_PREFIX: &str = "/nacos";
 /// The longest time that a command waits for the members of a cluster with a stored login.
 const MEMBERS_WAIT: Duration = Duration::from_secs(3);
 
@@ -24,19 +24,64 @@ pub(crate) enum Origin {
     Context(String),
 }
 
+/// How directly a person has named a value. The higher rank wins.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Rank {
+    Default,
+    /// By an earlier command.
+    Stored,
+    Variable,
+    Typed,
+}
+
+/// Where a value comes from.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) struct Source {
+    pub(crate) rank: Rank,
+    /// For people, such as `--server` or `MUSTER_SERVER`.
+    pub(crate) name: &'static str,
+}
+
+impl Source {
+    pub(crate) const DEFAULT: Self = Self::new(Rank::Default, "the default");
+    pub(crate) const CURRENT_CONTEXT: Self = Self::new(Rank::Stored, "the current context");
+    pub(crate) const LAST_LOGIN: Self = Self::new(Rank::Stored, "the last login");
+    pub(crate) const PREFIX: Self = Self::new(Rank::Typed, "--server-prefix");
+
+    const fn new(rank: Rank, name: &'static str) -> Self {
+        Self { rank, name }
+    }
+
+    pub(crate) fn of_option(is_variable: bool, flag: &'static str, variable: &'static str) -> Self {
+        match is_variable {
+            true => Self::new(Rank::Variable, variable),
+            false => Self::new(Rank::Typed, flag),
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Sources {
+    pub(crate) cluster: Source,
+    /// `None` without a login.
+    pub(crate) login: Option<Source>,
+    pub(crate) namespace: Source,
+}
+
 /// What the options, the environment and the context say together.
 #[derive(Clone)]
 pub struct Connection {
     /// At least one. Each is `host:port` or `https://host:port`.
     pub(crate) server: Vec<String>,
     pub(crate) origin: Origin,
+    pub(crate) sources: Sources,
     pub(crate) ca: Option<PathBuf>,
     /// The files with a certificate and its key.
     pub(crate) identity: Option<(PathBuf, PathBuf)>,
-    /// That of an option, or of the context.
     pub(crate) token: Option<String>,
     pub(crate) prefix: String,
     pub(crate) namespace: NamespaceId,
+    pub(crate) is_namespace_from_context: bool,
     pub(crate) group: Option<GroupName>,
     pub output: Format,
 }
@@ -57,7 +102,7 @@ impl Connection {
 
     /// Whether `host:port` is one of the servers.
     pub(crate) fn names(&self, address: &str) -> bool {
-        self.server.iter().any(|server| tokens::address(server) == address)
+        self.server.iter().any(|server| without_scheme(server) == address)
     }
 
     pub(crate) fn context(&self) -> Option<&str> {
@@ -67,10 +112,18 @@ impl Connection {
         }
     }
 
-    /// The token that is sent. A context uses only its own login: the last one at its servers can be that of another user.
+    pub(crate) fn endpoints(&self) -> Vec<Endpoint> {
+        Endpoint::all(&self.server, &self.prefix)
+    }
+
+    /// The servers with their prefix, for people.
+    pub(crate) fn cluster(&self) -> String {
+        listed(&self.endpoints())
+    }
+
+    /// The token that is sent.
     pub(crate) fn token(&self) -> Option<String> {
-        let stored = || self.context().is_none().then(|| tokens::find(&self.server))?;
-        self.token.clone().or_else(stored)
+        self.token.clone()
     }
 
     pub(crate) fn login_command(&self) -> String {
@@ -95,46 +148,73 @@ impl Connection {
             client_certificate: self.identity.as_ref().map(|(certificate, _)| absolute(certificate)),
             client_key: self.identity.as_ref().map(|(_, key)| absolute(key)),
             namespace: (self.namespace != NamespaceId::public()).then(|| self.namespace.to_string()),
-            token: None,
+            released_token: None,
         }
     }
 
     /// Extends a stored login to servers that have joined its cluster since. Asks the servers that have the token already, so that no
     /// other server gets it.
-    pub(crate) async fn extend_login(&self) {
-        if self.context().is_some() || self.token().is_some() {
+    pub(crate) async fn extend_login(&mut self, logins: Logins) {
+        if self.context().is_some() || self.token.is_some() {
             return;
         }
-        let logins = tokens::logins(Clock::system().wall_ms()).into_iter();
+        let Some(login) = self.login_with_these_members(logins).await else {
+            return;
+        };
+        self.token = Some(login.token.clone());
+        self.sources.login = Some(Source::LAST_LOGIN);
+        if let Err(error) = Logins::update(|logins| logins.put(login)) {
+            output::note(format!("cannot store the login: {error:#}"));
+        }
+    }
+
+    async fn login_with_these_members(&self, logins: Logins) -> Option<Login> {
+        let now_ms = Clock::system().wall_ms();
+        let valid = logins
+            .all
+            .into_iter()
+            .filter(|it| it.context.is_none() && it.ends_ms > now_ms);
         let ask = |mut login| async move {
             self.add_members(&mut login).await;
             login
         };
-        let mut asked: FuturesUnordered<_> = logins.map(ask).collect();
+        let mut asked: FuturesUnordered<_> = valid.map(ask).collect();
         while let Some(login) = asked.next().await {
-            if self.server.iter().all(|server| login.is_for(server)) {
-                if let Err(error) = tokens::store(&login) {
-                    output::note(format!("cannot store the login: {error}"));
-                }
-                return;
+            if self.endpoints().iter().all(|it| login.endpoints.contains(it)) {
+                return Some(login);
             }
         }
+        None
     }
 
-    /// Adds the members of the cluster to the servers of a login, if its user may read them.
+    /// Adds the members of the cluster to the endpoints of a login, if its user may read them.
     pub(crate) async fn add_members(&self, login: &mut Login) {
-        let ask = |server: &String| {
-            let token = Some(login.token.clone());
-            let client = Self { token, ..self.clone() }.client_of(vec![server.clone()]);
-            Box::pin(async move { anyhow::Ok(client?.cluster_status().await?) })
+        let ask = |endpoint: Endpoint| {
+            // With the prefix of the login: that of this command can lead to another cluster.
+            let there = Self {
+                server: vec![endpoint.server],
+                prefix: endpoint.prefix,
+                token: Some(login.token.clone()),
+                ..self.clone()
+            };
+            Box::pin(async move {
+                let status = there.client()?.cluster_status().await?;
+                anyhow::Ok((status.members, there))
+            })
         };
         // All at once, because some can be gone.
-        let asked = tokio::time::timeout(MEMBERS_WAIT, select_ok(login.servers.iter().map(ask))).await;
-        let members = asked.ok().and_then(Result::ok).map(|(status, _)| status.members);
-        for member in members.unwrap_or_default() {
-            if !login.is_for(&member.client_address) {
-                let url = url_of_member(&login.servers, &member.client_address);
-                login.servers.push(url);
+        let asking = select_ok(login.endpoints.iter().cloned().map(ask));
+        let Ok(Ok(((members, there), _))) = tokio::time::timeout(MEMBERS_WAIT, asking).await else {
+            return;
+        };
+        for member in members {
+            let url = url_of_member(&there.server, &member.client_address);
+            // A proxy in front of the member may have added to the prefix.
+            for prefix in [&there.prefix, DEFAULT_PREFIX] {
+                let endpoint = Endpoint::new(&url, prefix);
+                if !login.endpoints.contains(&endpoint) {
+                    login.endpoints.push(endpoint);
+                }
             }
         }
     }

@@ -1,10 +1,10 @@
 //! `muster context`: names clusters, and selects the one that commands use.
 
-use crate::address::Addresses;
+use crate::address::{Addresses, DEFAULT_SERVER, listed};
 use crate::context_file::{Context, Contexts};
-use crate::options::{DEFAULT_SERVER, is_server_in_environment};
+use crate::options::{context_in_environment, variable_that_beats};
 use crate::output::{Output, Table, note, or_dash};
-use crate::tokens::{self, Claims};
+use crate::tokens::{Claims, Logins};
 use anyhow::{Context as _, ensure};
 use clap::{Args, Subcommand};
 use muster_model::NamespaceId;
@@ -26,7 +26,7 @@ pub enum ContextCommand {
     },
     /// Change the given settings of a context, such as its namespace
     Set {
-        /// The name of the context [default: the current one]
+        /// The name of the context [default: that in MUSTER_CONTEXT, or the current one]
         name: Option<String>,
         #[command(flatten)]
         settings: Settings,
@@ -78,10 +78,6 @@ impl Settings {
         let mut addresses = Addresses::default();
         if !self.server.is_empty() {
             addresses = Addresses::parse(&self.server.join(","))?;
-            if !context.has(&addresses.servers) {
-                // They may belong to another cluster, which must not get the token.
-                context.token = tokens::find(&addresses.servers);
-            }
             context.servers = addresses.servers;
         }
         context.prefix = self.prefix.or(addresses.prefix).or(context.prefix.take());
@@ -110,31 +106,53 @@ impl Settings {
 pub(crate) fn run(command: ContextCommand, output: &mut Output) -> anyhow::Result<()> {
     let done = match command {
         ContextCommand::List => return list(&Contexts::load()?, output),
-        ContextCommand::Add { name, settings } => Contexts::update(|contexts| add(contexts, &name, settings))?,
-        ContextCommand::Set { name, settings } => Contexts::update(|contexts| {
-            let name = name.or(contexts.current.clone());
+        ContextCommand::Add { name, settings } => change(&name, |contexts| add(contexts, &name, settings))?,
+        ContextCommand::Set { name, settings } => {
+            let name = name.or(context_in_environment()).or(Contexts::load()?.current);
             let name = name.context("there is no current context, so name one")?;
-            let context = contexts.get(&name)?;
-            settings.apply(context)?;
-            Ok(format!("changed {}", described(&name, context)))
-        })?,
-        ContextCommand::Use { name, .. } => {
-            let done = Contexts::update(|contexts| select(contexts, name))?;
-            if is_server_in_environment() {
-                note("MUSTER_SERVER is set, and wins until you unset it");
-            }
-            done
+            change(&name, |contexts| set(contexts, &name, settings))?
         }
-        ContextCommand::Remove { name } => Contexts::update(|contexts| {
-            contexts.get(&name)?;
-            contexts.all.remove(&name);
-            Ok(match contexts.current.as_ref() == Some(&name) {
-                true => format!("removed the context {name}; {}", select(contexts, None)?),
-                false => format!("removed the context {name}"),
-            })
-        })?,
+        ContextCommand::Use { name, .. } => Contexts::update(|contexts| select(contexts, name))?,
+        ContextCommand::Remove { name } => change(&name, |contexts| remove(contexts, &name))?,
     };
     output.done(&done)
+}
+
+/// Changes a context. If that leads it to another cluster, it gets the last login there in place of its own.
+fn change(name: &str, edit: impl FnOnce(&mut Contexts) -> anyhow::Result<String>) -> anyhow::Result<String> {
+    // Moves a token of version 0.4.0 out of the context, while that still tells its cluster.
+    Logins::update(|_| {})?;
+    let (before, done, after) = Contexts::update(|contexts| {
+        let before = contexts.all.get(name).cloned();
+        let done = edit(contexts)?;
+        Ok((before, done, contexts.all.get(name).map(Context::endpoints)))
+    })?;
+    match (before, after) {
+        (Some(before), Some(after)) if before.has(&after) => {}
+        (_, Some(after)) => Logins::update(|logins| match logins.find(None, &after) {
+            Some(last) => logins.put(last.for_context(name, after)),
+            None => logins.remove_of_context(name),
+        })?,
+        (_, None) => Logins::update(|logins| logins.remove_of_context(name))?,
+    }
+    Ok(done)
+}
+
+fn set(contexts: &mut Contexts, name: &str, settings: Settings) -> anyhow::Result<String> {
+    let mut context = contexts.get(name)?.clone();
+    settings.apply(&mut context)?;
+    let done = format!("changed {}", described(name, &context));
+    contexts.all.insert(name.to_owned(), context);
+    Ok(done)
+}
+
+fn remove(contexts: &mut Contexts, name: &str) -> anyhow::Result<String> {
+    contexts.get(name)?;
+    contexts.all.remove(name);
+    Ok(match contexts.current.as_deref() == Some(name) {
+        true => format!("removed the context {name}; {}", select(contexts, None)?),
+        false => format!("removed the context {name}"),
+    })
 }
 
 fn add(contexts: &mut Contexts, name: &str, settings: Settings) -> anyhow::Result<String> {
@@ -161,6 +179,15 @@ fn select(contexts: &mut Contexts, name: Option<String>) -> anyhow::Result<Strin
         None => format!("no context, and go to {DEFAULT_SERVER}"),
     };
     contexts.current = name;
+    if let Some(variable) = variable_that_beats(contexts.current.as_deref()) {
+        note(format!("{variable} is set, and wins until you unset it"));
+        return Ok(format!("only commands without {variable} use {target}"));
+    }
+    for (variable, setting) in [("MUSTER_NAMESPACE", "namespace"), ("MUSTER_TOKEN", "login")] {
+        if std::env::var_os(variable).is_some() {
+            note(format!("{variable} is set, and gives the {setting} until you unset it"));
+        }
+    }
     Ok(format!("commands now use {target}"))
 }
 
@@ -171,13 +198,14 @@ fn namespace_of(context: &Context) -> &str {
 fn described(name: &str, context: &Context) -> String {
     format!(
         "the context {name} ({}, namespace {})",
-        context.servers.join(","),
+        listed(&context.endpoints()),
         namespace_of(context)
     )
 }
 
 /// Shows no token.
 fn list(contexts: &Contexts, output: &mut Output) -> anyhow::Result<()> {
+    let logins = Logins::load();
     let now_ms = Clock::system().wall_ms();
     let (mut table, mut rows) = (
         Table::new(&["CURRENT", "NAME", "SERVERS", "NAMESPACE", "USER"]),
@@ -185,11 +213,12 @@ fn list(contexts: &Contexts, output: &mut Output) -> anyhow::Result<()> {
     );
     for (name, context) in &contexts.all {
         let is_current = contexts.current.as_ref() == Some(name);
-        let claims = context.token.as_deref().and_then(Claims::of);
+        let login = logins.find(Some(name), &context.endpoints());
+        let claims = login.and_then(|login| Claims::of(&login.token));
         table.row(vec![
             (if is_current { "*" } else { "" }).to_owned(),
             name.clone(),
-            context.servers.join(",") + context.prefix.as_deref().unwrap_or_default(),
+            listed(&context.endpoints()),
             namespace_of(context).to_owned(),
             or_dash(claims.as_ref().map(|claims| match claims.ends_ms() > now_ms {
                 true => claims.sub.clone(),
@@ -206,6 +235,8 @@ fn list(contexts: &Contexts, output: &mut Output) -> anyhow::Result<()> {
         output.table(&table)?;
         if rows.is_empty() {
             note("there is no context; `muster context add` or `muster login USER --server ADDRESS` makes one");
+        } else if let Some(variable) = variable_that_beats(contexts.current.as_deref()) {
+            note(format!("{variable} is set, and wins until you unset it"));
         }
         Ok(())
     })

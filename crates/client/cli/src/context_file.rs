@@ -1,11 +1,12 @@
 //! The file with the contexts: the clusters that a user has named.
 
+use crate::address::{DEFAULT_PREFIX, Endpoint};
 use anyhow::{Context as _, bail, ensure};
 use muster_runtime::files::{self, Existing, Readers};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// The file in the home folder.
 const FILE: &str = ".muster/contexts.json";
@@ -22,14 +23,27 @@ pub(crate) struct Context {
     pub(crate) client_certificate: Option<PathBuf>,
     pub(crate) client_key: Option<PathBuf>,
     pub(crate) namespace: Option<String>,
-    /// Each context has its own login, so that two contexts can use one cluster as different users.
-    pub(crate) token: Option<String>,
+    /// Only version 0.4.0 writes a login here. `tokens` reads it, and moves it to the other logins.
+    #[serde(rename = "token", skip_serializing_if = "Option::is_none")]
+    pub(crate) released_token: Option<String>,
 }
 
 impl Context {
-    /// Whether all of these servers belong to the context, and so may get its token.
-    pub(crate) fn has(&self, servers: &[String]) -> bool {
-        servers.iter().all(|server| self.servers.contains(server))
+    pub(crate) fn prefix(&self) -> &str {
+        self.prefix.as_deref().unwrap_or(DEFAULT_PREFIX)
+    }
+
+    pub(crate) fn endpoints(&self) -> Vec<Endpoint> {
+        Endpoint::all(&self.servers, self.prefix())
+    }
+
+    /// Whether all of these belong to the cluster of the context, and so may get its token.
+    pub(crate) fn has(&self, endpoints: &[Endpoint]) -> bool {
+        let own = self.endpoints();
+        // The scheme counts, too: a token for a server with TLS is not sent without.
+        endpoints
+            .iter()
+            .all(|it| own.contains(it) && self.servers.contains(&it.server))
     }
 }
 
@@ -53,7 +67,7 @@ impl Contexts {
     pub(crate) fn update<T>(change: impl FnOnce(&mut Self) -> anyhow::Result<T>) -> anyhow::Result<T> {
         let path = std::env::home_dir().context("there is no home folder")?.join(FILE);
         // Without a folder that can be written, only a real change fails.
-        let _alone = crate::tokens::lock_beside(&path);
+        let _alone = lock_beside(&path);
         let mut contexts = Self::read(&path)?;
         let before = serde_json::to_vec(&contexts)?;
         let result = change(&mut contexts)?;
@@ -65,14 +79,14 @@ impl Contexts {
         Ok(result)
     }
 
-    pub(crate) fn get(&mut self, name: &str) -> anyhow::Result<&mut Context> {
-        if !self.all.contains_key(name) {
-            match self.all.keys().map(String::as_str).collect::<Vec<_>>().join(", ") {
-                names if names.is_empty() => bail!("there is no context {name:?}; `muster context add` makes one"),
-                names => bail!("there is no context {name:?}, only {names}"),
-            }
+    pub(crate) fn get(&self, name: &str) -> anyhow::Result<&Context> {
+        if let Some(context) = self.all.get(name) {
+            return Ok(context);
         }
-        Ok(self.all.entry(name.to_owned()).or_default())
+        match self.all.keys().map(String::as_str).collect::<Vec<_>>().join(", ") {
+            names if names.is_empty() => bail!("there is no context {name:?}; `muster context add` makes one"),
+            names => bail!("there is no context {name:?}, only {names}"),
+        }
     }
 
     fn read(path: &Path) -> anyhow::Result<Self> {
@@ -104,6 +118,15 @@ impl Contexts {
         // A new file, so that nobody can read a token through one that has other rights.
         Ok(files::write(path, text.as_bytes(), Existing::Discard, Readers::Owner)?)
     }
+}
+
+/// Keeps other commands from changing the files in the folder of `path`, until the result is dropped. Creates that folder.
+pub(crate) fn lock_beside(path: &Path) -> io::Result<fs::File> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    let file = fs::File::create(path.with_file_name("lock"))?;
+    // Some network file systems have no locks.
+    let _ = file.lock();
+    Ok(file)
 }
 
 #[cfg(test)]

@@ -1,10 +1,13 @@
 //! What happens before and after every command: it finds the cluster, says which one it changes, and explains a failure.
 
 use crate::advice::advice;
+use crate::choice::{choose, needs_contexts};
 use crate::connection::Connection;
+use crate::context_file::Contexts;
 use crate::namespace_ids;
 use crate::options::Options;
 use crate::output::{self, note};
+use crate::tokens::Logins;
 use std::process::ExitCode;
 
 /// What a command does with its cluster.
@@ -37,20 +40,39 @@ pub async fn run_with(
 
 async fn connect(options: Options, usage: Usage) -> anyhow::Result<Connection> {
     if usage == Usage::Offline {
-        return options.offline();
+        let choice = choose(&Options::only(options.output), &Contexts::default(), &Logins::default())?;
+        return Ok(choice.connection);
     }
-    let (mut connection, namespace) = options.resolve()?;
+    let contexts = match needs_contexts(&options) {
+        true => Contexts::load()?,
+        false => Contexts::default(),
+    };
+    let logins = Logins::load();
+    let choice = choose(&options, &contexts, &logins)?;
+    // A login sends a password to its cluster, but uses no namespace.
+    tell_doubt(choice.cluster_doubt, usage != Usage::Reads)?;
+    tell_doubt(choice.namespace_doubt, usage == Usage::Writes)?;
+    let mut connection = choice.connection;
     if usage != Usage::LogsIn {
-        connection.extend_login().await;
+        connection.extend_login(logins).await;
     }
-    if let Some(namespace) = namespace {
+    if let Some(namespace) = choice.namespace {
         let client = connection.client()?;
         connection.namespace = namespace_ids::parse(&namespace, &client).await?;
     }
     if let (Usage::Writes | Usage::LogsIn, Some(name)) = (usage, connection.context()) {
-        note(format!("using the context {name} ({})", connection.server.join(",")));
+        note(format!("using the context {name} ({})", connection.cluster()));
     }
     Ok(connection)
+}
+
+fn tell_doubt(doubt: Option<String>, must_refuse: bool) -> anyhow::Result<()> {
+    match doubt {
+        Some(doubt) if must_refuse => anyhow::bail!("nothing is changed: {doubt}"),
+        Some(doubt) => note(doubt),
+        None => {}
+    }
+    Ok(())
 }
 
 fn exit_code(ended: anyhow::Result<()>, advice: Option<String>) -> ExitCode {

@@ -9,7 +9,7 @@ use crate::output::{Output, Table, counted, note, pairs, yes_or_no};
 use crate::rows::{address_of, enabled_cell, name_of, print_rows, silent};
 use crate::signals::stop_requested;
 use crate::targets::Targets;
-use crate::values::{address, cluster, metadata, pair, weight};
+use crate::values::{address, cluster, metadata, new_address, pair, weight};
 use crate::{Format, drain, edit, names, why};
 use anyhow::bail;
 use clap::Subcommand;
@@ -31,7 +31,7 @@ pub enum InstanceCommand {
         /// The service: NAME, GROUP/NAME, GROUP@@NAME or NAMESPACE/GROUP/NAME
         service: String,
         /// The address: host:port
-        #[arg(value_parser = address)]
+        #[arg(value_parser = new_address)]
         address: InstanceKey,
         /// Keep the instance registered while this command runs (the default)
         #[arg(long, conflicts_with = "persistent")]

@@ -3,7 +3,7 @@
 //! [`Command`] is the parsed command line, and [`run`] executes it. The result goes to standard output as a table or as
 //! JSON. If a command fails, it prints one line to standard error and the exit code is 1.
 //!
-//! Each of these rules has one file, which all commands use: `address` parses servers, `options` combines flags with the context, `names`
+//! Each of these rules has one file, which all commands use: `address` parses servers, `choice` decides cluster, login and namespace, `names`
 //! parses services and configurations, `namespace_ids` checks namespaces, `members` asks all members, and `advice` explains failures.
 
 mod access;
@@ -12,6 +12,7 @@ mod address;
 mod advice;
 mod balance;
 mod changes;
+mod choice;
 mod clock_face;
 mod cluster;
 mod command;
@@ -60,7 +61,7 @@ pub use frame::{Usage, run_with};
 pub use members::{MemberAnswer, ask_members};
 pub use old_server::refuse_old_server;
 pub use options::{Options, move_options};
-pub use output::{Format, counted};
+pub use output::{Format, Stdout, counted};
 
 use output::Output;
 use std::process::ExitCode;

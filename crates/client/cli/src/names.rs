@@ -6,6 +6,7 @@
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
 use crate::output::note;
+use anyhow::ensure;
 use muster_model::{GroupName, ServiceKey};
 use muster_sdk::{Client, Error};
 
@@ -90,7 +91,7 @@ fn unambiguous(key: &ServiceKey) -> String {
     format!("{}/{}@@{}", key.namespace(), key.group(), key.name())
 }
 
-/// Decides whether the slashes belong to the name of the service, by what the cluster has. In doubt they do, as in all releases.
+/// Decides whether the slashes belong to the name of the service, by what the cluster has. They do if nothing speaks for a group.
 async fn choose(
     whole: ServiceKey,
     split: &[(Parts<'_>, ServiceKey)],
@@ -124,9 +125,24 @@ async fn choose(
         (false, None) => {}
     }
     for (parts, key) in split {
-        let is_evident = parts.namespace == Some("public") || *key.group() == GroupName::default_group();
+        // This is the form that commands print. Nobody means it as the name of a service.
+        if *key.group() == GroupName::default_group() {
+            return Ok(key.clone());
+        }
         let in_group = client.services(key.namespace(), Some(key.group()), 1, 1);
-        if is_evident || or_absent(in_group.await.map(|page| page.total > 0))? {
+        let is_plausible = parts.namespace == Some("public") || or_absent(in_group.await.map(|page| page.total > 0))?;
+        if is_plausible {
+            // Version 0.3.0 has created one of them, and 0.4.0 the other. Other commands find neither.
+            ensure!(
+                intent != Intent::Create,
+                "{} can mean two services, and neither exists: write {} for the service {} in the group {}, or {} if the slashes \
+                 belong to its name",
+                whole.name(),
+                unambiguous(key),
+                key.name(),
+                key.group(),
+                unambiguous(&whole)
+            );
             return Ok(key.clone());
         }
     }

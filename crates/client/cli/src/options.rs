@@ -1,20 +1,19 @@
-//! The options that all commands share. Flags win over environment variables, and those over the context.
+//! The options that all commands share. `choice` decides what they mean together.
 
-use crate::address::Addresses;
-use crate::connection::{Connection, DEFAULT_PREFIX, Origin};
-use crate::context_file::{Context, Contexts};
-use crate::output::{Format, note};
-use clap::Args;
-use muster_model::{GroupName, NamespaceId};
+use crate::output::Format;
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, FromArgMatches};
+use muster_model::GroupName;
 use std::ffi::OsString;
 use std::path::PathBuf;
-
-pub(crate) const DEFAULT_SERVER: &str = "127.0.0.1:8848";
 
 /// The options of all commands.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Common options")]
 pub struct Options {
+    // The first field, because clap removes each option from the matches when it fills its field.
+    #[command(flatten)]
+    pub(crate) variables: Variables,
     /// The context with the servers, the login and the namespace [default without --server: that of `muster context use`]
     #[arg(long, env = "MUSTER_CONTEXT", value_name = "NAME", global = true)]
     pub(crate) context: Option<String>,
@@ -23,7 +22,7 @@ pub struct Options {
     pub(crate) server: Vec<String>,
     /// A PEM file with the certificate authority of https servers [default: those of this machine]
     #[arg(long, env = "MUSTER_CA", value_name = "FILE", global = true)]
-    ca: Option<PathBuf>,
+    pub(crate) ca: Option<PathBuf>,
     /// A PEM file with a certificate, for servers that require one
     #[arg(
         long,
@@ -32,7 +31,7 @@ pub struct Options {
         requires = "client_key",
         global = true
     )]
-    client_certificate: Option<PathBuf>,
+    pub(crate) client_certificate: Option<PathBuf>,
     /// A PEM file with the private key of that certificate
     #[arg(
         long,
@@ -41,7 +40,7 @@ pub struct Options {
         requires = "client_certificate",
         global = true
     )]
-    client_key: Option<PathBuf>,
+    pub(crate) client_key: Option<PathBuf>,
     /// The token of a login. Default: the one that `muster login` has stored
     #[arg(
         long,
@@ -50,40 +49,22 @@ pub struct Options {
         hide_env_values = true,
         global = true
     )]
-    token: Option<String>,
+    pub(crate) token: Option<String>,
     /// The prefix of all paths on the servers [default: the path in --server, or /nacos]
     #[arg(long = "server-prefix", global = true)]
-    prefix: Option<String>,
+    pub(crate) prefix: Option<String>,
     /// The id of the namespace of services and configurations whose name does not contain one [default: that of the context, or public]
     #[arg(long, short, env = "MUSTER_NAMESPACE", global = true)]
-    namespace: Option<String>,
+    pub(crate) namespace: Option<String>,
     /// The group of services and configurations whose name does not contain one
     #[arg(long, env = "MUSTER_GROUP", value_parser = GroupName::parse, global = true)]
-    group: Option<GroupName>,
+    pub(crate) group: Option<GroupName>,
     /// The output format
     #[arg(long, short, env = "MUSTER_OUTPUT", value_enum, default_value_t, global = true)]
     pub output: Format,
 }
 
 impl Options {
-    /// Returns the connection, which has the namespace `public` so far, and the text that names its namespace. Only the servers can
-    /// explain a text that is no id.
-    pub(crate) fn resolve(self) -> anyhow::Result<(Connection, Option<String>)> {
-        let named = self.context.clone().filter(|name| !name.is_empty());
-        // A script that names its servers does not depend on what its user has selected.
-        if named.is_none() && !self.server.is_empty() {
-            return self.over(None);
-        }
-        let mut contexts = Contexts::load()?;
-        match named.or(contexts.current.clone()) {
-            Some(name) => {
-                let context = contexts.get(&name)?.clone();
-                self.over(Some((name, context)))
-            }
-            None => self.over(None),
-        }
-    }
-
     pub(crate) fn only(output: Format) -> Self {
         Self {
             output,
@@ -91,60 +72,66 @@ impl Options {
         }
     }
 
-    /// Returns the connection of a command that asks no server.
-    pub(crate) fn offline(self) -> anyhow::Result<Connection> {
-        Ok(Self::only(self.output).over(None)?.0)
-    }
-
-    fn over(self, context: Option<(String, Context)>) -> anyhow::Result<(Connection, Option<String>)> {
-        let (name, context) = context.unzip();
-        let context = context.unwrap_or_default();
-        let (addresses, origin) = match (self.server.is_empty(), name) {
-            (true, None) => (Addresses::parse(DEFAULT_SERVER)?, Origin::Default),
-            (true, Some(name)) => (Addresses::parse(&context.servers.join(","))?, Origin::Context(name)),
-            (false, name) => {
-                let addresses = Addresses::parse(&self.server.join(","))?;
-                let (own, other) = (name.clone().filter(|_| context.has(&addresses.servers)), name);
-                if let (None, Some(name)) = (&own, other) {
-                    note(format!(
-                        "{} replaces the servers and the login of the context {name}",
-                        self.server_source()
-                    ));
-                }
-                (addresses, own.map_or(Origin::Named, Origin::Context))
-            }
-        };
-        let own_token = context.token.filter(|_| matches!(origin, Origin::Context(_)));
-        let prefix = self.prefix.or(addresses.prefix).or(context.prefix);
-        let connection = Connection {
-            server: addresses.servers,
-            origin,
-            ca: self.ca.or(context.ca),
-            identity: (self.client_certificate.zip(self.client_key))
-                .or(context.client_certificate.zip(context.client_key)),
-            token: self.token.or(own_token),
-            prefix: prefix.unwrap_or_else(|| DEFAULT_PREFIX.to_owned()),
-            namespace: NamespaceId::public(),
-            group: self.group,
-            output: self.output,
-        };
-        if connection.identity.is_some() && connection.ca.is_none() {
-            anyhow::bail!("--client-certificate needs --ca");
-        }
-        Ok((connection, self.namespace.or(addresses.namespace).or(context.namespace)))
-    }
-
-    fn server_source(&self) -> &'static str {
-        if is_server_in_environment() {
-            "MUSTER_SERVER or --server"
-        } else {
-            "--server"
-        }
+    /// An empty name counts as none, so that `MUSTER_CONTEXT=` turns the variable off.
+    pub(crate) fn context_name(&self) -> Option<&str> {
+        self.context.as_deref().filter(|name| !name.is_empty())
     }
 }
 
-pub(crate) fn is_server_in_environment() -> bool {
-    std::env::var_os("MUSTER_SERVER").is_some()
+/// Which of the [`Options`] have their value from an environment variable.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Variables {
+    pub(crate) context: bool,
+    pub(crate) server: bool,
+    pub(crate) ca: bool,
+    pub(crate) client_certificate: bool,
+    pub(crate) token: bool,
+    pub(crate) namespace: bool,
+}
+
+impl FromArgMatches for Variables {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let is_variable = |id| matches.value_source(id) == Some(ValueSource::EnvVariable);
+        Ok(Self {
+            context: is_variable("context"),
+            server: is_variable("server"),
+            ca: is_variable("ca"),
+            client_certificate: is_variable("client_certificate"),
+            token: is_variable("token"),
+            namespace: is_variable("namespace"),
+        })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+/// Adds no option.
+impl Args for Variables {
+    fn augment_args(command: clap::Command) -> clap::Command {
+        command
+    }
+
+    fn augment_args_for_update(command: clap::Command) -> clap::Command {
+        command
+    }
+}
+
+/// The name in `MUSTER_CONTEXT`, for the commands that manage contexts.
+pub(crate) fn context_in_environment() -> Option<String> {
+    let name = std::env::var_os("MUSTER_CONTEXT").filter(|name| !name.is_empty())?;
+    Some(name.to_string_lossy().into_owned())
+}
+
+/// The variable that keeps later commands from using `current`, even if it is the current context.
+pub(crate) fn variable_that_beats(current: Option<&str>) -> Option<&'static str> {
+    if std::env::var_os("MUSTER_SERVER").is_some() {
+        return Some("MUSTER_SERVER");
+    }
+    let named = context_in_environment()?;
+    (Some(named.as_str()) != current).then_some("MUSTER_CONTEXT")
 }
 
 /// Moves the [`Options`] behind the command, so that both `muster -n dev service list` and `muster service list -n dev` work. They are not
@@ -177,56 +164,4 @@ pub fn move_options(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsStri
         moved.extend(value);
     }
     ordered.into_iter().chain(moved).chain(arguments).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn over_prod(options: Options) -> (Connection, Option<String>) {
-        let context = Context {
-            servers: vec!["https://a:443".into(), "https://b:443".into()],
-            prefix: Some("/registry/nacos".into()),
-            ca: Some("/ca.crt".into()),
-            namespace: Some("shop".into()),
-            token: Some("of-prod".into()),
-            ..Context::default()
-        };
-        options.over(Some(("prod".into(), context))).unwrap()
-    }
-
-    #[test]
-    fn options_win_over_the_context_one_by_one() {
-        let (connection, namespace) = over_prod(Options::default());
-        assert_eq!((connection.server.len(), &*connection.prefix), (2, "/registry/nacos"));
-        assert_eq!(
-            (connection.token.as_deref(), namespace.as_deref()),
-            (Some("of-prod"), Some("shop"))
-        );
-        let (connection, namespace) = over_prod(Options {
-            namespace: Some("public".into()),
-            token: Some("own".into()),
-            ..Options::default()
-        });
-        assert_eq!(
-            (connection.token.as_deref(), namespace.as_deref()),
-            (Some("own"), Some("public"))
-        );
-        assert_eq!(connection.ca, Some("/ca.crt".into()));
-    }
-
-    #[test]
-    fn the_token_of_a_context_goes_only_to_its_servers() {
-        for (server, token) in [
-            ("https://b", Some("of-prod")),
-            ("https://b,https://c", None),
-            ("b:443", None),
-        ] {
-            let (connection, _) = over_prod(Options {
-                server: vec![server.into()],
-                ..Options::default()
-            });
-            assert_eq!(connection.token.as_deref(), token, "{server}");
-        }
-    }
 }

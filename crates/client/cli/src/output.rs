@@ -100,6 +100,24 @@ impl Output {
     }
 }
 
+/// Standard output for the commands of other crates. It ignores a closed pipe, so that `| head` changes neither the work of a command nor
+/// its exit code.
+pub struct Stdout;
+
+impl Write for Stdout {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let mut stdout = io::stdout();
+        match stdout.write_all(bytes).and_then(|()| stdout.flush()) {
+            Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
+            _ => Ok(bytes.len()),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
 /// A table with a header. Each column is as wide as its longest cell.
 pub(crate) struct Table {
     rows: Vec<Vec<String>>,

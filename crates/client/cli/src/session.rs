@@ -1,11 +1,12 @@
 //! `muster login`, `logout`, `whoami` and `version`.
 
-use crate::connection::{Connection, DEFAULT_PREFIX, Origin};
-use crate::context_file::{Context, Contexts};
-use crate::options::{DEFAULT_SERVER, is_server_in_environment};
+use crate::address::{DEFAULT_SERVER, listed, without_scheme};
+use crate::connection::{Connection, Origin, Rank};
+use crate::context_file::Contexts;
+use crate::options::variable_that_beats;
 use crate::output::{Output, counted, note, or_dash};
 use crate::password;
-use crate::tokens::{self, Claims, Login};
+use crate::tokens::{self, Claims, Login, Logins};
 use anyhow::{Context as _, ensure};
 use muster_runtime::Clock;
 use muster_sdk::Client;
@@ -24,80 +25,103 @@ pub(crate) async fn login(
     let login = client.login(user, &password::read("Password")?).await?;
     ensure!(login.token != NO_TOKEN, "unknown user or wrong password");
     let mut stored = Login {
-        servers: connection.server.clone(),
+        endpoints: connection.endpoints(),
+        context: None,
         token: login.token,
         ends_ms: Clock::system()
             .wall_ms()
             .saturating_add(login.ttl_seconds.saturating_mul(1_000)),
     };
+    let held = Logins::load();
     // A second user in a context must not change the user of the scripts that name these servers.
-    let user_of = |token: &str| Claims::of(token).map(|claims| claims.sub);
-    let is_other = |held: String| {
-        let valid = Claims::of(&held).filter(|claims| claims.ends_ms() > Clock::system().wall_ms());
-        valid.is_some_and(|claims| Some(claims.sub) != user_of(&stored.token))
-    };
-    let place = match connection.context() {
-        Some(name) if tokens::find(&connection.server).is_some_and(is_other) => format!("the context {name}"),
-        _ => {
-            connection.add_members(&mut stored).await;
-            tokens::store(&stored)
-                .context("cannot store the login")?
-                .display()
-                .to_string()
-        }
-    };
-    let is_person = io::stdin().is_terminal();
-    let remembered = Contexts::update(|contexts| remember(contexts, user, &stored.token, connection, is_person));
-    let remark = match (remembered, &connection.origin) {
+    let is_second_user = connection.context().is_some() && has_other_user(&held, &stored);
+    if !is_second_user {
+        connection.add_members(&mut stored).await;
+        Logins::update(|logins| logins.put(stored.clone())).context("cannot store the login")?;
+    }
+    let remark = match (give_to_context(&stored, user, connection, &held), &connection.origin) {
         (Ok(remark), _) => remark,
         (Err(error), Origin::Context(_)) => return Err(error.context("cannot store the login")),
         (Err(error), _) => Some(format!("no context has this login: {error:#}")),
     };
     let minutes = counted(login.ttl_seconds / 60, "minute");
-    output.done(&format!("logged in for {minutes}; the token is in {place}"))?;
+    output.done(&format!(
+        "logged in for {minutes}; the token is in {}",
+        tokens::file()?.display()
+    ))?;
     remark.into_iter().for_each(note);
     Ok(())
 }
 
+/// Whether commands without a context have a valid login of another user at this cluster.
+fn has_other_user(held: &Logins, new: &Login) -> bool {
+    let claims = held
+        .find(None, &new.endpoints)
+        .and_then(|login| Claims::of(&login.token));
+    claims.is_some_and(|claims| claims.ends_ms() > Clock::system().wall_ms() && Some(claims.sub) != new.user())
+}
+
 /// Gives the login to the context of the command. A login with `--server` finds or makes one. Returns what the user has to know.
-fn remember(
-    contexts: &mut Contexts,
+fn give_to_context(
+    login: &Login,
     user: &str,
-    token: &str,
     connection: &Connection,
-    is_person: bool,
+    held: &Logins,
 ) -> anyhow::Result<Option<String>> {
-    if let Origin::Context(name) = &connection.origin {
-        contexts.get(name)?.token = Some(token.to_owned());
-        return Ok(None);
-    }
-    let user_of = |context: &Context| context.token.as_deref().and_then(Claims::of).map(|claims| claims.sub);
-    // A proxy can serve several clusters at one address.
-    let has_path = |context: &Context| context.prefix.as_deref().unwrap_or(DEFAULT_PREFIX) == connection.prefix;
-    let fits = |context: &Context| {
-        context.has(&connection.server) && has_path(context) && user_of(context).is_none_or(|held| held == user)
-    };
-    let fitting = contexts
-        .all
-        .iter()
-        .filter(|(_, context)| fits(context))
-        .map(|(name, _)| name);
-    // The current one, or else the first.
-    let known = fitting
-        .min_by_key(|name| Some(*name) != contexts.current.as_ref())
-        .cloned();
     // Otherwise the next command finds the cluster anyway.
-    let needs_context = connection.origin == Origin::Named && !is_server_in_environment();
-    let Some(name) = known.or_else(|| needs_context.then(|| free_name(contexts, user, connection))) else {
-        return Ok(None);
-    };
-    let context = contexts
-        .all
-        .entry(name.clone())
-        .or_insert_with(|| connection.as_context());
-    context.token = Some(token.to_owned());
-    if !needs_context || contexts.current.as_ref() == Some(&name) {
-        return Ok(None);
+    let needs_context = connection.origin == Origin::Named && connection.sources.cluster.rank == Rank::Typed;
+    let found = Contexts::update(|contexts| {
+        let name = match fitting_context(contexts, user, connection, held) {
+            Some(name) => name,
+            None if needs_context => free_name(contexts, user, connection),
+            None => return Ok(None),
+        };
+        let context = contexts
+            .all
+            .entry(name.clone())
+            .or_insert_with(|| connection.as_context());
+        let login = login.for_context(&name, context.endpoints());
+        let remark = match needs_context {
+            true => select(
+                contexts,
+                &name,
+                io::stdin().is_terminal(),
+                variable_that_beats(Some(&name)),
+            ),
+            false => None,
+        };
+        Ok(Some((login, remark)))
+    })?;
+    let Some((login, remark)) = found else { return Ok(None) };
+    Logins::update(|logins| logins.put(login))?;
+    Ok(remark)
+}
+
+/// The context of the command, or else one of its cluster that no other user is logged in to.
+fn fitting_context(contexts: &Contexts, user: &str, connection: &Connection, held: &Logins) -> Option<String> {
+    if let Some(name) = connection.context() {
+        return Some(name.to_owned());
+    }
+    let endpoints = connection.endpoints();
+    let of_cluster = contexts.all.iter().filter(|(_, context)| context.has(&endpoints));
+    let free = of_cluster.map(|(name, _)| name).filter(|name| {
+        let holder = held.find(Some(name), &endpoints).and_then(Login::user);
+        holder.is_none_or(|holder| holder == user)
+    });
+    // The current one, or else the first.
+    free.min_by_key(|name| Some(*name) != contexts.current.as_ref())
+        .cloned()
+}
+
+/// Selects the context of a login for a person, unless a variable would beat it. Returns where later commands go, if that is news.
+fn select(contexts: &mut Contexts, name: &str, is_person: bool, variable: Option<&str>) -> Option<String> {
+    if let Some(variable) = variable {
+        return Some(format!(
+            "commands without --server still follow {variable}; `--context {name}` names this cluster"
+        ));
+    }
+    if contexts.current.as_deref() == Some(name) {
+        return None;
     }
     // A script must redirect neither its own later commands nor those of its user.
     if !is_person {
@@ -105,18 +129,17 @@ fn remember(
             Some(current) => format!("use the context {current}"),
             None => format!("go to {DEFAULT_SERVER}"),
         };
-        return Ok(Some(format!(
+        return Some(format!(
             "commands without --server still {target}; `muster context use {name}` selects this cluster"
-        )));
+        ));
     }
-    Ok(Some(format!(
-        "commands without --server now use the context {}",
-        contexts.current.insert(name)
-    )))
+    contexts.current = Some(name.to_owned());
+    Some(format!("commands without --server now use the context {name}"))
 }
 
 fn free_name(contexts: &Contexts, user: &str, connection: &Connection) -> String {
-    let server = tokens::address(&connection.server[0]);
+    let endpoint = connection.endpoints()[0].to_string();
+    let server = without_scheme(&endpoint);
     let names = [server.to_owned(), format!("{user}@{server}")].into_iter();
     let mut names = names.chain((2..).map(|number| format!("{user}@{server}-{number}")));
     names.find(|name| !contexts.all.contains_key(name)).unwrap_or_default()
@@ -124,23 +147,32 @@ fn free_name(contexts: &Contexts, user: &str, connection: &Connection) -> String
 
 /// Ends the login on the servers, and removes all stored copies of its token.
 pub(crate) async fn logout(connection: &Connection, client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    let servers = connection.server.join(",");
+    let servers = connection.cluster();
     let Some(token) = connection.token() else {
         return output.done(&format!("not logged in at {servers}"));
     };
+    let mut copies = Logins::load().all;
+    copies.retain(|login| login.token == token);
+    // Another cluster cannot end the login, and without the stored token nobody could.
+    if let Some(login) = copies.first()
+        && !copies.iter().any(|it| it.is_for(&connection.endpoints()))
+    {
+        let is_known_here = client.identity().await.is_ok_and(|it| it.principal != "anonymous");
+        ensure!(
+            is_known_here,
+            "this token is a login at {}: log out there",
+            listed(&login.endpoints)
+        );
+    }
     let ended = client.logout(&token).await;
-    tokens::remove(&token).context("cannot remove the stored login")?;
-    let cleared = Contexts::update(|contexts| {
-        let all = contexts.all.iter_mut();
-        let names = all.filter_map(|(name, it)| it.token.take_if(|held| *held == token).map(|_| name.clone()));
-        Ok(names
-            .filter(|name| Some(&**name) != connection.context())
-            .collect::<Vec<_>>())
-    });
-    match cleared {
-        Ok(others) if others.is_empty() => {}
-        Ok(others) => note(format!("these contexts have had the same login: {}", others.join(", "))),
-        Err(error) => note(format!("a context may still have this login: {error:#}")),
+    if !copies.is_empty() {
+        Logins::update(|logins| logins.all.retain(|login| login.token != token))
+            .context("cannot remove the stored login")?;
+    }
+    let names = copies.iter().filter_map(|login| login.context.as_deref());
+    let others: Vec<_> = names.filter(|name| Some(*name) != connection.context()).collect();
+    if !others.is_empty() {
+        note(format!("these contexts have had the same login: {}", others.join(", ")));
     }
     const STAYS: &str = "the token is no longer stored, but it stays valid until it expires";
     match ended {
@@ -168,9 +200,12 @@ pub(crate) async fn whoami(connection: &Connection, client: &Client, output: &mu
         Err(error) => return Err(error.into()),
     };
     let (ends_ms, context) = (claims.as_ref().map(Claims::ends_ms), connection.context());
+    let sources = connection.sources;
+    let login_source = sources.login.map(|source| source.name);
     let result = json!({
         "principal": principal, "is_admin": is_admin, "login_ends_ms": ends_ms, "access_mode": mode, "context": context,
-        "servers": connection.server, "namespace": connection.namespace.as_str(),
+        "servers": connection.server, "namespace": connection.namespace.as_str(), "prefix": connection.prefix,
+        "sources": {"cluster": sources.cluster.name, "login": login_source, "namespace": sources.namespace.name},
     });
     let minutes = ends_ms.map(|ms| ms.saturating_sub(Clock::system().wall_ms()) / 60_000);
     let rows = [
@@ -184,8 +219,17 @@ pub(crate) async fn whoami(connection: &Connection, client: &Client, output: &mu
         ),
         ("access mode", or_dash(mode)),
         ("context", or_dash(context)),
-        ("servers", connection.server.join(",")),
+        ("servers", connection.cluster()),
         ("namespace", connection.namespace.to_string()),
+        (
+            "chosen by",
+            format!(
+                "cluster: {}; login: {}; namespace: {}",
+                sources.cluster.name,
+                or_dash(login_source),
+                sources.namespace.name
+            ),
+        ),
     ];
     output.show(&result, |_, output| {
         Ok(rows
@@ -215,30 +259,18 @@ pub(crate) async fn version(only_client: bool, client: &Client, output: &mut Out
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::options::Options;
-
-    fn at(url: &str) -> Connection {
-        let mut options = Options::default();
-        options.server = vec![url.to_owned()];
-        options.resolve().unwrap().0
-    }
 
     #[test]
-    fn only_the_login_of_a_person_selects_a_context() {
-        let mut contexts = Contexts::default();
-        remember(&mut contexts, "ann", "token", &at("a:1"), false).unwrap();
-        assert_eq!((contexts.all.len(), contexts.current.as_deref()), (1, None));
-        remember(&mut contexts, "ann", "token", &at("a:1"), true).unwrap();
-        assert_eq!((contexts.all.len(), contexts.current.as_deref()), (1, Some("a:1")));
-    }
-
-    #[test]
-    fn clusters_at_two_paths_of_one_proxy_get_a_context_each() {
-        let mut contexts = Contexts::default();
-        remember(&mut contexts, "ann", "of-prod", &at("a:1/prod/nacos"), true).unwrap();
-        remember(&mut contexts, "ann", "of-dev", &at("a:1/dev/nacos"), true).unwrap();
-        let current = &contexts.all[contexts.current.as_deref().unwrap()];
-        assert_eq!(current.prefix.as_deref(), Some("/dev/nacos"));
-        assert_eq!(contexts.all["a:1"].token.as_deref(), Some("of-prod"));
+    fn only_the_login_of_a_person_selects_a_context_and_only_if_commands_will_use_it() {
+        for (is_person, variable, current) in [
+            (false, None, None),
+            (true, Some("MUSTER_CONTEXT"), None),
+            (true, None, Some("a")),
+        ] {
+            let mut contexts = Contexts::default();
+            let remark = select(&mut contexts, "a", is_person, variable).unwrap();
+            assert_eq!(contexts.current.as_deref(), current);
+            assert_eq!(remark.contains("now use"), current.is_some());
+        }
     }
 }

@@ -18,6 +18,21 @@ pub(crate) fn address(text: &str) -> Result<InstanceKey, String> {
     Ok(InstanceKey::new(host, port))
 }
 
+/// The address of a new instance. Other commands take any host, because clients can register any text.
+pub(crate) fn new_address(text: &str) -> Result<InstanceKey, String> {
+    if text.contains(['/', '@', '?', '#']) {
+        return Err("must be host:port, such as 10.0.0.7:80, and not a URL".to_owned());
+    }
+    let address = address(text)?;
+    let host = address.host.as_str();
+    // An IPv6 address can have brackets and a zone.
+    let bare = host.trim_matches(['[', ']']).split('%').next().unwrap_or(host);
+    if host.contains([':', ',', ';']) && bare.parse::<std::net::Ipv6Addr>().is_err() {
+        return Err("must be one host and one port, such as 10.0.0.7:80".to_owned());
+    }
+    Ok(address)
+}
+
 pub(crate) fn pair(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("must be key=value")?;
     Ok((key.to_owned(), value.to_owned()))

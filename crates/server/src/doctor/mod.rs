@@ -15,8 +15,8 @@ mod switches;
 mod symptoms;
 
 use anyhow::bail;
-use muster_cli::{Connection, Format};
-use std::io::{self, Write};
+use muster_cli::{Connection, Format, Stdout};
+use std::io::Write;
 use std::path::Path;
 
 /// Prints a sentence for each problem, and for a cluster notes about its backups and an unfinished upgrade.
@@ -28,7 +28,7 @@ pub async fn run(data_dir: Option<&Path>, key: Option<&Path>, connection: &Conne
         Some(folder) => (folder::examine(folder, key)?, None),
         None => nodes::examine(connection).await?,
     };
-    let mut output = io::stdout();
+    let mut output = Stdout;
     match connection.output {
         Format::Json => writeln!(output, "{}", serde_json::to_string_pretty(&problems)?)?,
         Format::Table if problems.is_empty() => writeln!(output, "no problem found")?,
