@@ -1,11 +1,12 @@
 //! Remembers who has changed what, and who was refused.
 //!
-//! The newest events are in memory. With a file, each event is also written to it as one line of JSON. Anybody can cause refusals, so the
-//! file gets few lines for many of them.
+//! The newest events are in memory, and `audit_store` keeps them for the next start. With a file, each event is also written to it as one
+//! line of JSON. Anybody can cause refusals, so the file gets few lines for many of them.
 
 use muster_model::Principal;
 use muster_runtime::{Source, TaskKind, Tasks, blocking};
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::cmp::Reverse;
 use std::collections::{HashMap, VecDeque};
@@ -14,7 +15,7 @@ use std::hash::BuildHasher;
 use std::io::{self, Write};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
 
 /// The most events in each list in memory.
 const EVENTS_MAX: usize = 10_000;
@@ -31,7 +32,8 @@ const REFUSALS_WRITTEN_MAX: usize = 100;
 const MINUTE_MS: u64 = 60_000;
 
 /// How something ended.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Outcome {
     Done,
     Refused,
@@ -74,6 +76,8 @@ pub struct AuditEntry {
     pub last_ms: u64,
     pub count: u64,
     pub event: AuditEvent,
+    /// The revision of the audit at which this entry has last changed.
+    pub(crate) revision: u64,
 }
 
 impl AuditEntry {
@@ -84,12 +88,14 @@ impl AuditEntry {
             last_ms: now_ms,
             count: 1,
             event,
+            revision: number,
         }
     }
 }
 
 /// Where an event that is no refusal is kept. Many events in one list do not push out those of another.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
 pub(crate) enum List {
     /// Changes of accounts and of the cluster.
     Changes,
@@ -143,14 +149,50 @@ struct Entries {
     numbers: HashMap<AuditEvent, u64>,
     /// For each queue of refusals, the last minute with a line in the file, and the number of lines in it.
     written: HashMap<usize, (u64, usize)>,
+    /// Grows with each event. It is the revision of the next change, and the number of the next new entry.
     next: u64,
 }
 
 impl Entries {
+    fn queue_of(&self, event: &AuditEvent) -> usize {
+        let sender = (event.source.map(Source::from), &event.principal);
+        self.numbers.hasher().hash_one(sender) as usize % QUEUES
+    }
+
+    /// All entries, in no order. The list of a refusal has no meaning.
+    fn all(&self) -> impl Iterator<Item = (List, &AuditEntry)> {
+        let lists = [
+            (List::Changes, &self.changes),
+            (List::Writes, &self.writes),
+            (List::Sessions, &self.sessions),
+            (List::Changes, &self.refusals),
+        ];
+        lists
+            .into_iter()
+            .flat_map(|(list, entries)| entries.queues.iter().flatten().map(move |entry| (list, entry)))
+    }
+
+    /// Adds an entry with its times and its count. Its number must be higher than all others.
+    fn put_back(&mut self, list: List, entry: AuditEntry) {
+        let queue = self.queue_of(&entry.event);
+        self.next = entry.number + 1;
+        let list = match (entry.event.outcome, list) {
+            (Outcome::Refused | Outcome::Observed, _) => {
+                self.numbers.insert(entry.event.clone(), entry.number);
+                &mut self.refusals
+            }
+            (_, List::Changes) => &mut self.changes,
+            (_, List::Writes) => &mut self.writes,
+            (_, List::Sessions) => &mut self.sessions,
+        };
+        if let Some(dropped) = list.push(queue, entry) {
+            self.numbers.remove(&dropped.event);
+        }
+    }
+
     /// Returns the entry of the event if the file gets a line for it.
     fn add(&mut self, event: AuditEvent, list: List, now_ms: u64) -> Option<&AuditEntry> {
-        let sender = (event.source.map(Source::from), &event.principal);
-        let queue = self.numbers.hasher().hash_one(sender) as usize % QUEUES;
+        let queue = self.queue_of(&event);
         let list = match (event.outcome, list) {
             (Outcome::Refused | Outcome::Observed, _) => return self.refuse(event, queue, now_ms),
             (_, List::Changes) => &mut self.changes,
@@ -173,6 +215,8 @@ impl Entries {
             let entry = &mut self.refusals.queues[queue][index];
             entry.last_ms = now_ms;
             entry.count += 1;
+            entry.revision = self.next;
+            self.next += 1;
         } else {
             self.numbers.insert(event.clone(), self.next);
             let dropped = self.refusals.push(queue, AuditEntry::new(event, self.next, now_ms));
@@ -195,7 +239,10 @@ impl Entries {
     }
 }
 
+#[derive(Default)]
 pub(crate) struct Audit {
+    /// Notified after each event.
+    pub(crate) changed: Notify,
     entries: Mutex<Entries>,
     lines: Option<mpsc::Sender<String>>,
 }
@@ -212,9 +259,43 @@ impl Audit {
             None => None,
         };
         Ok(Self {
-            entries: Mutex::default(),
             lines,
+            ..Self::default()
         })
+    }
+
+    /// Puts the entries of earlier runs before those of this one. `earlier` is sorted by number.
+    pub(crate) fn restore(&self, earlier: impl IntoIterator<Item = (List, AuditEntry)>) {
+        let mut entries = self.entries.lock();
+        let of_this_run = std::mem::take(&mut *entries);
+        for (list, entry) in earlier {
+            entries.put_back(list, entry);
+        }
+        let mut later: Vec<_> = of_this_run.all().collect();
+        later.sort_by_key(|(_, entry)| entry.number);
+        for (list, entry) in later {
+            let number = entries.next;
+            entries.put_back(
+                list,
+                AuditEntry {
+                    number,
+                    revision: number,
+                    ..entry.clone()
+                },
+            );
+        }
+    }
+
+    /// The revision that the next event will get.
+    pub(crate) fn next_revision(&self) -> u64 {
+        self.entries.lock().next
+    }
+
+    /// Returns the entries that have changed at `revision` or later.
+    pub(crate) fn changed_since(&self, revision: u64) -> Vec<(List, AuditEntry)> {
+        let entries = self.entries.lock();
+        let changed = entries.all().filter(|(_, entry)| entry.revision >= revision);
+        changed.map(|(list, entry)| (list, entry.clone())).collect()
     }
 
     /// `list` does not matter for a refusal.
@@ -228,6 +309,7 @@ impl Audit {
             }
         }
         let mut entries = self.entries.lock();
+        self.changed.notify_one();
         let Some(entry) = entries.add(event, list, now_ms) else {
             return;
         };
@@ -241,8 +323,7 @@ impl Audit {
     /// Returns the newest entries that `wanted` accepts, newest first. The last event of an entry counts.
     pub(crate) fn newest(&self, count: usize, wanted: impl Fn(&AuditEntry) -> bool) -> Vec<AuditEntry> {
         let entries = self.entries.lock();
-        let lists = [&entries.changes, &entries.writes, &entries.sessions, &entries.refusals];
-        let all = lists.into_iter().flat_map(|list| list.queues.iter().flatten());
+        let all = entries.all().map(|(_, entry)| entry);
         let mut found: Vec<&AuditEntry> = all.filter(|entry| wanted(entry)).collect();
         let newest_first = |entry: &&AuditEntry| Reverse((entry.last_ms, entry.number));
         if found.len() > count {
@@ -315,16 +396,9 @@ mod tests {
         }
     }
 
-    fn in_memory() -> Audit {
-        Audit {
-            entries: Mutex::default(),
-            lines: None,
-        }
-    }
-
     #[test]
     fn equal_refusals_are_counted_and_changes_are_listed() {
-        let audit = in_memory();
+        let audit = Audit::default();
         for now_ms in 1..=3 {
             audit.record(List::Changes, event("a", Outcome::Refused), now_ms);
             audit.record(List::Changes, event("b", Outcome::Done), now_ms);
@@ -339,7 +413,7 @@ mod tests {
 
     #[test]
     fn a_flood_of_refusals_drops_the_oldest_refusals_and_no_change() {
-        let audit = in_memory();
+        let audit = Audit::default();
         audit.record(List::Changes, event("change", Outcome::Done), 1);
         for number in 0..EVENTS_MAX + 5 {
             audit.record(List::Changes, event(&number.to_string(), Outcome::Refused), 1);
@@ -354,7 +428,7 @@ mod tests {
 
     #[test]
     fn a_flood_of_writes_or_logins_drops_no_other_change() {
-        let audit = in_memory();
+        let audit = Audit::default();
         audit.record(List::Changes, event("user", Outcome::Done), 1);
         for list in [List::Writes, List::Sessions] {
             for _ in 0..EVENTS_MAX + 5 {
@@ -368,7 +442,7 @@ mod tests {
 
     #[test]
     fn whoever_causes_many_events_pushes_out_their_own_and_not_those_of_others() {
-        let audit = in_memory();
+        let audit = Audit::default();
         for outcome in [Outcome::Refused, Outcome::Failed] {
             for number in 0..50_u8 {
                 let (mut of_user, mut from_elsewhere) = (event("kept", outcome), event("kept", outcome));
@@ -388,7 +462,7 @@ mod tests {
 
     #[test]
     fn long_texts_are_cut_between_characters_and_their_memory_is_free_again() {
-        let audit = in_memory();
+        let audit = Audit::default();
         audit.record(List::Changes, event(&"é".repeat(30_001), Outcome::Refused), 1);
         assert_eq!(audit.newest(1, |_| true)[0].event.resource.len(), TEXT_BYTES_MAX);
         let entries = audit.entries.lock();

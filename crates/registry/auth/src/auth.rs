@@ -147,7 +147,7 @@ pub(crate) struct Inner {
     pub(crate) hashing: HashPool,
     pub(crate) attempts: Attempts,
     pub(crate) assertions: UsedAssertions,
-    pub(crate) audit: Audit,
+    pub(crate) audit: Arc<Audit>,
     anonymous: Arc<Caller>,
     unrestricted: Arc<Caller>,
     /// Counts the changes of users, roles and permissions.
@@ -174,7 +174,7 @@ impl Auth {
         let group_rules = config.ldap.iter().flat_map(|ldap| &ldap.roles);
         let issuers: Vec<_> = config.issuers.iter().cloned().map(Issuer::new).collect();
         let inner = Inner {
-            audit: Audit::open(config.audit_file.as_deref(), tasks)?,
+            audit: Arc::new(Audit::open(config.audit_file.as_deref(), tasks)?),
             accounts: Accounts {
                 persistent: persistent.clone(),
                 external_roles: rules
@@ -429,6 +429,21 @@ impl Auth {
         // Otherwise equal refusals with a new token each would be different ones.
         event.principal = event.principal.with_any_token();
         self.inner.audit.record(list, event, self.inner.clock.trusted_ms());
+    }
+
+    /// Loads the audit of earlier runs from `folder`, and keeps it there from now on.
+    pub async fn keep_audit(&self, disk: Arc<dyn muster_storage::Disk>, folder: PathBuf, tasks: &Tasks) {
+        crate::audit_store::start(self.inner.audit.clone(), disk, folder, tasks).await;
+    }
+
+    /// The id of the cluster whose logins these are. A cluster below feature level 5 may have none.
+    pub fn cluster_id(&self) -> Option<u64> {
+        let stored = self
+            .inner
+            .accounts
+            .persistent
+            .value(muster_persistent::CLUSTER_ID_KEY)?;
+        serde_json::from_slice(&stored.value).ok()
     }
 
     /// Returns the newest events of this member that `wanted` accepts, newest first.

@@ -29,6 +29,7 @@ mod accounts;
 mod assertion;
 mod attempts;
 mod audit;
+mod audit_store;
 mod auth;
 mod authorizations;
 mod client_login;

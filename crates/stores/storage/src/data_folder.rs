@@ -8,13 +8,14 @@ use std::mem;
 use std::path::Path;
 
 /// What a node creates in its data folder.
-const OWN_NAMES: [&str; 10] = [
+const OWN_NAMES: [&str; 11] = [
     "lock",
     "raft",
     "state",
     "state.lock",
     "state.damaged",
     "warm",
+    "audit",
     "traces",
     "bootstrap-token",
     "recovery-token",

@@ -35,6 +35,7 @@ type Kind = (&'static str, &'static str);
 const LOG: Kind = ("raft/log", ".log");
 const SNAPSHOTS: Kind = ("raft/snapshots", ".snap");
 const WARM: Kind = ("warm", ".warm");
+const AUDIT: Kind = ("audit", ".audit");
 const DIVERGED: Kind = ("raft/diverged", ".snapshot");
 const DAMAGED_LOG: Kind = ("raft/log.damaged", ".log");
 const DAMAGED_SNAPSHOTS: Kind = ("raft/snapshots.damaged", "");
@@ -116,7 +117,7 @@ impl DataFolder {
             tracing::info!(key = name(current), "rewriting the data folder");
             self.store_list(&used)?;
             Identity::set_encrypted(&*self.raw, &raft, true)?;
-            for kind in [LOG, SNAPSHOTS, WARM, DIVERGED] {
+            for kind in [LOG, SNAPSHOTS, WARM, AUDIT, DIVERGED] {
                 self.convert_files(kind)?;
             }
             self.convert_table().map_err(io::Error::other)?;
@@ -179,7 +180,7 @@ impl DataFolder {
     /// Checks that a copy of the largest file fits, before the first change: the way back would need that space, too.
     fn check_space(&self) -> io::Result<()> {
         let mut bytes = 0;
-        for kind in [LOG, SNAPSHOTS, WARM, DIVERGED, (STATE, "db")] {
+        for kind in [LOG, SNAPSHOTS, WARM, AUDIT, DIVERGED, (STATE, "db")] {
             for (path, _) in self.files(kind)? {
                 bytes = self.raw.open(&path)?.length()?.max(bytes);
             }
@@ -250,7 +251,7 @@ impl DataFolder {
             return self.raw.sync_folder(&folder);
         }
         for (path, key) in self.files(kind)? {
-            // Only a diverged state can lack its key here.
+            // Only a diverged state or the audit can lack its key here.
             if key == self.keys.fingerprint() || key.is_some_and(|key| self.keys.find(key).is_none()) {
                 continue;
             }
