@@ -505,6 +505,88 @@ test('the statistics of the demo lead to the traces of one operation', async t =
   await until('one trace is left', async () => await tab.locator('tbody tr').count() === 1)
 })
 
+// Starts a cluster of one node, and returns the address of its console.
+async function startAlone(t, ...settings) {
+  const own = await freePort(), base = `http://127.0.0.1:${own}`
+  const options = ['--listen', `127.0.0.1:${own}`, '--data-dir', mkdtempSync(join(folder, 'alone-')), ...settings.map(it => `--set=${it}`)]
+  const node = spawn(MUSTER, ['server', ...options], { stdio: 'ignore' })
+  t.after(async () => node.kill('SIGINT') && await once(node, 'exit'))
+  await until('there is an administrator', async () => (await fetch(`${base}/nacos/v1/auth/users/admin?password=test-password`, { method: 'POST' })).ok)
+  return `${base}/nacos/ui/`
+}
+
+test('two clusters on one host show their names, and each keeps its login', async t => {
+  const prod = await startAlone(t, 'access.mode=enforced', 'console.name=production', 'console.colour=red')
+  const trial = await startAlone(t, 'access.mode=enforced', 'cluster_name=trial')
+  const tab = await browser.newPage({ locale: 'en-US' })
+  t.after(() => tab.close())
+  tab.setDefaultTimeout(LONG)
+  for (const [ui, name] of [[prod, 'production'], [trial, 'trial']]) {
+    await tab.goto(`${ui}sign-in`)
+    await tab.getByRole('banner').getByText(name).waitFor()
+    await tab.getByLabel('User').fill('nacos')
+    await tab.getByLabel('Password').fill('test-password')
+    await tab.getByRole('button', { name: 'Sign in' }).click()
+    await tab.waitForURL(`${ui}services`)
+    assert.equal(await tab.title(), `${name} · Services · muster`)
+  }
+  assert.equal((await tab.goto(`${prod}namespaces`)).status(), 200)
+  await tab.getByRole('link', { name: 'New namespace…' }).click()
+  assert.equal(await tab.getByRole('dialog').getByText('production').evaluate(it => window.getComputedStyle(it).backgroundColor), 'rgb(195, 33, 46)')
+  await accessible(tab)
+  if (SCREENSHOTS) await tab.screenshot({ path: join(SCREENSHOTS, 'named-cluster.png') })
+  await tab.keyboard.press('Escape')
+  await tab.getByRole('button', { name: 'nacos' }).click()
+  await tab.getByRole('button', { name: 'Sign out' }).click()
+  await tab.getByLabel('User').waitFor()
+  assert.equal((await tab.goto(`${trial}nodes`)).status(), 200)
+})
+
+test('tables use a wide screen, long names break no short words, and namespaces sort by name', async t => {
+  const ui = await startAlone(t), name = 'com.acme.platform.settlement.reconciliation.api.facade.MerchantSettlementReconciliationQueryFacade'
+  const post = async (path, form) => assert.ok((await fetch(`${ui}../v1/${path}`, { method: 'POST', body: new URLSearchParams(form) })).ok, path)
+  const service = `providers:${name}:1.0.0:settlement`
+  const metadata = JSON.stringify({ ...JSON.parse(decodeURIComponent(LASTING)), interface: name, path: name, side: 'provider' })
+  for (const serviceName of [service, 'orders']) await post('ns/instance', { serviceName, ip: '127.0.0.2', port: 20880, metadata })
+  await post('cs/configs', { dataId: `${name}:1.0.0:settlement:provider:merchant-settlement`, group: 'dubbo', content: '{}' })
+  await post('cs/configs', { dataId: 'orders.yaml', group: 'DEFAULT_GROUP', appName: 'checkoutservice', content: 'a: 1' })
+  for (const [customNamespaceId, namespaceName] of [['1', 'Zoo'], ['2', 'alpha']]) await post('console/namespaces', { customNamespaceId, namespaceName })
+  const tab = await browser.newPage({ locale: 'en-US' })
+  t.after(() => tab.close())
+  const brokenWords = table => {
+    const texts = [...table.querySelectorAll('tbody *')].flatMap(it => [...it.childNodes]).filter(it => it.nodeName === '#text')
+    return texts.flatMap(text => [...text.data.matchAll(/(?<!\S)[a-z_]{1,16}(?!\S)/gi)].filter(word => {
+      const range = document.createRange()
+      range.setStart(text, word.index)
+      range.setEnd(text, word.index + word[0].length)
+      return range.getClientRects().length > 1
+    }).map(([word]) => word))
+  }
+  const wrong = []
+  for (const width of [1920, 1280, 1000, 700, 320]) {
+    await tab.setViewportSize({ width, height: 450 })
+    for (const path of ['services', 'configs', 'changes', 'address?host=127.0.0.2', `service?name=${service}`]) {
+      await tab.goto(ui + path)
+      const table = tab.locator('table').first(), box = await table.boundingBox(), place = `${path.split('?')[0]}-${width}`
+      if (SCREENSHOTS) await tab.screenshot({ path: join(SCREENSHOTS, `dubbo-${place}.png`) })
+      if (box.width < width - 60 || box.x + box.width > width) wrong.push(`${place}: ${box.width} px`)
+      if (width > 320) wrong.push(...(await table.evaluate(brokenWords)).map(word => `${place}: ${word}`))
+    }
+  }
+  assert.deepEqual(wrong, [])
+  await tab.goto(`${ui}namespaces`)
+  for (const list of ['#ns option', 'tbody th']) assert.deepEqual(await tab.locator(list).allTextContents(), ['public', 'alpha', 'Zoo'])
+})
+
+test('the actions of different rows have different names for screen readers', async t => {
+  const tab = await open(t, PAGES[0])
+  for (const path of ['service?name=search', 'configs', 'namespaces', 'nodes', 'switches']) {
+    await tab.goto(page(path))
+    const names = await tab.locator('tbody :is(.btn, button)').evaluateAll(all => all.map(it => it.ariaLabel ?? it.textContent))
+    assert.ok(names.length > 0 && new Set(names).size === names.length, `${path}: ${names}`)
+  }
+})
+
 // The first call creates the administrator.
 async function openAsAdministrator(t) {
   await api(0, '/v1/auth/users/admin?password=test-password', 'POST')

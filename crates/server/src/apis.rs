@@ -4,7 +4,7 @@ use muster_admin::Admin;
 use muster_auth::Auth;
 use muster_collector::{Collector, Traces};
 use muster_config::Store;
-use muster_console::Console;
+use muster_console::{ClusterLabel, Console};
 use muster_eureka::LazyEureka;
 use muster_http::api::Api;
 use muster_http::stage::ServerState;
@@ -33,6 +33,7 @@ pub struct Parts {
     pub may_have_served: bool,
     /// How long the load balancers of callers cache a list.
     pub caller_cache: Duration,
+    pub console_label: ClusterLabel,
     /// Each of these is `None` if it is off.
     pub connections: Option<Arc<dyn ConnectionList>>,
     pub balancer: Option<Arc<Balancer>>,
@@ -113,6 +114,7 @@ impl States {
                 sites: parts.sites,
                 traces: traces.clone(),
                 registered_by: muster_eureka::registered_by,
+                label: parts.console_label,
                 lists: muster_console::ServiceLists::default(),
             }),
             operations,

@@ -159,6 +159,7 @@ struct Node {
     transport: Arc<dyn Transport>,
     deadlines: Deadlines,
     caller_cache: Duration,
+    console_label: muster_console::ClusterLabel,
     leave_file: PathBuf,
     client_tls: [ClientTls; 2],
     /// `None` if the lists do not follow pods.
@@ -223,6 +224,9 @@ impl Node {
             peer_tasks,
         };
         let core = Core::start(settings, world).await?;
+        core.auth
+            .keep_audit(folder.disk.clone(), settings.data_dir.join("audit"), &tasks)
+            .await;
         let reporting = encryption::report(folder, settings.storage.key_file.clone(), core.storage.clone());
         tasks.spawn_until_shutdown("storage keys", TaskKind::Contained, reporting);
         let starting = apis::starting(listeners.collector.is_some());
@@ -238,6 +242,7 @@ impl Node {
             transport,
             deadlines,
             caller_cache: settings.drains.caller_cache(),
+            console_label: settings.console_label(),
             leave_file,
             client_tls: settings.tls.demands(),
             pods,
@@ -306,6 +311,7 @@ impl Node {
             eureka,
             may_have_served: core.consensus.founding_level().is_none(),
             caller_cache: self.caller_cache,
+            console_label: self.console_label.clone(),
             connections: Some(Arc::new(connections.clone())),
             balancer: core.balance(),
             dns: dns.map(|dns| dns.open(naming.clone(), auth.clone())),

@@ -485,7 +485,7 @@ async fn the_list_of_services_counts_no_copy_of_a_silent_site_as_healthy() {
     use muster_naming::testing::{instance, service};
     let rig = Rig::open().await;
     let mut site = muster_naming::SiteCopies::new("east");
-    let copy = instance("h:1", muster_model::Kind::Ephemeral).copied_from("east");
+    let copy = instance("h:1", Kind::Ephemeral).copied_from("east");
     rig.bed.naming.set_site_copies(&site, &service("s"), vec![copy.into()]);
     for (is_silent, healthy) in [(false, 1), (true, 0)] {
         site.is_silent = is_silent;

@@ -239,6 +239,7 @@ impl Rig {
             may_have_served: false,
             // Tests that are about caches name a time.
             caller_cache: Duration::ZERO,
+            console_label: Default::default(),
             balancer: None,
             collector: self.collector.clone(),
         };

@@ -42,6 +42,7 @@ use std::sync::Arc;
 /// A page of this length is compressed where it delays no other request.
 const LONG_PAGE_BYTES: usize = 256 << 10;
 
+pub use html::label::ClusterLabel;
 pub use request::state::{Console, RegisteredBy, ServiceLists};
 
 /// The pages of the console. `state` is `None` while the node starts.

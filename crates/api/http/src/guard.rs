@@ -13,7 +13,7 @@ use crate::reply::{CONTENT_SECURITY, Reply, ReplyBody, outcome_of};
 use crate::routes::{BorrowingHandler, Handling, Target};
 use crate::sender::{Sender, identify, sent_token};
 use crate::stage::{Node, Stage};
-use crate::{unsupported, upload};
+use crate::{login_cookies, unsupported, upload};
 use axum::middleware::Next;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -121,9 +121,12 @@ impl Guard {
         next: Option<Next>,
     ) -> Response<ReplyBody> {
         let at = self.stage.clock.now();
-        let (head, body) = request.into_parts();
+        let (mut head, body) = request.into_parts();
         let api = routed.map_or_else(|_| self.claimant(head.uri.path()), |route| &*route.api);
         let is_page = routed.is_ok() && api.login == Login::Session;
+        if is_page && let Node::Serving { auth, .. } = &self.stage.node {
+            login_cookies::prefer_own(auth, &mut head.headers);
+        }
         let peer = forwarded_for(client.peer, &head.headers, &self.stage.config.source_share.proxies);
         let replying = pin!(async {
             let endpoint = routed.ok().map(Route::endpoint);

@@ -80,6 +80,7 @@ impl Settings {
         wrong.extend(self.backup.check(&self.data_dir));
         wrong.extend(self.dns.check());
         wrong.extend(self.drains.check());
+        wrong.extend(self.console.check());
         wrong.extend(self.ldap.check());
         wrong.extend(self.pods.check());
         wrong.extend(self.tls.check());

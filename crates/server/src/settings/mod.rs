@@ -6,6 +6,7 @@
 
 mod backup;
 mod check;
+mod console;
 mod dns;
 mod drains;
 mod egress;

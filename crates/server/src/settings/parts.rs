@@ -185,6 +185,15 @@ impl Settings {
         })
     }
 
+    pub fn console_label(&self) -> muster_console::ClusterLabel {
+        // The default name tells no cluster from another.
+        let cluster_name = Some(&self.cluster_name).filter(|name| **name != Self::default().cluster_name);
+        muster_console::ClusterLabel {
+            name: self.console.name.as_ref().or(cluster_name).cloned(),
+            colour: self.console.colour.clone(),
+        }
+    }
+
     /// The Eureka servers that this cluster replaces.
     ///
     /// # Errors

@@ -1,6 +1,7 @@
 //! Prints the settings: the current ones for `--print-config`, and the description of all for `docs/config.md`.
 
 use super::backup::BackupSettings;
+use super::console::ConsoleSettings;
 use super::dns::DnsSettings;
 use super::drains::DrainsSettings;
 use super::egress::EgressSettings;
@@ -42,6 +43,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
         "push": PushSettings,
         "naming": NamingSettings,
         "drains": DrainsSettings,
+        "console": ConsoleSettings,
         "pods": PodsSettings,
         "config_store": ConfigStoreSettings,
         "backup": BackupSettings,

@@ -1,6 +1,7 @@
 //! Declares all settings, in sections.
 
 use super::backup::BackupSettings;
+use super::console::ConsoleSettings;
 use super::dns::DnsSettings;
 use super::drains::DrainsSettings;
 use super::egress::EgressSettings;
@@ -58,7 +59,7 @@ section! {
         id: u64 = 1,
         /// The name of the cluster. Members refuse calls from members of a cluster with another name.
         cluster_name: String = "muster".to_owned(),
-        /// The folder for all data: `raft` (log, vote, snapshots), `state` (the replicated state) and `warm` (a copy of
+        /// The folder for all data: `raft` (log, vote, snapshots), `state` (the replicated state), `audit` and `warm` (a copy of
         /// the ephemeral instances, for a restart of the whole cluster).
         data_dir: PathBuf = PathBuf::from("data"),
         /// The address for HTTP clients. By default only this machine can connect.
@@ -100,6 +101,7 @@ section! {
         push: PushSettings = PushSettings::default(),
         naming: NamingSettings = NamingSettings::default(),
         drains: DrainsSettings = DrainsSettings::default(),
+        console: ConsoleSettings = ConsoleSettings::default(),
         pods: PodsSettings = PodsSettings::default(),
         config_store: ConfigStoreSettings = ConfigStoreSettings::default(),
         backup: BackupSettings = BackupSettings::default(),

@@ -6,6 +6,7 @@ use muster_testkit::cluster_prepared;
 use serde_json::Value;
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
 use std::process::Stdio;
 use std::thread;
 use tempfile::TempDir;
@@ -142,9 +143,10 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
         (&"ann".into(), &true.into())
     );
 
-    let file = std::fs::read_to_string(user.home.path().join(".muster/contexts.json")).unwrap();
-    let stored: Value = serde_json::from_str(&file).unwrap();
-    let token = stored["contexts"]["ann"]["token"].as_str().unwrap();
+    let file = user.home.path().join(".muster/tokens");
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    let stored = std::fs::read_to_string(file).unwrap();
+    let (_, token) = stored.lines().find_map(|line| line.split_once(" ann ")).unwrap();
     assert!(!contexts.to_string().contains(token));
     user.expect(&[
         ("logout", true, "logged out", "using the context ann"),
@@ -157,8 +159,137 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
     user.expect(&[
         ("config get a", true, "2", ""),
         ("context use ann", true, "ann", "MUSTER_SERVER is set"),
-        ("context remove ann", true, "commands now use no context", ""),
+        (
+            "context remove ann",
+            true,
+            "without MUSTER_SERVER use no context",
+            "is set",
+        ),
     ]);
+}
+
+#[test]
+fn a_typed_context_beats_the_variables_and_two_clusters_stop_a_write() {
+    let (prod, test) = (Process::start(&[]), Process::start(&[]));
+    let mut user = User::at(&prod.http);
+    user.expect(&[
+        (&format!("context add prod --server {}", prod.http), true, "added", ""),
+        (&format!("context add test --server {}", test.http), true, "added", ""),
+        ("config set a --content live", true, "published", ""),
+        (
+            "--context test config set a --content trial",
+            true,
+            "published",
+            "context test",
+        ),
+        ("config delete a --context test", true, "", "context test"),
+        (
+            &format!("config --server {} delete a --context test", prod.http),
+            false,
+            "",
+            "nothing is changed",
+        ),
+        ("config get a", true, "live", ""),
+        ("whoami", true, "cluster: MUSTER_SERVER", ""),
+    ]);
+    user.variables.push(("MUSTER_CONTEXT", "test".to_owned()));
+    user.expect(&[("config delete a", false, "", "name only one cluster")]);
+    user.variables = vec![("MUSTER_CONTEXT", "prod".to_owned())];
+    user.expect(&[
+        (
+            "context use test",
+            true,
+            "only commands without MUSTER_CONTEXT",
+            "MUSTER_CONTEXT is set",
+        ),
+        ("context set -n shop", true, "the context prod", ""),
+    ]);
+}
+
+#[test]
+fn a_login_stays_at_its_path_of_a_proxy() {
+    let node = Process::start(&["--set=access.mode=enforced".to_owned()]);
+    // Both paths lead to one node, which would accept the token if it were sent.
+    let prod = proxy(vec![node.http.clone()]);
+    let dev = prod.replace("/registry", "");
+    User::new().expect(&[
+        (&format!("user first-admin --server {}", node.http), true, "created", ""),
+        (
+            &format!("login nacos --server {prod}"),
+            true,
+            "logged in",
+            "/registry/nacos` selects",
+        ),
+        (&format!("whoami --server {dev}"), false, "", "log in"),
+        (&format!("logout --server {dev}"), true, "not logged in", ""),
+        (&format!("whoami --server {}", node.http), true, "user:nacos", ""),
+        (&format!("context add c --server {prod}"), true, "/registry/nacos", ""),
+        ("whoami --context c", true, "user:nacos", ""),
+        ("context set c --server-prefix /nacos", true, "changed", ""),
+        ("whoami --context c", false, "", "log in"),
+        (
+            &format!("logout --server {prod}"),
+            true,
+            "/registry/nacos",
+            "same login",
+        ),
+    ]);
+}
+
+#[test]
+fn a_closed_pipe_changes_neither_the_exit_code_nor_the_messages() {
+    let node = Process::start(&[]);
+    let folder = tempfile::tempdir().unwrap();
+    for line in [
+        "completion bash",
+        "server --print-config",
+        "service list",
+        "export",
+        "snapshot dismiss",
+        "doctor --data-dir .",
+    ] {
+        let (reader, closed) = io::pipe().unwrap();
+        drop(reader);
+        let [read, unread] = [Stdio::null(), closed.into()].map(|output| {
+            let mut command = muster();
+            command
+                .args(line.split(' '))
+                .env("MUSTER_SERVER", &node.http)
+                .env("HOME", folder.path());
+            command.current_dir(folder.path()).stdout(output).output().unwrap()
+        });
+        assert_eq!(read, unread, "{line}");
+    }
+}
+
+#[test]
+fn the_audit_outlasts_restarts_and_follows_the_key_of_the_data_folder() {
+    let folder = tempfile::tempdir().unwrap();
+    let (data, key_file) = (folder.path().join("data"), folder.path().join("key"));
+    let arguments = [
+        format!("--set=data_dir={}", data.display()),
+        format!("--set=storage.key_file={}", key_file.display()),
+    ];
+    let [old, new] = [(); 2].map(|()| User::new().run("key new").out);
+    let mut user = User::new();
+    for keys in ["none", &old, &format!("{new}{old}"), &new] {
+        std::fs::write(&key_file, keys).unwrap();
+        let node = Process::start(&arguments);
+        user.variables = vec![("MUSTER_SERVER", node.http.clone())];
+        if keys == "none" {
+            user.expect(&[
+                ("user first-admin", true, "created", ""),
+                ("namespace create merger", true, "created", ""),
+            ]);
+        }
+        user.expect(&[("login nacos", true, "logged in", ""), ("audit", true, "merger", "")]);
+        node.stop();
+        let files = std::fs::read_dir(data.join("audit")).unwrap();
+        let stored: Vec<u8> = files
+            .flat_map(|file| std::fs::read(file.unwrap().path()).unwrap())
+            .collect();
+        assert_eq!(String::from_utf8_lossy(&stored).contains("merger"), keys == "none");
+    }
 }
 
 #[test]
@@ -283,6 +414,36 @@ fn every_form_of_a_name_leads_to_the_same_service_or_configuration() {
             "did you mean dev/PAY/payments?",
         ),
         ("service list -A", true, "\ndev        PAY@@payments  1", ""),
+        (
+            "instance register public/api/v1 127.0.0.1:2 --persistent",
+            false,
+            "",
+            "public/DEFAULT_GROUP@@public/api/v1",
+        ),
+        (
+            "instance register dev/PAY/new 127.0.0.1:2 --persistent",
+            false,
+            "",
+            "write dev/PAY@@new",
+        ),
+        (
+            "instance register dev/PAY/payments 127.0.0.1:2 --persistent",
+            true,
+            "in dev/PAY/payments",
+            "",
+        ),
+        (
+            "instance register public/DEFAULT_GROUP@@public/a/b 127.0.0.1:2 --persistent",
+            true,
+            "GROUP/public/a/b",
+            "",
+        ),
+        (
+            "instance register public/a/b 127.0.0.1:3 --persistent",
+            true,
+            "GROUP/public/a/b",
+            "",
+        ),
         // Releases have taken the slash as a part of the name.
         (
             "instance register api/v1 127.0.0.1:2 --persistent",

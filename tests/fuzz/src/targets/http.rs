@@ -41,6 +41,7 @@ pub(crate) fn http(input: &[u8]) {
             dns: None,
             may_have_served: false,
             caller_cache: std::time::Duration::ZERO,
+            console_label: Default::default(),
             balancer: None,
             collector: Some(Arc::new(Collector::new(muster_collector::Config::default()))),
         };

@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{age, hidden_fields, link, search_field, time_span};
+use crate::html::format::{action_on, age, hidden_fields, link, search_field, time_span};
 use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::question::question;
@@ -43,7 +43,8 @@ pub(crate) fn list(texts: Texts, rows: &[Authorization], search: &str, now_ms: u
                 td.mid { (age(texts, row.began_ms, now_ms)) }
                 td.mid { (time_span(texts, seconds_left)) }
                 td.acts-column { div.acts {
-                    a.btn.small href=(link("end-tokens", &[("id", &row.id)])) data-dialog { (texts.revoke()) "…" }
+                    a.btn.small href=(link("end-tokens", &[("id", &row.id)])) data-dialog
+                        aria-label=(action_on(texts.revoke(), format!("{}, {}", holder(texts, row), row.client))) { (texts.revoke()) "…" }
                 } }
             }
         }

@@ -3,7 +3,7 @@
 use super::{permissions, tokens_view};
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{age, link};
+use crate::html::format::{action_on, age, link};
 use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::number::grouped;
@@ -196,7 +196,8 @@ fn table<'r, R, const N: usize>(
                 }
                 @if let Some((kind, name)) = account {
                     td.acts-column { div.acts {
-                        a.btn.small href=(link("account", &[("kind", kind.as_str()), ("name", name)])) data-dialog { (texts.edit_ask()) }
+                        a.btn.small href=(link("account", &[("kind", kind.as_str()), ("name", name)])) data-dialog
+                            aria-label=(action_on(texts.edit_ask(), name)) { (texts.edit_ask()) }
                     } }
                 }
             }

@@ -1,6 +1,6 @@
 //! The latest changes of instances, and the subscribers that have learned of one.
 
-use crate::html::format::{age, link, or_dash, time, with_time};
+use crate::html::format::{age, link, or_dash, time, with_time, wrappable};
 use crate::html::frame::Frame;
 use crate::html::{Texts, bars};
 use crate::service::key::{link_about, namespace_parameter, service_link};
@@ -108,8 +108,8 @@ impl ChangeList {
             tr id=(bars::short_id('c', &id)) {
                 td { (age(texts, record.time_ms, self.now_ms)) }
                 @if with_service {
-                    td {
-                        a href=(service_link(service)) { (service.name()) }
+                    td.long {
+                        a href=(service_link(service)) { (wrappable(service.name().as_str())) }
                         // On narrow screens, instead of the next column.
                         small.slim { (record.address) }
                     }
@@ -250,7 +250,7 @@ impl ChangePage {
         let content = html! {
             p.path {
                 a href=(frame.link("changes")) { (texts.changes()) } " / "
-                a href=(service_link(service)) { (service.name()) }
+                a href=(service_link(service)) { (wrappable(service.name().as_str())) }
             }
             div.head { h1.long { (record.address) " " (texts.event_of(&record.event)) } }
             p.sum { span { (change.cause(texts)) } span.dim { (age(texts, record.time_ms, self.now_ms)) " · " (time(record.time_ms)) } }

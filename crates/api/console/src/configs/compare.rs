@@ -5,7 +5,7 @@ use super::parts::{
     ConfigParams, author, frame, gray_named, link_in, link_to, may_write, namespaces, nothing, page, path,
 };
 use super::selection::selector;
-use crate::html::format::{hidden_fields, time};
+use crate::html::format::{action_on, hidden_fields, time};
 use crate::html::number::grouped;
 use crate::html::switcher::options;
 use crate::request::visit::Visit;
@@ -76,7 +76,8 @@ pub(crate) async fn versions(
                     } @else { (texts.none()) }
                 }
                 @if let Some(entry) = entry.filter(may_return) {
-                    a.btn.small href=(link_to("config-act", key, &[("act", "rollback"), ("version", &entry.version.to_string())])) data-dialog {
+                    a.btn.small href=(link_to("config-act", key, &[("act", "rollback"), ("version", &entry.version.to_string())])) data-dialog
+                        aria-label=(action_on(texts.roll_back(), texts.version_number(entry.version))) {
                         (texts.roll_back()) "…"
                     }
                 }
@@ -119,7 +120,8 @@ pub(crate) async fn of_namespaces(call: Visit, Params(query): Params<Query>) -> 
             th scope="row" { a.name href=(link_to("config-diff", key, &[("with", other.as_str())])) { (key.id) } " " small { (key.group) } }
             td { @if here.is_some() && there.is_some() { span.warn { (texts.differs()) } } @else { (texts.only_in(from.as_str())) } }
             td.acts-column.mid { div.acts {
-                a.btn.small href=(link_in("clone-configs", from, &[("key", &selector(key)), ("into", to.as_str())])) { (texts.clone_verb()) "…" }
+                a.btn.small href=(link_in("clone-configs", from, &[("key", &selector(key)), ("into", to.as_str())]))
+                    aria-label=(action_on(texts.clone_verb(), key)) { (texts.clone_verb()) "…" }
             } }
         } }
     };

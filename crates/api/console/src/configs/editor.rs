@@ -327,7 +327,8 @@ impl Review {
             @if let Some(it) = &self.mistake { p.note.ill role="alert" { (texts.syntax_error(it.line, it.column, &texts.mistake_of(&it.message))) } }
             (self.effects.render(texts, &self.key, &typed.options))
             (difference(texts, &base, &self.draft, reveal.as_ref()))
-            div.acts.first {
+            div.acts.first.wraps {
+                (call.label_or_address().in_confirmation(texts))
                 button.main .bad[is_risky] name="seen" value=(self.digest()) { (if is_risky { texts.publish_anyway() } else { texts.publish() }) }
             }
         }

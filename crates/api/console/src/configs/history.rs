@@ -2,7 +2,7 @@
 
 use super::parts::{audience, author, key_fields, link_to, nothing};
 use crate::html::Texts;
-use crate::html::format::{age, or_dash};
+use crate::html::format::{action_on, age, or_dash};
 use maud::{Markup, html};
 use muster_config::{Cause, Operation, Version};
 use muster_model::ConfigKey;
@@ -59,7 +59,8 @@ pub(super) fn table(texts: Texts, key: &ConfigKey, versions: &[Version], may_wri
                 td.wide { (or_dash(texts, author(entry))) }
                 td.mid.term { (age(texts, entry.modified_ms, now_ms)) }
                 td.acts-column { @if let Some((link, word)) = action.filter(|_| may_write) { div.acts {
-                    a.btn.small href=(link) data-dialog { (word) "…" }
+                    a.btn.small href=(link) data-dialog
+                        aria-label=(action_on(word, &name)) { (word) "…" }
                 } } }
             }
         }

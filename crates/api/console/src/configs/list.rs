@@ -4,7 +4,7 @@ use super::parts::{audience, author, frame, link_in, link_to, may_write, nothing
 use super::selection::{ConfigSearch, selector};
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{age, hidden_fields};
+use crate::html::format::{action_on, age, hidden_fields, wrappable};
 use crate::html::number::grouped;
 use crate::request::namespace::listed_namespace;
 use crate::request::visit::{Visit, may};
@@ -155,7 +155,7 @@ impl List<'_> {
                     input.pick type="checkbox" form="chosen" name="key" value=(selector(key)) aria-label=(texts.choose(key.id.as_str()));
                 } }
                 th scope="row" {
-                    a.name href=(link_to("config", key, &[])) { (key.id) } " " small { (entry.description) }
+                    a.name href=(link_to("config", key, &[])) { (wrappable(key.id.as_str())) } " " small { (entry.description) }
                     @for gray in grays.iter().flatten().filter_map(|entry| entry.gray.as_ref()) {
                         " " span.badge.warn title=(audience(texts, &gray.rule)) { (texts.gray()) }
                     }
@@ -167,8 +167,10 @@ impl List<'_> {
                 td.wide { (entry.app) }
                 td.mid.term { (age(texts, entry.modified_ms, self.call.server.clock.wall_ms())) " " small { (author(entry)) } }
                 td.acts-column { @if may_write(self.call, key) { div.acts {
-                    @if is_deleted { a.btn.small href=(restore()) data-dialog { (texts.restore()) "…" } }
-                    @else { a.btn.small href=(link_to("edit-config", key, &[])) { (texts.edit()) } }
+                    @if is_deleted { a.btn.small href=(restore()) data-dialog
+                        aria-label=(action_on(texts.restore(), key)) { (texts.restore()) "…" } }
+                    @else { a.btn.small href=(link_to("edit-config", key, &[]))
+                        aria-label=(action_on(texts.edit(), key)) { (texts.edit()) } }
                 } } }
             }
         }

@@ -213,7 +213,7 @@ impl TransferParams {
             let texts = frame(call).texts();
             let shown = html! {
                 @if exceeds_history { (self.options.history_warning(texts)) }
-                (long_work(|| self.plan(texts, source, &batch, &plan, &digest)))
+                (long_work(|| self.plan(call, texts, source, &batch, &plan, &digest)))
             };
             return Ok(self.render(call, source, &shown)?.with_status(status));
         }
@@ -288,7 +288,7 @@ impl TransferParams {
         Ok(page(frame.around(&title, &content)))
     }
 
-    fn plan(&self, texts: Texts, source: Source, batch: &Batch, plan: &Plan, digest: &str) -> Markup {
+    fn plan(&self, call: &Visit, texts: Texts, source: Source, batch: &Batch, plan: &Plan, digest: &str) -> Markup {
         let reveal = reveal_button(texts, self.secrets);
         let mut rows: Vec<_> = plan
             .steps
@@ -333,6 +333,7 @@ impl TransferParams {
             (self.options.gray_warning(texts, &grays))
             (self.options.cipher_warning(texts, plan.steps.iter().any(|step| step.replaces_cipher_text)))
             div.acts.first.wraps {
+                (call.label_or_address().in_confirmation(texts))
                 @if plan.is_refused() { p.ill role="alert" { (texts.some_invalid()) } }
                 @else if !plan.steps.iter().any(writes) && grays.is_empty() { p.dim { (texts.nothing_to_write()) } }
                 @else if source == Source::File { small.no-script { (texts.file_again()) } button.main name="seen" value=(digest) { (texts.import()) } }

@@ -44,6 +44,20 @@ pub(crate) fn time_span(texts: Texts, seconds: u64) -> String {
     }
 }
 
+/// The name for screen readers of an action that each row has. They also list links without their rows.
+pub(crate) fn action_on(action: &str, subject: impl std::fmt::Display) -> String {
+    format!("{action} {subject}")
+}
+
+/// Lets a long name, such as one of Dubbo, wrap after its dots and colons.
+pub(crate) fn wrappable(name: &str) -> Markup {
+    const SHORT_BYTES_MAX: usize = 40;
+    html! {
+        @if name.len() <= SHORT_BYTES_MAX { (name) }
+        @else { @for part in name.split_inclusive(['.', ':']) { (part) wbr; } }
+    }
+}
+
 pub(crate) fn or_dash(texts: Texts, text: &str) -> Markup {
     html! { @if text.is_empty() { span.dim { (texts.no_details()) } } @else { (text) } }
 }

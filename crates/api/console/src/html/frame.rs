@@ -4,6 +4,7 @@ use super::Texts;
 use super::comparison::Comparison;
 use super::format::link;
 use super::icons::{self, icon};
+use super::label::ClusterLabel;
 pub(crate) use super::section::Section;
 use super::switcher::{Finder, count};
 use crate::assets::{SCRIPT, STYLE};
@@ -102,6 +103,7 @@ impl Visitor {
 pub(crate) struct Frame {
     pub options: Options,
     pub visitor: Visitor,
+    pub label: ClusterLabel,
     /// The entries of the navigation that this visitor may use.
     pub sections: Vec<Section>,
     pub current: Option<Section>,
@@ -145,10 +147,11 @@ impl Frame {
     fn whole(&self, title: &str, content: &Markup, is_live: bool) -> Markup {
         let texts = self.texts();
         html! {
-            (document(self.options, title, &html! {
+            (document(self.options, &self.label.title(title), &html! {
                 a.skip href="#main" { (texts.skip()) }
-                header.top {
+                header.top data-colour=(self.label.colour) {
                     a.brand href="services" { (icon("mark", 16)) "muster" }
+                    (self.label.badge())
                     nav #pages aria-label=(texts.pages()) {
                         @for section in &self.sections {
                             a href=(self.link(section.page())) data-go=(section.key()) aria-current=[(self.current == Some(*section)).then_some("page")] {

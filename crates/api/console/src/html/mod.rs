@@ -5,6 +5,7 @@ pub(crate) mod comparison;
 pub(crate) mod format;
 pub(crate) mod frame;
 pub(crate) mod icons;
+pub(crate) mod label;
 pub(crate) mod notice;
 pub(crate) mod number;
 pub(crate) mod question;

@@ -33,7 +33,7 @@ pub(crate) fn question(
                 h2 #ask-title .long { (title) }
                 @if let Some(refused) = refused { (refused.note(texts)) }
                 (fields)
-                div.acts { a.btn href=(back) data-close { (texts.cancel()) } (confirm) }
+                div.acts { (frame.label.in_confirmation(texts)) a.btn href=(back) data-close { (texts.cancel()) } (confirm) }
             }
         },
     )

@@ -2,6 +2,7 @@
 
 use super::target::{BatchAction, Target};
 use crate::html::format::or_dash;
+use crate::html::format::wrappable;
 use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
 use crate::html::number::grouped;
@@ -149,7 +150,7 @@ impl AddressPage {
                 } }
                 tbody { @for (service, application) in &self.subscriptions {
                     tr {
-                        th scope="row" { a.name href=(service_link(service)) { (service.name().as_str()) } (group_note(service)) }
+                        th scope="row" { a.name href=(service_link(service)) { (wrappable(service.name().as_str())) } (group_note(service)) }
                         td.mid { (service.namespace().as_str()) }
                         td { (or_dash(texts, application)) }
                     }
@@ -166,7 +167,7 @@ fn instance(texts: Texts, service: &ServiceKey, row: &InstanceRow) -> Markup {
     html! {
         tr id=(bars::short_id('a', &(service, &row.address, row.kind))) .is-off[!row.enabled || row.withheld.is_some()] {
             td.state.(tone) { (icon(shape, 14)) i { (word) } }
-            th scope="row" { a.name href=(service_link(service)) { (service.name()) } (group_note(service)) (folded_columns(texts, row)) }
+            th scope="row" { a.name href=(service_link(service)) { (wrappable(service.name().as_str())) } (group_note(service)) (folded_columns(texts, row)) }
             td.mid { (service.namespace()) }
             td.address { a href=(link_about("why", service, &[("address", &row.address)])) { (row.address) } }
             td.num.mid { (row.weight) }

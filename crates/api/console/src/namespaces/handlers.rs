@@ -6,6 +6,7 @@ use crate::html::notice::FormError;
 use crate::request::failure::show_again;
 use crate::request::forms::IdForm;
 use crate::request::frame::frame;
+use crate::request::namespace::namespace_order;
 use crate::request::visit::{Visit, may, page, see_other};
 use muster_config::Search;
 use muster_http::endpoint::ADMIN_WRITE;
@@ -49,7 +50,7 @@ fn all(call: &Visit) -> Result<Vec<NamespaceView>, Failure> {
             }
         })
         .collect();
-    rows.sort_by_key(|row| row.id != NamespaceId::public().as_str());
+    rows.sort_by_cached_key(|row| namespace_order(&row.id, &row.name));
     Ok(rows)
 }
 

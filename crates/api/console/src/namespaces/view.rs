@@ -1,7 +1,7 @@
 //! The page with the names and descriptions of namespaces, and its forms.
 
 use crate::html::bars::short_id;
-use crate::html::format::link;
+use crate::html::format::{action_on, link};
 use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::number::grouped;
@@ -67,7 +67,8 @@ impl NamespacesPage {
                 td.num { (grouped(row.services)) }
                 td.num.mid { a href=(link("configs", &[("ns", &row.id)])) { (grouped(row.configs)) } }
                 @if self.may_write { td.acts-column { div.acts {
-                    @if !is_public { a.btn.small href=(link("namespace", &[("id", &row.id)])) data-dialog { (texts.edit_ask()) } }
+                    @if !is_public { a.btn.small href=(link("namespace", &[("id", &row.id)])) data-dialog
+                        aria-label=(action_on(texts.edit_ask(), &row.id)) { (texts.edit_ask()) } }
                 } } }
             }
         }

@@ -3,7 +3,7 @@
 use super::charts::charts;
 use crate::html::Texts;
 use crate::html::comparison::Comparison;
-use crate::html::format::{age, link, time, time_ago, time_span};
+use crate::html::format::{action_on, age, link, time, time_ago, time_span};
 use crate::html::frame::Frame;
 use crate::html::icons::icon;
 use crate::html::notice::FormError;
@@ -155,12 +155,14 @@ impl NodesPage {
                 } }
                 @if self.may_write { td.acts-column { div.acts {
                     @if is_ready && node.role == "follower" {
-                        a.btn.small id={ "l" (node.id) } href=(link("leader", &[("to", &node.id.to_string())])) data-dialog {
+                        a.btn.small id={ "l" (node.id) } href=(link("leader", &[("to", &node.id.to_string())])) data-dialog
+                            aria-label=(action_on(texts.make_leader_ask(), node.id)) {
                             (texts.make_leader_ask())
                         }
                     }
                     @if self.nodes.len() > 1 {
-                        a.btn.small id={ "r" (node.id) } href=(link("remove-node", &[("id", &node.id.to_string())])) data-dialog {
+                        a.btn.small id={ "r" (node.id) } href=(link("remove-node", &[("id", &node.id.to_string())])) data-dialog
+                            aria-label=(action_on(texts.remove(), node.id)) {
                             (texts.remove()) "…"
                         }
                     }

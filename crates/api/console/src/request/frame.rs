@@ -19,6 +19,12 @@ pub(crate) fn frame(call: &Visit, current: Option<Section>) -> Frame {
         options: options(&call.headers),
         sections: if is_stranger { Vec::new() } else { sections(call) },
         current,
+        // Behind a proxy, the address can be an internal one.
+        label: if is_stranger {
+            call.label.clone()
+        } else {
+            call.label_or_address()
+        },
         namespace: namespace_parameter(namespace.as_str()).1.to_owned(),
         cluster: (!is_stranger).then(|| cluster(call)),
         finder: has_finder.then(|| finder(call, current, &namespace)),

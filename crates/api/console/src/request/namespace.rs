@@ -38,9 +38,15 @@ fn readable(call: &Visit) -> Vec<(NamespaceId, Option<String>)> {
     let named = all
         .into_iter()
         .map(|(id, namespace)| (id, namespace.info.map(|info| info.name)));
-    let (mut named, public): (Vec<_>, _) = (named.collect(), NamespaceId::public());
-    named.sort_by_key(|(id, _)| *id != public);
+    let mut named: Vec<_> = named.collect();
+    named.sort_by_cached_key(|(id, name)| namespace_order(id.as_str(), name.as_deref().unwrap_or_default()));
     named
+}
+
+/// Sorts `public` first, and the others by the name that pages show. Ids are often random.
+pub(crate) fn namespace_order(id: &str, name: &str) -> (bool, String) {
+    let shown = if name.is_empty() { id } else { name };
+    (id != NamespaceId::public().as_str(), shown.to_lowercase())
 }
 
 /// The namespace of a list. If the address of the page names none, and the visitor may read nothing in `public`, this is the first one in

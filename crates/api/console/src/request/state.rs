@@ -1,5 +1,6 @@
 //! What the handlers of the console share.
 
+use crate::html::label::ClusterLabel;
 use crate::services::view::{ServicesPage, ServicesQuery};
 use hyper::StatusCode;
 use muster_auth::Auth;
@@ -35,6 +36,7 @@ pub struct Console {
     /// `None` if the collector is off.
     pub traces: Option<Arc<Traces>>,
     pub registered_by: RegisteredBy,
+    pub label: ClusterLabel,
     pub lists: ServiceLists,
 }
 

@@ -4,6 +4,7 @@ use super::state::Console;
 use crate::assets::compressed;
 use crate::html::Texts;
 use crate::html::frame::{Options, Theme, Visitor};
+use crate::html::label::ClusterLabel;
 use axum::extract::FromRequestParts;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
@@ -66,6 +67,15 @@ impl Deref for Visit {
 impl Visit {
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).and_then(|value| value.to_str().ok())
+    }
+
+    /// A cluster without a name is called by the address that the request names.
+    pub(crate) fn label_or_address(&self) -> ClusterLabel {
+        let address = || self.header("host").map(str::to_owned);
+        ClusterLabel {
+            name: self.label.name.clone().or_else(address),
+            colour: self.label.colour.clone(),
+        }
     }
 
     /// Returns the latest changes that the visitor may read, `count` at most. It waits for its turn among the long lists.

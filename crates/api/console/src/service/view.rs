@@ -4,7 +4,7 @@ use super::key::{key_fields, link_about, namespace_parameter, service_link};
 use super::subscribers::{self, SubscriberRow};
 use super::{basis, metadata};
 use crate::changes::view::ChangeList;
-use crate::html::format::{age, link, search_field};
+use crate::html::format::{action_on, age, link, search_field};
 use crate::html::frame::Frame;
 use crate::html::icons::{icon, tone};
 use crate::html::notice::FormError;
@@ -313,14 +313,17 @@ impl ServicePage {
         html! {
             div.acts role="group" aria-label=(texts.instance_actions(&row.address)) {
                 @if row.enabled {
-                    a.btn.small id={ "d" (id) } href=(ask("disable")) data-dialog { (texts.disable_ask()) }
+                    a.btn.small id={ "d" (id) } href=(ask("disable")) data-dialog
+                        aria-label=(action_on(texts.disable_ask(), &row.address)) { (texts.disable_ask()) }
                 } @else {
                     form method="post" action="instance" {
                         (instance_fields(&self.service.key, &row.address, row.kind))
-                        button.small id={ "d" (id) } name="act" value="enable" { (texts.enable()) }
+                        button.small id={ "d" (id) } name="act" value="enable"
+                            aria-label=(action_on(texts.enable(), &row.address)) { (texts.enable()) }
                     }
                 }
-                a.btn.small id={ "e" (id) } href=(ask("edit")) data-dialog { (texts.edit_ask()) }
+                a.btn.small id={ "e" (id) } href=(ask("edit")) data-dialog
+                    aria-label=(action_on(texts.edit_ask(), &row.address)) { (texts.edit_ask()) }
             }
         }
     }
@@ -380,7 +383,8 @@ impl ServicePage {
                             ul.plain { @for (cluster, check) in &settings.clusters {
                                 li {
                                     code { (cluster) } " " (check)
-                                    @if self.may_write { " " a href=(check_link(cluster)) data-dialog { (texts.edit_ask()) } }
+                                    @if self.may_write { " " a href=(check_link(cluster)) data-dialog
+                                        aria-label=(action_on(texts.edit_ask(), cluster)) { (texts.edit_ask()) } }
                                 }
                             } }
                         }

@@ -1,6 +1,6 @@
 //! The list of services, which is the first page of the console.
 
-use crate::html::format::{age, link};
+use crate::html::format::{age, link, wrappable};
 use crate::html::frame::{Frame, Visitor};
 use crate::html::icons::{icon, tone};
 use crate::html::number::grouped;
@@ -314,7 +314,7 @@ impl ServiceRow {
             tr id=(id) {
                 td.state.(tone(self.state)) { (icon(self.state.as_str(), 14)) i { (texts.state_of(self.state)) } }
                 th scope="row" {
-                    a.name id={ "n" (id) } href=(service_link(&self.key)) { (self.key.name()) }
+                    a.name id={ "n" (id) } href=(service_link(&self.key)) { (wrappable(self.key.name().as_str())) }
                     (group_note(&self.key))
                 }
                 td.cause.wide { (self.cause(texts)) }

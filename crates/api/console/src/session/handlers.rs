@@ -13,6 +13,7 @@ use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use muster_auth::{AccountError, Auth, Credentials, LoginError, NO_TOKEN, Session};
 use muster_http::failure::Failure;
+use muster_http::login_cookies::own_name;
 use muster_http::nacos_error::sentence;
 use muster_http::origins::{ORIGIN_COOKIE, SITE_COOKIE, proof};
 use muster_http::reply::Reply;
@@ -87,7 +88,7 @@ pub(super) async fn sign_in(call: Visit) -> Result<Reply, Failure> {
         Ok(Session { user, token, ttl, .. }) if token != NO_TOKEN => {
             auth.record_session(&user, call.context.source, "log in", CONSOLE);
             let origin = call.header(header::ORIGIN.as_str()).unwrap_or_default();
-            Ok(with_session(see_other(&to), &token, ttl, origin))
+            Ok(with_session(auth, see_other(&to), &token, ttl, origin))
         }
         // While access control is off, a wrong login succeeds without a token.
         Ok(_) => Ok(refused(&call, &LoginError::Refused)),
@@ -96,11 +97,18 @@ pub(super) async fn sign_in(call: Visit) -> Result<Reply, Failure> {
 }
 
 /// Sets the cookies of a login for the pages of `origin`.
-pub(super) fn with_session(reply: Reply, token: &str, ttl: Duration, origin: &str) -> Reply {
-    let set = |name, value| cookie_with(name, value, ttl, SameSite::Strict, origin.starts_with("https:"));
+pub(super) fn with_session(auth: &Auth, mut reply: Reply, token: &str, ttl: Duration, origin: &str) -> Reply {
+    let has_tls = origin.starts_with("https:");
+    let proof = proof(token, origin);
+    for (shared_name, value) in [(SESSION_COOKIE, token), (ORIGIN_COOKIE, proof.as_str())] {
+        for name in [shared_name.to_owned()].into_iter().chain(own_name(auth, shared_name)) {
+            reply = reply.with_header(
+                header::SET_COOKIE,
+                cookie_with(&name, value, ttl, SameSite::Strict, has_tls),
+            );
+        }
+    }
     reply
-        .with_header(header::SET_COOKIE, set(SESSION_COOKIE, token))
-        .with_header(header::SET_COOKIE, set(ORIGIN_COOKIE, &proof(token, origin)))
 }
 
 /// Sets the cookie by which the node knows the forms of this page, if the browser lacks it.
@@ -192,9 +200,15 @@ pub(super) async fn set_options(call: Visit) -> Result<Reply, Failure> {
 fn without_session(call: &Visit, reply: Reply) -> Reply {
     let prefix = call.server.config.prefix.trim_end_matches('/');
     let with_path = HeaderValue::try_from(format!("{SESSION_COOKIE}=; Path={prefix}/ui/; Max-Age=0"));
+    let own = [SESSION_COOKIE, ORIGIN_COOKIE].map(|name| own_name(&call.auth, name));
     let cookies = [cookie(call, SESSION_COOKIE, "", Duration::ZERO)]
         .into_iter()
-        .chain(with_path);
+        .chain(with_path)
+        .chain(
+            own.into_iter()
+                .flatten()
+                .map(|name| cookie(call, &name, "", Duration::ZERO)),
+        );
     cookies.fold(reply, |reply, cookie| reply.with_header(header::SET_COOKIE, cookie))
 }
 

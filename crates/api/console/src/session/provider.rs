@@ -61,8 +61,10 @@ pub(super) async fn finish(call: Visit) -> Result<Reply, Failure> {
     let no_attempt = cookie_with(ATTEMPT_COOKIE, "", Duration::ZERO, SameSite::Strict, has_tls(client));
     // After a redirect, the browser would not send the new cookie. The form to sign in checks `to`, and leads there.
     let reply = page(to_sign_in(options(&call.headers).texts, &to, false));
-    Ok(with_session(reply, &session.token, session.ttl, &origin.to_lowercase())
-        .with_header(header::SET_COOKIE, no_attempt))
+    Ok(
+        with_session(&call.auth, reply, &session.token, session.ttl, &origin.to_lowercase())
+            .with_header(header::SET_COOKIE, no_attempt),
+    )
 }
 
 fn has_tls(client: &ConsoleClient) -> bool {

@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::link;
+use crate::html::format::{action_on, link};
 use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::question::{question, typed_name};
@@ -46,7 +46,8 @@ impl SwitchesPage {
                             @if row.is_set { " " small { (texts.is_set()) } }
                         }
                         @if self.may_write { td.acts-column { div.acts {
-                            a.btn.small href=(link("switch", &[("entry", row.entry)])) data-dialog { (texts.edit_ask()) }
+                            a.btn.small href=(link("switch", &[("entry", row.entry)])) data-dialog
+                                aria-label=(action_on(texts.edit_ask(), row.entry)) { (texts.edit_ask()) }
                         } } }
                     }
                 } }
