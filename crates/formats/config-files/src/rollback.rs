@@ -64,19 +64,7 @@ pub fn plan_rollback(
     ends_grays: bool,
 ) -> Result<Vec<RollbackStep>, RollbackError> {
     let current = |gray: Option<&str>| rows.iter().find(|row| row.is_current && row.gray == gray);
-    let mut wanted = match target {
-        _ if rows.is_empty() => return Err(RollbackError::NoHistory),
-        RollbackTarget::LastChange => before_last_change(rows)?,
-        RollbackTarget::Version(number) => {
-            let row = content_of(rows, number)?;
-            vec![(row.gray, Some(row.number))]
-        }
-        RollbackTarget::VersionToAll(number) => {
-            let row = content_of(rows, number)?;
-            let end = row.gray.map(|name| (Some(name), None));
-            [(None, Some(row.number))].into_iter().chain(end).collect()
-        }
-    };
+    let mut wanted = wanted_by(target, rows)?;
     // The removal of the main content takes the gray versions with it, so those that stay are published again.
     let removes_main = wanted.contains(&(None, None)) && current(None).is_some();
     for row in rows.iter().filter(|row| row.is_current && row.gray.is_some()) {
@@ -101,6 +89,24 @@ pub fn plan_rollback(
 
 /// The name of a gray version or `None`, and the number of the version that it is to have.
 type Wanted<'a> = (Option<&'a str>, Option<u64>);
+
+fn wanted_by<'a>(target: RollbackTarget, rows: &[HistoryRow<'a>]) -> Result<Vec<Wanted<'a>>, RollbackError> {
+    if rows.is_empty() {
+        return Err(RollbackError::NoHistory);
+    }
+    Ok(match target {
+        RollbackTarget::LastChange => before_last_change(rows)?,
+        RollbackTarget::Version(number) => {
+            let row = content_of(rows, number)?;
+            vec![(row.gray, Some(row.number))]
+        }
+        RollbackTarget::VersionToAll(number) => {
+            let row = content_of(rows, number)?;
+            let end = row.gray.map(|name| (Some(name), None));
+            [(None, Some(row.number))].into_iter().chain(end).collect()
+        }
+    })
+}
 
 /// One write can change several versions: a promotion publishes the main content and ends a gray version.
 fn before_last_change<'a>(rows: &[HistoryRow<'a>]) -> Result<Vec<Wanted<'a>>, RollbackError> {

@@ -5,6 +5,7 @@ use crate::writes::Change;
 use crate::{Entry, Error, Expect, Gray, Store};
 use muster_access::Context;
 use muster_model::{ConfigDraft, ConfigKey};
+use muster_persistent::KeyValues;
 use muster_runtime::long_work;
 use std::collections::HashMap;
 
@@ -107,6 +108,30 @@ impl Store {
         long_work(|| self.compare(context, items, policy))
     }
 
+    fn effect_of(
+        &self,
+        context: &Context,
+        table: &KeyValues,
+        change: &Change<'_>,
+        draft: &ConfigDraft,
+        policy: Policy,
+    ) -> Effect {
+        if let Err(error) = self.check_draft(context, change.key, draft) {
+            return Effect::Invalid(error.to_string());
+        }
+        if table.config(&change.stored.name).is_none() {
+            return Effect::Create;
+        }
+        if table.changed_record(&change.stored).is_none() {
+            return Effect::Unchanged;
+        }
+        match policy {
+            Policy::Abort => Effect::Conflict,
+            Policy::Skip => Effect::Skip,
+            Policy::Overwrite => Effect::Update,
+        }
+    }
+
     fn compare<'i>(
         &self,
         context: &Context,
@@ -125,14 +150,9 @@ impl Store {
         for (index, (key, draft)) in items.iter().enumerate() {
             let change = Change::new("import configuration", key, Some(draft), expect.clone());
             let held = table.config(&change.stored.name);
-            let effect = match (self.check_draft(context, key, draft), policy) {
-                _ if last[key] != index => Effect::Skip,
-                (Err(error), _) => Effect::Invalid(error.to_string()),
-                _ if held.is_none() => Effect::Create,
-                _ if table.changed_record(&change.stored).is_none() => Effect::Unchanged,
-                (_, Policy::Abort) => Effect::Conflict,
-                (_, Policy::Skip) => Effect::Skip,
-                (_, Policy::Overwrite) => Effect::Update,
+            let effect = match last[key] == index {
+                true => self.effect_of(context, &table, &change, draft, policy),
+                false => Effect::Skip,
             };
             let replaces_cipher_text = effect == Effect::Update && self.drops_encryption(&change);
             let effect = match replaces_cipher_text.then(|| self.check_cipher_text(&change)) {
