@@ -26,6 +26,10 @@ pub(super) struct Policy {
 impl Policy {
     /// Whether a file leaves twice the reserve, because the disk may also hold a data folder.
     pub(super) fn has_room(self, space: Space, bytes: u64) -> bool {
+        // Some network file systems report no size. Only the write shows whether they have room.
+        if space.total == 0 {
+            return true;
+        }
         let left = space.free.checked_sub(bytes).map(|free| Space { free, ..space });
         left.is_some_and(|left| !left.is_below(self.reserve_bytes.saturating_mul(2), 2))
     }
@@ -144,8 +148,10 @@ impl Series {
             None => state.write()?,
         };
         let (bytes, written) = (content.len() as u64, checksum(&content));
+        // A volume that cannot be asked for its size may still take the file.
+        let space = self.disk.space(&self.folder).ok();
         ensure!(
-            self.policy.has_room(self.disk.space(&self.folder)?, bytes),
+            space.is_none_or(|space| self.policy.has_room(space, bytes)),
             "the disk has no room for {bytes} bytes and twice raft.disk_reserve_bytes"
         );
         let file = self.disk.create(path)?;

@@ -126,6 +126,9 @@ fn a_backup_leaves_twice_the_space_below_which_raft_refuses_writes() {
         (2_099, 9_000, false),
         (600, 1_000, true),
         (599, 1_000, false),
+        (0, 1_000, false),
+        // A volume that reports no size.
+        (0, 0, true),
     ] {
         assert_eq!(
             policy(1).has_room(Space { free, total }, 100),

@@ -83,8 +83,9 @@ pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<S
             ));
         }
     }
-    let free = disk.space(folder)?.free;
-    if free < Settings::default().raft.disk_reserve_bytes {
+    let muster_storage::Space { free, total } = disk.space(folder)?;
+    // Some network file systems report no size.
+    if total > 0 && free < Settings::default().raft.disk_reserve_bytes {
         problems.push(format!(
             "only {} MiB are free on the disk: free some space, or the node refuses persistent writes",
             free >> 20
