@@ -18,8 +18,10 @@ impl Level {
     pub const FOURTH: Self = Self(4);
     /// Version 0.4.0. The cluster has an id.
     pub const FIFTH: Self = Self(5);
+    /// Version 0.5.0. The largest histories of configurations shrink first.
+    pub const SIXTH: Self = Self(6);
     /// The level of this binary.
-    pub const NEWEST: Self = Self::FIFTH;
+    pub const NEWEST: Self = Self::SIXTH;
 
     /// Reads a field of a message. It is 0 if the sender does not report its level.
     pub(crate) fn reported(number: u32) -> Option<Self> {

@@ -286,7 +286,12 @@ impl KeyValues {
     }
 
     /// Adds the records of `copy` whose keys are free. Returns the keys that it has changed.
-    pub(crate) fn copy_configs(&mut self, copy: ConfigCopy, index: u64) -> Result<Vec<Arc<str>>, NotWritten> {
+    pub(crate) fn copy_configs(
+        &mut self,
+        copy: ConfigCopy,
+        index: u64,
+        level: Level,
+    ) -> Result<Vec<Arc<str>>, NotWritten> {
         if copy
             .last_numbers
             .iter()
@@ -302,7 +307,7 @@ impl KeyValues {
             table: self,
             write: &write,
             index,
-            level: Level::FOURTH,
+            level: level.max(Level::FOURTH),
             changed: Vec::new(),
         };
         for record in copy.records {
@@ -397,8 +402,22 @@ impl Writer<'_> {
         Some(held)
     }
 
-    /// Drops the oldest rows of a configuration that has more than its share. Those of this write stay.
+    /// Drops the oldest spare rows of a configuration that has more than its share.
     fn prune(&mut self, name: &str) {
+        if self.level < Level::SIXTH {
+            return self.prune_by_age(name);
+        }
+        let folder = format!("{HISTORY}{name}");
+        while let Some(rows) = self.table.history_index().rows_in(&folder)
+            && (rows.count() > ROWS_MAX || rows.bytes() > self.write.history_bytes_max / SHARES)
+            && let Some(key) = rows.oldest_spare().cloned()
+        {
+            self.drop_row(&key);
+        }
+    }
+
+    /// The rule below feature level 6: only the rows of this write stay.
+    fn prune_by_age(&mut self, name: &str) {
         let prefix = format!("{HISTORY}{name}/");
         let rows = self.table.starting_with(&prefix);
         let mut rows: Vec<_> = rows
@@ -421,21 +440,34 @@ impl Writer<'_> {
         dropped.into_iter().for_each(|key| self.remove(key));
     }
 
-    /// Drops the oldest rows of all configurations until the rest fits into the budget. Returns the keys that have changed.
+    /// Drops rows until the history fits into the budget. Returns the keys that have changed.
     fn finish(mut self) -> Vec<Arc<str>> {
         while !self.changed.is_empty()
             && self.table.history_bytes() > self.write.history_bytes_max
-            && let Some(key) = self.table.oldest_in_history()
+            && let Some(key) = self.next_to_drop()
         {
-            self.remove(Arc::clone(&key));
-            if self.level >= Level::FOURTH
-                && let Some((name, number)) = split_history_key(&key)
-                && number > self.table.last_number(name)
-            {
-                self.put(number_key(name), number.to_string().into());
-            }
+            self.drop_row(&key);
         }
         self.changed
+    }
+
+    fn next_to_drop(&self) -> Option<Arc<str>> {
+        let history = self.table.history_index();
+        if self.level < Level::SIXTH {
+            return history.oldest().cloned();
+        }
+        history.next_to_drop(self.write.history_bytes_max).cloned()
+    }
+
+    /// Removes a row of the history, and keeps its number from being used again.
+    fn drop_row(&mut self, key: &Arc<str>) {
+        self.remove(Arc::clone(key));
+        if self.level >= Level::FOURTH
+            && let Some((name, number)) = split_history_key(key)
+            && number > self.table.last_number(name)
+        {
+            self.put(number_key(name), number.to_string().into());
+        }
     }
 
     fn put(&mut self, key: String, value: bytes::Bytes) {

@@ -4,12 +4,13 @@
 //! deletes happen, or none, because a condition does not hold. This way a caller can read a value and then write only if no
 //! other write has come in between.
 
+use crate::history_index::HistoryIndex;
 use crate::proto::{ConditionRecord, WriteRecord};
 pub(crate) use crate::proto::{KeyValueRecord, TransactionRecord};
 use crate::record::{DecodeError, present};
 use crate::state_hash::{self, Sum};
 use bytes::Bytes;
-use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
+use rpds::RedBlackTreeMapSync;
 use std::ops::Bound;
 use std::sync::Arc;
 
@@ -109,8 +110,7 @@ pub struct KeyValues {
     /// The part of `bytes` that belongs to configurations.
     config_bytes: u64,
     history_bytes: u64,
-    /// Revision and key of each row of the history, oldest first.
-    history: RedBlackTreeSetSync<(u64, Arc<str>)>,
+    history: HistoryIndex,
     hash: Sum,
 }
 
@@ -132,8 +132,13 @@ impl KeyValues {
         self.history_bytes
     }
 
-    pub(crate) fn oldest_in_history(&self) -> Option<Arc<str>> {
-        self.history.first().map(|(_, key)| Arc::clone(key))
+    /// How many bytes of different configurations can be replaced, so that a history with this budget keeps them all.
+    pub fn history_room(&self, budget: u64) -> u64 {
+        self.history.room(budget)
+    }
+
+    pub(crate) fn history_index(&self) -> &HistoryIndex {
+        &self.history
     }
 
     /// Returns the first key that is not less than `start`.
@@ -213,7 +218,8 @@ impl KeyValues {
         }
         if key.starts_with(HISTORY) {
             self.history_bytes += value.history_bytes(&key);
-            self.history.insert_mut((value.revision, Arc::clone(&key)));
+            self.history
+                .insert(&key, value.revision, value.history_bytes(&key), &value.value);
         }
         self.hash += state_hash::of_key_value(&key, &value.value, value.revision);
         self.values.insert_mut(key, value);
@@ -234,7 +240,7 @@ impl KeyValues {
         }
         if key.starts_with(HISTORY) {
             self.history_bytes -= held.history_bytes(key);
-            self.history.remove_mut(&(held.revision, Arc::clone(key)));
+            self.history.remove(key, held.revision, held.history_bytes(key));
         }
         self.hash -= state_hash::of_key_value(key, &held.value, held.revision);
         true

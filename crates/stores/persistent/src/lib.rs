@@ -27,6 +27,7 @@ mod fate;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod handle;
+mod history_index;
 mod instances;
 mod key_values;
 mod level;

@@ -135,7 +135,10 @@ impl ReplicatedState {
                 written(self.key_values.configure(&write, index, level), touched)
             }
             Action::RestoreConfigs(restore) => written(Ok(self.key_values.restore(restore.records, index)), touched),
-            Action::CopyConfigs(copy) => written(self.key_values.copy_configs(copy, index), touched),
+            Action::CopyConfigs(copy) => {
+                let level = level::recorded(&self.key_values);
+                written(self.key_values.copy_configs(copy, index, level), touched)
+            }
             Action::KeepExisting(action) if self.is_replaced_by(&action) => Outcome::ConditionFailed,
             Action::KeepExisting(action) => self.apply_action(index, *action, touched),
         }

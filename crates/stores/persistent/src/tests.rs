@@ -2,6 +2,7 @@ mod checkpoints;
 mod comparisons;
 mod fixture;
 mod frozen_bytes;
+mod histories;
 mod levels;
 mod model;
 mod on_disk;
