@@ -307,3 +307,28 @@ async fn an_editor_keeps_a_share_that_was_changed_meanwhile_and_reports_no_confl
         "{review}"
     );
 }
+
+#[tokio::test]
+async fn the_editor_refuses_a_mask_in_place_of_a_secret() {
+    let rig = Rig::open().await;
+    confirm(&rig, "edit-config", OWN, "id=a&content=password:+hush").await;
+    let refused = post(&rig, "edit-config", OWN, "id=a&content=b:+1%0Apassword:+******").await;
+    assert_eq!(refused.status, 400);
+    assert!(refused.body.contains("Line 2 has the mask") && !refused.body.contains("name=\"seen\""));
+}
+
+#[tokio::test]
+async fn an_undo_deletes_only_if_it_is_asked_to() {
+    let rig = Rig::open().await;
+    confirm(&rig, "edit-config", OWN, "id=a&content=before-deletion").await;
+    post(&rig, "delete-configs", OWN, "key=DEFAULT_GROUP/a").await;
+    confirm(&rig, "edit-config", OWN, "id=a&content=again").await;
+    assert!(
+        body(&rig, "config-act?id=a&act=undo", "")
+            .await
+            .contains(">Delete</button>")
+    );
+    rig.call("POST", "/v3/admin/muster/config/undo?dataId=a").await;
+    let served = get(&rig, "/nacos/v3/admin/muster/config?dataId=a", "").await;
+    assert!(served.body.contains("before-deletion"), "{}", served.body);
+}

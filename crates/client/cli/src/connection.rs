@@ -37,6 +37,7 @@ pub struct Connection {
     pub(crate) token: Option<String>,
     pub(crate) prefix: String,
     pub(crate) namespace: NamespaceId,
+    pub(crate) is_namespace_from_context: bool,
     pub(crate) group: Option<GroupName>,
     pub output: Format,
 }

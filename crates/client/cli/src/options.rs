@@ -125,6 +125,7 @@ impl Options {
             token: self.token.or(own_token),
             prefix: prefix.unwrap_or_else(|| DEFAULT_PREFIX.to_owned()),
             namespace: NamespaceId::public(),
+            is_namespace_from_context: self.namespace.is_none() && addresses.namespace.is_none(),
             group: self.group,
             output: self.output,
         };

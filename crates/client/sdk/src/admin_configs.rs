@@ -7,10 +7,11 @@ use hyper::Method;
 use muster_admin_model::configs::{
     AnnotatedHistory, ConfigChanged, ConfigCounts, ConfigDelivery, ConfigHistory, ConfigItem, ConfigLimits,
     ConfigListing, ConfigPage, ConfigPublication, ConfigValue, ConfigVersion, GrayRelease, ImportPlan, ImportPolicy,
-    ImportReport, ServedConfig, VersionDelivery,
+    ImportReport, PromotionPlan, ServedConfig, VersionDelivery,
 };
 use muster_model::{ConfigKey, NamespaceId};
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 const CONFIGS: &str = "/v3/admin/muster/configs";
@@ -25,6 +26,7 @@ const UNDO: &str = "/v3/admin/muster/config/undo";
 const CLIENTS: &str = "/v3/admin/muster/config/clients";
 const ROLLOUT: &str = "/v3/admin/muster/config/rollout";
 const PROMOTE: &str = "/v3/admin/muster/config/gray/promote";
+const PROMOTION: &str = "/v3/admin/muster/config/gray/promotion";
 const GRAY: &str = "/v3/admin/muster/config/gray";
 const NACOS_CONFIG: &str = "/v3/admin/cs/config";
 
@@ -62,6 +64,8 @@ pub struct ConfigWriteOptions {
     pub exceed_history: bool,
     /// For an import in several requests: the sum of [`ImportReport::history_bytes`] of the earlier ones.
     pub history_bytes_used: u64,
+    /// Allows [`ConfigWriter::undo`] to delete a main content that the last change has created. Version 0.4.0 always allows that.
+    pub delete: bool,
 }
 
 /// Writes configurations with options. [`Client::config_writer`] returns it.
@@ -170,12 +174,20 @@ impl Client {
         self.get(CLIENTS, &parameters).await?.json()
     }
 
+    /// Returns what promoting a gray version would publish. Servers before version 0.5.0 refuse it with status 404.
+    pub async fn promotion_plan(&self, key: &ConfigKey, name: &str) -> Result<PromotionPlan, Error> {
+        self.get(PROMOTION, &named(key, [("grayName", name.to_owned())]))
+            .await?
+            .json()
+    }
+
     /// Returns a writer that applies `options` to each write. Its results also report which clients do not get the new content.
     pub fn config_writer(&self, options: &ConfigWriteOptions) -> ConfigWriter<'_> {
         let flags = [
             ("endGray", options.end_gray),
             ("plainText", options.plain_text),
             ("force", options.force),
+            ("delete", options.delete),
         ];
         let flags = flags.into_iter().filter(|(_, is_set)| *is_set);
         let note = (!options.note.is_empty()).then(|| ("note", options.note.clone()));
@@ -304,6 +316,23 @@ impl ConfigWriter<'_> {
         self.change(Method::POST, PROMOTE, parameters).await?.json()
     }
 
+    /// As [`ConfigWriter::promote`], if the gray version and the main content still have these revisions. Pass 0 if there must be no main
+    /// content. Servers before version 0.5.0 ignore the revisions.
+    pub async fn promote_if(
+        &self,
+        key: &ConfigKey,
+        name: &str,
+        gray_revision: u64,
+        main_revision: u64,
+    ) -> Result<ConfigPublication, Error> {
+        let parameters = [
+            ("grayName", name.to_owned()),
+            ("grayRevision", gray_revision.to_string()),
+            ("mainRevision", main_revision.to_string()),
+        ];
+        self.change(Method::POST, PROMOTE, named(key, parameters)).await?.json()
+    }
+
     /// As [`Client::end_gray`].
     pub async fn end_gray(&self, key: &ConfigKey, name: &str) -> Result<ConfigChanged, Error> {
         let parameters = named(key, [("grayName", name.to_owned())]);
@@ -324,13 +353,33 @@ impl ConfigWriter<'_> {
         policy: ImportPolicy,
         dry_run: bool,
     ) -> Result<ImportReport, Error> {
+        self.import_if(items, policy, dry_run, &BTreeMap::new()).await
+    }
+
+    /// As [`ConfigWriter::import`], with the [`ImportReport::revisions`] of a dry run. A configuration that has changed since then is a
+    /// conflict.
+    pub async fn import_if(
+        &self,
+        items: &[ConfigItem],
+        policy: ImportPolicy,
+        dry_run: bool,
+        revisions: &BTreeMap<String, u64>,
+    ) -> Result<ImportReport, Error> {
+        let mut body = json!(items);
+        for (place, item) in items.iter().enumerate() {
+            // The server explains a key that is invalid.
+            let key = ConfigKey::parse(&item.namespace, &item.group, &item.id).ok();
+            if let Some(revision) = key.and_then(|key| revisions.get(&key.to_string())) {
+                body[place]["revision"] = json!(revision);
+            }
+        }
         let policy = json!(policy).as_str().unwrap_or_default().to_owned();
         let mut parameters = vec![("policy", policy), ("dryRun", dry_run.to_string())];
         parameters.extend(
             self.history_bytes_used
                 .map(|bytes| ("historyBytesUsed", bytes.to_string())),
         );
-        let answer = self.upload(Method::POST, IMPORT, parameters, json!(items), Repeat::Harmless);
+        let answer = self.upload(Method::POST, IMPORT, parameters, body, Repeat::Harmless);
         answer.await?.json()
     }
 

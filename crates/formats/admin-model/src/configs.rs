@@ -102,6 +102,10 @@ pub struct ConfigCounts {
 pub struct ConfigLimits {
     pub content_bytes_max: u64,
     pub history_bytes_max: u64,
+    /// The most that an import can replace now, so that the history keeps all of it. Servers before version 0.5.0 leave it out.
+    pub history_room: Option<u64>,
+    /// The id of the cluster, by which an export knows where it is from. Needs version 0.5.0 and feature level 5.
+    pub cluster: Option<String>,
 }
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -351,6 +355,25 @@ pub struct ImportReport {
     /// The room in the history that the replaced versions need.
     #[serde(default)]
     pub history_bytes: u64,
+    /// For each key, the revision with which the plan has compared; 0 if there is none. Servers before version 0.5.0 leave it out.
+    #[serde(default)]
+    pub revisions: BTreeMap<String, u64>,
+}
+
+/// What the promotion of a gray version would publish.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct PromotionPlan {
+    /// The new main content. With an obstacle, it is the gray version as it is.
+    pub content: String,
+    /// Whether it keeps changes of the main content.
+    pub merged: bool,
+    /// Why the promotion must be forced.
+    pub obstacle: Option<String>,
+    pub gray_revision: u64,
+    /// 0 if there is no main content.
+    pub main_revision: u64,
 }
 
 impl From<muster_model::ConfigDraft> for ConfigValue {

@@ -1,6 +1,7 @@
 //! Nacos's exports: zip files with one entry `GROUP/id` for each configuration.
 
-use crate::bundle::{Bundle, Collector, Error, Item, Limits, text_of};
+use crate::baseline::BASELINE_FILE;
+use crate::bundle::{Bundle, CONTENT_BYTES_MAX, Collector, Error, Item, Limits, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
 use crate::paths::{decoded, in_zip};
 use std::borrow::Borrow;
@@ -8,6 +9,12 @@ use std::fmt::Display;
 use std::io::{Cursor, Read, Write};
 use zip::write::SimpleFileOptions;
 use zip::{ZipArchive, ZipWriter};
+
+/// Enough to list [`Limits::LOCAL`] entries.
+const METADATA_BYTES_MAX: usize = 128 << 20;
+
+/// The path and the bytes of a file. It has no bytes if it is too long.
+type Entry = (String, Option<Vec<u8>>);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ZipFormat {
@@ -25,7 +32,8 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
     remove_outer_folder(&mut entries);
     let mut take = |name: &str| {
         let position = entries.iter().position(|(path, _)| path == name)?;
-        Some(text_of(entries.remove(position).1).map_err(Error::Metadata))
+        let bytes = entries.remove(position).1.ok_or_else(|| "it is too long".to_owned());
+        Some(bytes.and_then(text_of).map_err(Error::Metadata))
     };
     let (mut metadata, format) = match (take(NEW_FILE), take(OLD_FILE)) {
         (Some(text), _) => (Metadata::parse_new(&text?, limits)?, ZipFormat::New),
@@ -38,15 +46,19 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
     let mut collector = Collector::default();
     for (path, bytes) in entries {
         let path = decoded(&path);
-        match (path.split_once('/').filter(|(_, id)| !id.contains('/')), text_of(bytes)) {
+        match (
+            path.split_once('/').filter(|(_, id)| !id.contains('/')),
+            bytes.map(text_of),
+        ) {
             (None, _) => collector.skip(&path, "the path is not GROUP/ID"),
             _ if format == ZipFormat::New && !metadata.listed.contains_key(&path) => {
                 collector.skip(&path, &format!("it is not listed in {NEW_FILE}"));
             }
-            (Some((group, id)), Ok(content)) => {
+            (Some(_), None) => return Err(Error::content_too_large(&path)),
+            (Some((group, id)), Some(Ok(content))) => {
                 collector.add(None, group, id, metadata.take_draft(&path, group, id, content));
             }
-            (Some(_), Err(reason)) => {
+            (Some(_), Some(Err(reason))) => {
                 metadata.listed.remove(&path);
                 collector.skip(&path, &reason);
             }
@@ -59,7 +71,7 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
 }
 
 /// Returns the paths and bytes of all files, except those that macOS and Windows add.
-fn unpack(file: &[u8], limits: Limits) -> Result<Vec<(String, Vec<u8>)>, Error> {
+fn unpack(file: &[u8], limits: Limits) -> Result<Vec<Entry>, Error> {
     let mut archive = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
     let declared = archive.decompressed_size().unwrap_or_default();
     limits.check(archive.len(), declared.try_into().unwrap_or(u64::MAX))?;
@@ -70,22 +82,32 @@ fn unpack(file: &[u8], limits: Limits) -> Result<Vec<(String, Vec<u8>)>, Error> 
         let path = text_of(name.to_vec()).unwrap_or_else(|_| String::from_utf8_lossy(name).into_owned());
         let path = path.trim_start_matches("./").replace('\\', "/");
         let is_litter = |part: &str| ["__MACOSX", ".DS_Store", "Thumbs.db"].contains(&part);
-        if entry.is_dir() || path.split('/').any(is_litter) {
+        if entry.is_dir() || path == BASELINE_FILE || path.split('/').any(is_litter) {
+            continue;
+        }
+        let is_metadata = path.ends_with(NEW_FILE) || path.ends_with(OLD_FILE);
+        let bytes_max = if is_metadata {
+            METADATA_BYTES_MAX
+        } else {
+            CONTENT_BYTES_MAX
+        };
+        if entry.size() > bytes_max as u64 {
+            entries.push((path, None));
             continue;
         }
         // The declared sizes can be wrong.
-        let allowed = (limits.bytes - unpacked) as u64 + 1;
+        let allowed = (limits.bytes - unpacked).min(bytes_max) as u64 + 1;
         let mut bytes = Vec::with_capacity(entry.size().min(allowed) as usize);
         unpacked += entry.take(allowed).read_to_end(&mut bytes).map_err(damaged)?;
         limits.check(0, unpacked as u64)?;
         bytes.shrink_to_fit();
-        entries.push((path, bytes));
+        entries.push((path, (bytes.len() <= bytes_max).then_some(bytes)));
     }
     Ok(entries)
 }
 
 /// Somebody who unpacks an export and packs its folder again gets that folder in each path.
-fn remove_outer_folder(entries: &mut [(String, Vec<u8>)]) {
+fn remove_outer_folder(entries: &mut [Entry]) {
     let outer = entries.iter().find_map(|(path, _)| {
         let (folder, name) = path.split_once('/')?;
         [NEW_FILE, OLD_FILE].contains(&name).then(|| format!("{folder}/"))
@@ -273,5 +295,12 @@ mod tests {
         let bundle = read(&file).unwrap();
         assert_eq!(bundle.items, items[1..]);
         assert_eq!(bundle.skipped, [crate::Skipped::for_name("G", "..").unwrap()]);
+    }
+
+    #[test]
+    fn an_entry_that_no_node_accepts_is_named_without_being_unpacked() {
+        let file = zip(&[("G/a", &"x".repeat(0x0001_2345))]);
+        let huge = replaced(file, &[0x45, 0x23, 1, 0], &300_000_000_u32.to_le_bytes());
+        assert_eq!(read_zip(&huge, Limits::LOCAL), Err(Error::content_too_large("G/a")));
     }
 }

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// More than any valid path has. Reports cut longer ones.
 const PATH_CHARS_MAX: usize = 512;
+/// No node accepts a longer content, whatever its settings. So a longer file is not even read.
+pub const CONTENT_BYTES_MAX: usize = 16 << 20;
 const SAME_KEY: &str = "another entry has the same key, and is used instead";
 
 /// The configurations of a file or a folder. No key occurs twice.
@@ -67,7 +69,19 @@ pub enum Error {
     Unwritable(String),
 }
 
+impl Error {
+    pub(crate) fn content_too_large(path: &str) -> Self {
+        let path: String = path.chars().take(PATH_CHARS_MAX).collect();
+        Self::TooLarge(format!("{CONTENT_BYTES_MAX} bytes in the one configuration {path}"))
+    }
+}
+
 impl Bundle {
+    /// Whether the source says to which namespaces its configurations belong.
+    pub fn names_namespaces(&self) -> bool {
+        !self.namespaces.is_empty() || self.items.iter().any(|item| item.namespace.is_some())
+    }
+
     /// Adds a configuration, or leaves it out if [no node accepts its name](Skipped::for_name).
     pub fn push(&mut self, item: Item) {
         match Skipped::for_name(item.group.as_str(), item.id.as_str()) {

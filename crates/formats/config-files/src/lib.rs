@@ -2,32 +2,39 @@
 //!
 //! - [`read`] and [`read_folder`] turn Nacos's zip exports, SQL dumps and folders into a [`Bundle`], within [`Limits`].
 //!   [`write_zip`] and [`write_folder`] write configurations as a zip export or a folder.
+//! - A [`Baseline`] shows what has changed since the export of a folder, and [`has_stamp`] that a zip is unedited.
 //! - [`check_syntax`] finds the first syntax error in the content of a configuration.
-//! - [`diff`] and [`unified_diff`] compare two contents, and [`mask`] hides their secrets.
+//! - [`diff`] and [`unified_diff`] compare two contents, and [`mask`] hides their secrets. [`check_masks`] finds a mask that was copied back.
 //! - [`merge`] combines two edits of the same content (a three-way merge).
 //! - [`plan_rollback`] finds the versions that a rollback publishes and ends.
 
 mod archive;
+mod baseline;
 mod bundle;
 mod difference;
 mod dump;
 mod folder;
 mod merge;
 mod metadata;
+mod pasted_mask;
 mod paths;
 mod rollback;
 mod secrets;
+mod stamp;
 mod syntax;
 
 pub use archive::{ZipFormat, read_zip, write_zip};
-pub use bundle::{Bundle, Error, Item, Limits, Namespace, Skipped};
+pub use baseline::{BASELINE_FILE, Baseline, ChangedSide, Fingerprint};
+pub use bundle::{Bundle, CONTENT_BYTES_MAX, Error, Item, Limits, Namespace, Skipped};
 pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
-pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
+pub use folder::{ReplacedFile, path_in_folder, read_folder, replaced_files, write_folder};
 pub use merge::{MergeError, merge, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;
 pub use muster_text::tables::Dialect;
-pub use rollback::{HistoryRow, RollbackError, RollbackStep, RollbackTarget, plan_rollback};
+pub use pasted_mask::{PastedMask, check_masks, has_mask};
+pub use rollback::{HistoryRow, RollbackError, RollbackStep, RollbackTarget, has_dropped_versions, plan_rollback};
 pub use secrets::mask;
+pub use stamp::{has_stamp, stamped};
 pub use syntax::{SyntaxError, check_syntax, format_of, repeated_keys};
 
 /// Reads a zip export or an SQL dump of Nacos. The bytes decide which it is.

@@ -21,6 +21,10 @@ pub struct HistoryRow<'a> {
 pub enum RollbackTarget {
     /// Each client gets what it had before the last change.
     LastChange,
+    /// As `LastChange`. If that would delete the main content, as `PreviousMain`.
+    LastChangeWithoutDeletion,
+    /// The main content before the present one, or before the deletion. The gray versions stay as they are.
+    PreviousMain,
     /// The clients that had this version get it again. The number of a removal stands for what it has removed.
     Version(u64),
     /// This version becomes the main content. If it is a gray version, the running one with its name ends.
@@ -47,10 +51,30 @@ pub enum RollbackError {
     NoEarlierVersion,
     #[error("has no version {0}")]
     NoVersion(u64),
-    #[error("has lost from its history what version {0} has replaced")]
+    #[error("has no version {0} any more: the history has dropped it to make room (config_store.history_bytes_max)")]
+    Dropped(u64),
+    #[error(
+        "has lost what version {0} has replaced: the history has dropped it to make room (config_store.history_bytes_max)"
+    )]
     Pruned(u64),
     #[error("has a history that does not show its last change; name a version")]
     LastChangeUnknown,
+}
+
+impl RollbackError {
+    /// Explains why `rows` have no version with this number.
+    pub fn missing(rows: &[HistoryRow<'_>], number: u64) -> Self {
+        match number > 0 && rows.iter().any(|row| row.number > number) {
+            true => Self::Dropped(number),
+            false => Self::NoVersion(number),
+        }
+    }
+}
+
+/// Whether a row has replaced a version that the history no longer has. `rows` are sorted newest first.
+pub fn has_dropped_versions(rows: &[HistoryRow<'_>]) -> bool {
+    rows.iter()
+        .any(|row| !row.is_creation && replaced_by(rows, row).is_err())
 }
 
 /// Returns the steps of a rollback, the main content first: a gray version that starts takes it as the base of its promotion.
@@ -96,6 +120,11 @@ fn wanted_by<'a>(target: RollbackTarget, rows: &[HistoryRow<'a>]) -> Result<Vec<
     }
     Ok(match target {
         RollbackTarget::LastChange => before_last_change(rows)?,
+        RollbackTarget::LastChangeWithoutDeletion => match before_last_change(rows)? {
+            wanted if wanted.contains(&(None, None)) => previous_main(rows)?,
+            wanted => wanted,
+        },
+        RollbackTarget::PreviousMain => previous_main(rows)?,
         RollbackTarget::Version(number) => {
             let row = content_of(rows, number)?;
             vec![(row.gray, Some(row.number))]
@@ -119,22 +148,33 @@ fn before_last_change<'a>(rows: &[HistoryRow<'a>]) -> Result<Vec<Wanted<'a>>, Ro
     let first_rows = change.iter().rev().filter(|row| seen.insert(row.gray));
     let before = |row: &HistoryRow<'a>| match row.is_creation {
         // A rollback never deletes the only content that the configuration has ever had.
-        _ if earlier.is_empty() && row.gray.is_none() => Err(RollbackError::NoEarlierVersion),
+        true if earlier.is_empty() && row.gray.is_none() => Err(RollbackError::NoEarlierVersion),
         true => Ok((row.gray, None)),
         false => Ok((row.gray, Some(replaced_by(earlier, row)?.number))),
     };
     first_rows.map(before).collect()
 }
 
+fn previous_main<'a>(rows: &[HistoryRow<'a>]) -> Result<Vec<Wanted<'a>>, RollbackError> {
+    let main = || rows.iter().filter(|row| row.gray.is_none());
+    if let Some(previous) = main().skip(1).find(|row| !row.is_removal) {
+        return Ok(vec![(None, Some(previous.number))]);
+    }
+    match main().next_back() {
+        Some(oldest) if !oldest.is_creation => Err(RollbackError::Pruned(oldest.number)),
+        _ => Err(RollbackError::NoEarlierVersion),
+    }
+}
+
 fn content_of<'a>(rows: &[HistoryRow<'a>], number: u64) -> Result<HistoryRow<'a>, RollbackError> {
     match rows.iter().find(|row| row.number == number) {
-        None => Err(RollbackError::NoVersion(number)),
+        None => Err(RollbackError::missing(rows, number)),
         Some(removal) if removal.is_removal => replaced_by(rows, removal),
         Some(row) => Ok(*row),
     }
 }
 
-/// The history drops the oldest rows first, so a row that it still has is the direct predecessor.
+/// The history drops the oldest rows of the main content or of a gray version first, so a row that it still has is the direct predecessor.
 fn replaced_by<'a>(rows: &[HistoryRow<'a>], later: &HistoryRow<'_>) -> Result<HistoryRow<'a>, RollbackError> {
     let before = rows
         .iter()

@@ -3,6 +3,7 @@
 use crate::store::{reading, resource};
 use crate::{Entry, Error, Store};
 use muster_access::Context;
+use muster_config_files::{HistoryRow, RollbackError, has_dropped_versions};
 use muster_model::{ConfigKey, NamespaceId, Resource};
 use muster_persistent::{KeyValues, StoredConfig};
 use std::collections::BTreeMap;
@@ -55,7 +56,31 @@ pub(crate) fn versions(table: &KeyValues, name: &str) -> Vec<Version> {
     by_number.values().rev().map(version).collect()
 }
 
+pub(crate) fn row_of(version: &Version) -> HistoryRow<'_> {
+    let entry = &version.entry;
+    HistoryRow {
+        number: entry.version,
+        gray: entry.gray.as_ref().map(|gray| &*gray.name),
+        is_creation: version.operation == Operation::Created,
+        is_removal: version.operation == Operation::Removed,
+        is_current: version.is_current,
+        write: (entry.revision, entry.modified_ms),
+    }
+}
+
 impl Store {
+    /// Whether the history of a configuration shows that it has dropped older versions.
+    pub fn has_dropped_versions(history: &[Version]) -> bool {
+        has_dropped_versions(&Vec::from_iter(history.iter().map(row_of)))
+    }
+
+    /// The most bytes that an import or a restore can replace now, so that the history keeps all of them.
+    pub fn history_room(&self) -> u64 {
+        self.persistent()
+            .table()
+            .history_room(self.limits().history_bytes_max as u64)
+    }
+
     /// Whether writes keep a history. They do from feature level 3 on.
     pub fn keeps_history(&self) -> bool {
         self.persistent().keeps_config_history()
@@ -69,7 +94,7 @@ impl Store {
             return Ok(());
         };
         let bytes = bytes.saturating_add(options.history_bytes_used);
-        if bytes <= self.limits().history_bytes_max as u64 {
+        if bytes <= self.history_room() {
             return Ok(());
         }
         Err(Error::Invalid(format!(
@@ -93,9 +118,12 @@ impl Store {
     /// [`Error::Denied`], [`Error::NotFound`].
     pub fn version(&self, context: &Context, key: &ConfigKey, number: u64) -> Result<Version, Error> {
         self.check_read(context, resource(key))?;
-        let mut all = versions(&self.persistent().table(), &key.to_string()).into_iter();
-        all.find(|version| version.entry.version == number)
-            .ok_or_else(|| Error::NotFound(format!("configuration {key} has no version {number}")))
+        let history = versions(&self.persistent().table(), &key.to_string());
+        if let Some(found) = history.iter().find(|version| version.entry.version == number) {
+            return Ok(found.clone());
+        }
+        let reason = RollbackError::missing(&Vec::from_iter(history.iter().map(row_of)), number);
+        Err(Error::NotFound(format!("configuration {key} {reason}")))
     }
 
     /// Returns the removed configurations of a namespace that can be restored, each with its removal.

@@ -5,7 +5,7 @@ use crate::writes::Change;
 use crate::{Entry, Error, Expect, Gray, Store};
 use muster_access::Context;
 use muster_model::{ConfigDraft, ConfigKey};
-use muster_persistent::KeyValues;
+use muster_persistent::{ConfigExpect, KeyValues};
 use muster_runtime::long_work;
 use std::collections::HashMap;
 
@@ -27,7 +27,7 @@ pub enum Effect {
     Unchanged,
     /// The policy is [`Policy::Skip`], or a later item has the same key.
     Skip,
-    /// The policy is [`Policy::Abort`].
+    /// The policy is [`Policy::Abort`], or the configuration has changed since the caller's plan.
     Conflict,
     /// The rule that the item breaks.
     Invalid(String),
@@ -38,6 +38,8 @@ pub enum Effect {
 pub struct Step {
     pub key: ConfigKey,
     pub effect: Effect,
+    /// That of the stored configuration, or 0 if there is none.
+    pub revision: u64,
     /// The stored configuration, if there is one and the caller may read it.
     pub before: Option<Entry>,
     /// The gray versions whose clients do not get the item, unless the options end them. Empty if the caller may not read them.
@@ -59,6 +61,28 @@ impl Plan {
     pub fn is_refused(&self) -> bool {
         let refuses = |step: &Step| matches!(step.effect, Effect::Conflict | Effect::Invalid(_));
         self.steps.iter().any(refuses)
+    }
+}
+
+/// Makes a conflict of each write whose configuration has changed already, and gives the others a condition against later changes.
+fn expect_revisions(plan: &mut Plan, changes: &mut [Change<'_>], revisions: &[Option<u64>]) {
+    let mut expected = HashMap::new();
+    for (step, revision) in plan.steps.iter_mut().zip(revisions) {
+        // An unchanged item is no conflict, so that a request can be repeated.
+        let (Effect::Create | Effect::Update, Some(revision)) = (&step.effect, *revision) else {
+            continue;
+        };
+        if revision != step.revision {
+            step.effect = Effect::Conflict;
+        }
+        expected.insert(&step.key, revision);
+    }
+    for change in changes {
+        match expected.get(change.key) {
+            None => {}
+            Some(0) => change.stored.expect = Some(ConfigExpect::Absent(true)),
+            Some(revision) => change.stored.expect = Some(ConfigExpect::Revision(*revision)),
+        }
     }
 }
 
@@ -88,7 +112,23 @@ impl Store {
         items: &[(ConfigKey, ConfigDraft)],
         policy: Policy,
     ) -> Result<Plan, Error> {
-        let (plan, changes) = self.prepare(context, items, policy).await?;
+        self.import_if(context, items, policy, &[]).await
+    }
+
+    /// As [`Store::import`], with the [`Step::revision`] that an earlier plan has shown for each item, if any. An item that would replace
+    /// another version is a conflict.
+    ///
+    /// # Errors
+    /// Those of [`Store::import`].
+    pub async fn import_if(
+        &self,
+        context: &Context,
+        items: &[(ConfigKey, ConfigDraft)],
+        policy: Policy,
+        revisions: &[Option<u64>],
+    ) -> Result<Plan, Error> {
+        let (mut plan, mut changes) = self.prepare(context, items, policy).await?;
+        expect_revisions(&mut plan, &mut changes, revisions);
         if !plan.is_refused() {
             self.check_history_room(plan.history_bytes)?;
             let author = items.first().and_then(|(_, draft)| draft.author.as_deref());
@@ -174,12 +214,14 @@ impl Store {
                 let expect = Expect::Revision(held.revision);
                 changes.push(Change::new("import configuration", key, Some(draft), expect));
             }
+            let revision = held.as_ref().map_or(0, |held| held.revision);
             let before = held.filter(|_| visible.shows(resource(key)));
             let before = before.map(|held| Entry::new(&key.to_string(), held));
             let key = key.clone();
             steps.push(Step {
                 key,
                 effect,
+                revision,
                 before,
                 overridden_by,
                 replaces_cipher_text,

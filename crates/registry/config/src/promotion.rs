@@ -25,6 +25,11 @@ pub struct Promotion {
 }
 
 impl Promotion {
+    /// 0 if there is no main content.
+    pub fn main_revision(&self) -> u64 {
+        self.main.as_ref().map_or(0, |main| main.revision)
+    }
+
     /// Whether the result has changes that the gray version lacks.
     pub fn is_merged(&self) -> bool {
         self.draft != self.gray.draft()
@@ -171,8 +176,28 @@ impl Store {
     /// # Errors
     /// [`Error`], including [`Error::NotFound`] and [`Error::NotMerged`].
     pub async fn promote(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Publication, Error> {
+        self.promote_if(context, key, name, None, None).await
+    }
+
+    /// As [`Store::promote`], if the gray version and the main content have the revisions that are given.
+    ///
+    /// # Errors
+    /// Also [`Error::Changed`].
+    pub async fn promote_if(
+        &self,
+        context: &Context,
+        key: &ConfigKey,
+        name: &str,
+        gray_revision: Option<u64>,
+        main_revision: Option<u64>,
+    ) -> Result<Publication, Error> {
         self.gray_to_change(context, key, name).await?;
         let promotion = long_work(|| self.plan_promotion(key, name))?;
+        let has_gray_changed = gray_revision.is_some_and(|expected| expected != promotion.gray.revision);
+        let has_main_changed = main_revision.is_some_and(|expected| expected != promotion.main_revision());
+        if has_gray_changed || has_main_changed {
+            return Err(Error::Changed);
+        }
         self.promote_as(context, key, &promotion).await
     }
 

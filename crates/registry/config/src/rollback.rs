@@ -1,12 +1,12 @@
 //! Goes back to earlier versions. A content that only some clients had returns only to these clients, unless the caller says otherwise.
 
-use crate::history::versions;
+use crate::history::{row_of, versions};
 use crate::promotion::base_record;
 use crate::store::resource;
 use crate::writes::Change;
-use crate::{Cause, Entry, Error, Expect, Operation, Publication, Store, Version, gray};
+use crate::{Cause, Entry, Error, Expect, Publication, Store, Version, gray};
 use muster_access::Context;
-use muster_config_files::{HistoryRow, RollbackStep, RollbackTarget, plan_rollback};
+use muster_config_files::{RollbackStep, RollbackTarget, plan_rollback};
 use muster_consensus::Level;
 use muster_model::ConfigKey;
 
@@ -35,18 +35,6 @@ impl Rollback {
     /// Returns the step that changes the main content.
     pub fn main(&self) -> Option<&RollbackChange> {
         self.steps.iter().find(|step| !step.is_gray)
-    }
-}
-
-fn row_of(version: &Version) -> HistoryRow<'_> {
-    let entry = &version.entry;
-    HistoryRow {
-        number: entry.version,
-        gray: entry.gray.as_ref().map(|gray| &*gray.name),
-        is_creation: version.operation == Operation::Created,
-        is_removal: version.operation == Operation::Removed,
-        is_current: version.is_current,
-        write: (entry.revision, entry.modified_ms),
     }
 }
 

@@ -116,6 +116,12 @@ impl Store {
         }
     }
 
+    /// The id of the cluster. Each cluster has one from feature level 5 on.
+    pub fn cluster_id(&self) -> Option<String> {
+        let table = self.persistent().table();
+        String::from_utf8(table.get(muster_persistent::CLUSTER_ID_KEY)?.value.to_vec()).ok()
+    }
+
     pub(crate) fn site(&self) -> Option<&str> {
         self.site.as_deref()
     }

@@ -510,3 +510,49 @@ fn a_rollback_at_a_server_without_its_route_writes_the_same_steps() {
         ],
     );
 }
+
+#[test]
+fn a_rollback_ends_no_gray_version_that_it_is_to_keep_and_deletes_only_on_request() {
+    expect(
+        &Process::start(&[]),
+        &[
+            ("config set a --content good", true, ""),
+            ("config set a --content bad", true, ""),
+            ("config set a --content canary --client-tag t", true, ""),
+            ("config rollback a --wait --keep-gray", true, "keep version 3"),
+            ("config get a", true, "good"),
+            ("config status a", true, "tag_t"),
+            ("config delete a", true, ""),
+            ("config set a --content again", true, ""),
+            ("config rollback a", true, "-again\n+good"),
+            ("config get a", true, "good"),
+            ("config delete a", true, ""),
+            ("config set a --content again", true, ""),
+            ("config rollback a --delete", true, "get nothing"),
+            ("config get a", false, "there is no configuration"),
+        ],
+    );
+}
+
+#[test]
+fn a_promotion_shows_its_result_first_and_takes_only_the_version_that_was_shown() {
+    expect(
+        &Process::start(&[]),
+        &[
+            ("config set a --content pool=10\nwait=1", true, ""),
+            ("config set a --content pool=10\nwait=2 --percent 10", true, ""),
+            ("config set a --content pool=99\nwait=1", true, ""),
+            (
+                "config promote a --dry-run",
+                true,
+                " pool=99\n-wait=1\n+wait=2\ndry run: nothing is published; --if-version 2",
+            ),
+            ("config set a --content pool=0\nwait=2 --percent 10", true, ""),
+            ("config promote a --if-version 2 --force", false, "has version 4, not 2"),
+            ("config promote a --dry-run", false, "conflicting changes"),
+            ("config promote a --dry-run --force", true, "+pool=0"),
+            ("config get a", true, "pool=99\nwait=1"),
+            ("config promote a --if-version 4 --force", true, "+pool=0"),
+        ],
+    );
+}

@@ -3,6 +3,7 @@
 mod access;
 mod backups;
 mod commands;
+mod config_exports;
 mod config_files;
 mod configs;
 mod daily;

@@ -109,6 +109,15 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .fails_with(&[404, 409, 504]),
         )
         .route(
+            Endpoint::get("/v3/admin/muster/config/gray/promotion", READ, writes::promotion)
+                .named(
+                    "admin_config_promotion",
+                    "Shows what promoting a gray version would publish",
+                )
+                .budgeted(Work::Edit)
+                .fails_with(&[404]),
+        )
+        .route(
             Endpoint::post("/v3/admin/muster/config/gray/promote", WRITE, writes::promote)
                 .named(
                     "admin_config_promote",

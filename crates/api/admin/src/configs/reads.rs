@@ -102,6 +102,8 @@ pub(crate) async fn limits(State(admin): State<Arc<Admin>>) -> Result<Json<Confi
     let (own, mut limits) = (admin.configs.limits(), ConfigLimits::default());
     limits.content_bytes_max = own.content_bytes_max as u64;
     limits.history_bytes_max = own.history_bytes_max as u64;
+    limits.history_room = Some(admin.configs.history_room());
+    limits.cluster = admin.configs.cluster_id();
     Ok(Json(limits))
 }
 

@@ -7,8 +7,8 @@ use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
 use muster_admin_model::configs::{
-    BATCH_MAX, ConfigChanged, ConfigItem, ConfigPublication, ConfigValue, ImportEffect, ImportPolicy, ImportReport,
-    ImportStep,
+    BATCH_MAX, ConfigChanged, ConfigPublication, ConfigValue, ImportEffect, ImportPolicy, ImportReport, ImportStep,
+    PromotionPlan,
 };
 use muster_config::{
     Effect, Expect, Gray, Policy, Publication, ROLLOUT, RollbackTarget, Rule, Step, Store, WriteOptions,
@@ -173,6 +173,8 @@ pub(crate) struct Undo {
     to_all: bool,
     /// write only if this is the highest number in the history
     newest: Option<u64>,
+    /// delete the main content if the last change has created it; otherwise the content before its deletion comes back
+    delete: bool,
 }
 
 pub(crate) async fn undo(
@@ -186,7 +188,8 @@ pub(crate) async fn undo(
     let store = note.store(&admin, consent)?;
     store.check_write(&caller, &key)?;
     let target = match (undo.version, undo.to_all) {
-        (None, false) => RollbackTarget::LastChange,
+        (None, false) if undo.delete => RollbackTarget::LastChange,
+        (None, false) => RollbackTarget::LastChangeWithoutDeletion,
         (None, true) => return Err(Refusal::Required("version").into()),
         (Some(number), false) => RollbackTarget::Version(number),
         (Some(number), true) => RollbackTarget::VersionToAll(number),
@@ -221,10 +224,30 @@ pub(crate) struct GrayParams {
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
-#[serde(default)]
-pub(crate) struct Force {
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Promote {
     /// if it cannot be merged, replace the main content by the gray version as it is
     force: bool,
+    /// write only if the gray version has this revision
+    gray_revision: Option<u64>,
+    /// write only if the main content has this revision; 0 if there must be none
+    main_revision: Option<u64>,
+}
+
+pub(crate) async fn promotion(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Key(key): Key,
+    Params(named): Params<GrayParams>,
+) -> Result<Json<PromotionPlan>, Failure> {
+    let promotion = admin.configs.promotion(&caller, &key, &named.gray_name)?;
+    let mut plan = PromotionPlan::default();
+    plan.merged = promotion.is_merged();
+    plan.gray_revision = promotion.gray.revision;
+    plan.main_revision = promotion.main_revision();
+    plan.obstacle = promotion.obstacle.map(|obstacle| obstacle.to_string());
+    plan.content = promotion.draft.content;
+    Ok(Json(plan))
 }
 
 pub(crate) async fn promote(
@@ -232,16 +255,26 @@ pub(crate) async fn promote(
     caller: Caller,
     Key(key): Key,
     Params(named): Params<GrayParams>,
-    Params(Force { force }): Params<Force>,
+    Params(promote): Params<Promote>,
     Params(note): Params<Note>,
     Params(consent): Params<Consent>,
 ) -> PublishResponse {
     let options = WriteOptions {
-        forces_promotion: force,
+        forces_promotion: promote.force,
         ..consent.into()
     };
     let store = note.store(&admin, options)?;
-    published(store.promote(&caller, &key, &named.gray_name).await?)
+    published(
+        store
+            .promote_if(
+                &caller,
+                &key,
+                &named.gray_name,
+                promote.gray_revision,
+                promote.main_revision,
+            )
+            .await?,
+    )
 }
 
 pub(crate) async fn end_gray(
@@ -260,10 +293,22 @@ pub(crate) async fn end_gray(
 pub(crate) struct Import {
     /// for configurations that exist and differ
     policy: ImportPolicy,
-    /// only return the plan
+    /// only return the plan; an item of the real import can name its revision from the plan in the field revision
     dry_run: bool,
     /// refuse to replace more than the history keeps; the value is the sum of history_bytes of the earlier requests of this import
     history_bytes_used: Option<u64>,
+}
+
+/// A `ConfigItem` with its condition.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ImportItem {
+    namespace: String,
+    group: String,
+    id: String,
+    value: ConfigValue,
+    /// From the `revisions` of a dry run.
+    revision: Option<u64>,
 }
 
 pub(crate) async fn import(
@@ -276,11 +321,12 @@ pub(crate) async fn import(
 ) -> Result<Json<ImportReport>, Failure> {
     admin.naming.check_write(&caller, Resource::AnyConfig(None))?;
     let shape = r#"[{"namespace": "public", "group": "G", "id": "a.yml", "value": {"content": "a: 1"}}]"#;
-    let items: Vec<ConfigItem> = parse_body(&body, shape)?;
+    let items: Vec<ImportItem> = parse_body(&body, shape)?;
     if items.len() > BATCH_MAX {
         return Err(Refusal::Text(format!("one request imports at most {BATCH_MAX} configurations")).into());
     }
-    let parse = |it: ConfigItem| Ok((parse_key(&it.namespace, &it.group, &it.id)?, it.value.into()));
+    let revisions: Vec<_> = items.iter().map(|item| item.revision).collect();
+    let parse = |it: ImportItem| Ok((parse_key(&it.namespace, &it.group, &it.id)?, it.value.into()));
     let items = items.into_iter().map(parse).collect::<Result<Vec<_>, Refusal>>()?;
     let policy = match import.policy {
         ImportPolicy::Abort => Policy::Abort,
@@ -296,7 +342,7 @@ pub(crate) async fn import(
     let store = note.store(&admin, options)?;
     let plan = match import.dry_run {
         true => store.plan(&caller, &items, policy).await?,
-        false => store.import(&caller, &items, policy).await?,
+        false => store.import_if(&caller, &items, policy, &revisions).await?,
     };
     let mut report = ImportReport::default();
     report.history_bytes = plan.history_bytes;
@@ -305,6 +351,7 @@ pub(crate) async fn import(
             let grays = step.overridden_by.iter().map(release_of).collect();
             report.grays.insert(step.key.to_string(), grays);
         }
+        report.revisions.insert(step.key.to_string(), step.revision);
         report.steps.push(step_of(step));
     }
     Ok(Json(report))

@@ -118,6 +118,12 @@ impl Question {
         )
     }
 
+    /// Whether it undoes the creation of the main content.
+    fn deletes(&self) -> bool {
+        let main_step = self.rollback.as_ref().and_then(Rollback::main);
+        main_step.is_some_and(|step| step.to.is_none())
+    }
+
     fn rule(&self) -> Option<&Rule> {
         self.gray.as_ref()?.gray.as_ref().map(|gray| &gray.rule)
     }
@@ -183,6 +189,12 @@ impl Question {
                 texts.roll_back(),
                 texts.roll_back_is(),
             ),
+            Action::Undo if self.deletes() => (
+                "undo",
+                texts.delete_title(id),
+                texts.delete(),
+                texts.delete_configs_is(),
+            ),
             Action::Undo => ("undo", texts.undo_title(id), texts.roll_back(), texts.undo_is()),
             Action::Promote => (
                 "promote",
@@ -225,8 +237,8 @@ impl Question {
             (self.effects.render(texts, &self.key, &self.options))
             (self.options.note_field(texts))
         };
-        let confirm =
-            html! { button.main name="seen" value=(self.digest()) autofocus[params.act != Action::Rule] { (word) } };
+        let has_focus = params.act != Action::Rule && !self.deletes();
+        let confirm = html! { button.main .bad[self.deletes()] name="seen" value=(self.digest()) autofocus[has_focus] { (word) } };
         page(question(
             &frame,
             "config-act",

@@ -16,7 +16,7 @@ use crate::service::key::namespace;
 use hyper::StatusCode;
 use maud::{Markup, html};
 use muster_config::{Entry, Expect, Gray, Rule};
-use muster_config_files::{SyntaxError, check_syntax, format_of};
+use muster_config_files::{PastedMask, SyntaxError, check_masks, check_syntax, format_of};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
@@ -66,6 +66,8 @@ struct Review {
     edited: Option<Entry>,
     expect: Expect,
     mistake: Option<SyntaxError>,
+    /// Unlike a syntax error, it cannot be published anyway.
+    pasted_mask: Option<PastedMask>,
     effects: SideEffects,
 }
 
@@ -157,7 +159,10 @@ impl EditorForm {
             call.configs.check_draft(&call.context, &key, &draft)?;
         }
         let mistake = long_work(|| check_syntax(format, &draft.content)).err();
+        let old = base.as_ref().map_or("", |base| base.content.as_str());
+        let pasted_mask = long_work(|| check_masks(old, &draft.content)).err();
         Ok(Review {
+            pasted_mask,
             effects: SideEffects::of(call, &key, gray.as_ref(), &draft)?,
             key,
             draft,
@@ -392,6 +397,16 @@ pub(crate) async fn send(
     };
     let (review, (status, note)) = match (typed.review(&call, &names), &typed.seen) {
         (Err(failure), _) => (None, failed(&failure)),
+        (
+            Ok(Review {
+                pasted_mask: Some(mask),
+                ..
+            }),
+            _,
+        ) => {
+            let note = html! { p.note.ill role="alert" { (texts.pasted_mask(mask.line)) } };
+            (None, (StatusCode::BAD_REQUEST, note))
+        }
         (Ok(review), None) => (Some(review), (StatusCode::OK, html! {})),
         (Ok(review), Some(seen)) if *seen != review.digest() => (
             Some(review),

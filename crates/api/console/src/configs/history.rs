@@ -4,7 +4,7 @@ use super::parts::{audience, author, key_fields, link_to, nothing};
 use crate::html::Texts;
 use crate::html::format::{age, or_dash};
 use maud::{Markup, html};
-use muster_config::{Cause, Operation, Version};
+use muster_config::{Cause, Operation, Store, Version};
 use muster_model::ConfigKey;
 
 /// The table of all versions, in which two can be chosen for a comparison.
@@ -79,6 +79,7 @@ pub(super) fn table(texts: Texts, key: &ConfigKey, versions: &[Version], may_wri
                 } }
                 tbody #rows { @for (place, version) in versions.iter().enumerate() { (row(place, version)) } }
             }
+            @if Store::has_dropped_versions(versions) { p.centre.dim { (texts.versions_dropped()) } }
             @if versions.len() > 1 { div.foot { button.small { (texts.compare_verb()) } } }
         }
     }

@@ -17,8 +17,10 @@ use bytes::Bytes;
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use maud::{Markup, html};
-use muster_config::{Effect, Plan, Policy, Step};
-use muster_config_files::{Bundle, Dialect, Item, Limits, Namespace, Skipped, ZipFormat, read_as, write_zip};
+use muster_config::{Effect, Error, Plan, Policy, Step};
+use muster_config_files::{
+    Bundle, Dialect, Item, Limits, Namespace, Skipped, ZipFormat, check_masks, read_as, write_zip,
+};
 use muster_http::budget::Work;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::extract::Params;
@@ -200,9 +202,10 @@ impl TransferParams {
         } else {
             Policy::Skip
         };
-        let plan = store.plan(context, &batch.items, policy).await?;
+        let mut plan = store.plan(context, &batch.items, policy).await?;
+        long_work(|| refuse_masks(frame(call).texts(), &batch, &mut plan));
         let digest = long_work(|| digest(&batch, &plan, self.overwrite));
-        let exceeds_history = plan.history_bytes > store.limits().history_bytes_max as u64;
+        let exceeds_history = plan.history_bytes > store.history_room();
         let lacks_consent = exceeds_history && !self.options.exceed_history;
         if self.seen.as_ref() != Some(&digest) || plan.is_refused() || lacks_consent {
             let status = if self.seen.is_some() {
@@ -222,12 +225,12 @@ impl TransferParams {
                 .create_namespace(context, &id, NamespaceInfo { name, description })
                 .await?;
         }
-        let done = store.import(context, &batch.items, policy).await?;
-        let written: Vec<_> = done
-            .steps
-            .iter()
-            .filter(|step| writes(step) && !done.is_refused())
-            .collect();
+        let shown: Vec<_> = plan.steps.iter().map(|step| Some(step.revision)).collect();
+        let done = store.import_if(context, &batch.items, policy, &shown).await?;
+        if done.is_refused() {
+            return Err(Error::Changed.into());
+        }
+        let written: Vec<_> = done.steps.iter().filter(|step| writes(step)).collect();
         let into = written
             .first()
             .map_or(self.namespace(call)?, |step| step.key.namespace.clone());
@@ -338,6 +341,18 @@ impl TransferParams {
                 @else if source == Source::File { small.no-script { (texts.file_again()) } button.main name="seen" value=(digest) { (texts.import()) } }
                 @else { button.main name="seen" value=(digest) { (texts.clone_verb()) } }
             }
+        }
+    }
+}
+
+/// Makes each update invalid that would replace a secret by its mask.
+fn refuse_masks(texts: Texts, batch: &Batch, plan: &mut Plan) {
+    for (step, (_, draft)) in plan.steps.iter_mut().zip(&batch.items) {
+        let old = step.before.as_ref().map_or("", |before| before.content.as_str());
+        if step.effect == Effect::Update
+            && let Err(mask) = check_masks(old, &draft.content)
+        {
+            step.effect = Effect::Invalid(texts.pasted_mask(mask.line));
         }
     }
 }

@@ -97,13 +97,8 @@ pub enum ConfigCommand {
     Promote {
         #[command(flatten)]
         version: GrayVersion,
-        /// If they cannot be merged, replace the main content by the gray version as it is
-        #[arg(long)]
-        force: bool,
         #[command(flatten)]
-        masking: MaskArgs,
-        #[command(flatten)]
-        writing: WriteArgs,
+        arguments: PromoteArgs,
     },
     /// End a rollout or another gray version, so that its clients get the main content again
     End {
@@ -126,6 +121,12 @@ pub enum ConfigCommand {
         /// Import a folder although its files have syntax errors
         #[arg(long)]
         no_check: bool,
+        /// Import contents that have ****** in place of a secret
+        #[arg(long)]
+        allow_mask: bool,
+        /// With --policy overwrite: go back to an exported folder, and so also undo what has changed in the cluster since the export
+        #[arg(long)]
+        revert: bool,
         #[command(flatten)]
         options: ImportArgs,
     },
@@ -138,7 +139,7 @@ pub enum ConfigCommand {
         /// Export all namespaces into the folder
         #[arg(long, short = 'A')]
         all_namespaces: bool,
-        /// Also replace or remove files whose content the cluster does not have in its history
+        /// Also replace or remove edited files whose content the cluster does not have in its history
         #[arg(long)]
         overwrite: bool,
     },
@@ -214,6 +215,9 @@ pub struct PublishArgs {
     /// Publish although the content has a syntax error
     #[arg(long)]
     pub(super) no_check: bool,
+    /// Publish although the content has ****** in place of a secret
+    #[arg(long)]
+    pub(super) allow_mask: bool,
     /// Only check the content and show the difference
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -231,12 +235,32 @@ pub struct PublishArgs {
 }
 
 #[derive(Clone, Debug, Args)]
+pub struct PromoteArgs {
+    /// If they cannot be merged, replace the main content by the gray version as it is
+    #[arg(long)]
+    pub(super) force: bool,
+    /// Fail unless the gray version has this number
+    #[arg(long, value_name = "NUMBER")]
+    pub(super) if_version: Option<u64>,
+    /// Only show what the main content would become
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    #[command(flatten)]
+    pub(super) masking: MaskArgs,
+    #[command(flatten)]
+    pub(super) writing: WriteArgs,
+}
+
+#[derive(Clone, Debug, Args)]
 pub struct RollbackArgs {
     /// The number of the version. A gray version comes back with its rule [default: undo the last change]
     pub(super) version: Option<u64>,
     /// Make the version the main content, although only the clients of a gray version had it
     #[arg(long, requires = "version")]
     pub(super) to_all: bool,
+    /// If the last change has created the configuration again, delete it [default: publish the content that it had before its deletion]
+    #[arg(long, conflicts_with_all = ["version", "keep_gray"])]
+    pub(super) delete: bool,
     /// Only show who would get what
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -277,7 +301,7 @@ impl NoteArgs {
 }
 
 #[derive(Clone, Debug, Args)]
-pub struct WriteArgs {
+pub(crate) struct WriteArgs {
     #[command(flatten)]
     note: NoteArgs,
     /// Also end the gray versions whose clients would not get it
@@ -365,8 +389,8 @@ pub struct WaitArgs {
     /// How long to wait, in seconds
     #[arg(long, default_value_t = 60, requires = "wait")]
     pub(super) timeout: u32,
-    /// Do not fail because clients keep a gray version
-    #[arg(long, requires = "wait")]
+    /// Let --wait succeed although clients keep a gray version. `rollback` then undoes the last change of the main content only
+    #[arg(long)]
     pub(super) keep_gray: bool,
 }
 
@@ -413,7 +437,7 @@ pub struct ImportArgs {
     pub(super) writing: WriteArgs,
 }
 
-#[derive(Clone, Copy, Debug, Default, ValueEnum)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, ValueEnum)]
 pub(super) enum Policy {
     /// Write nothing at all
     #[default]

@@ -26,6 +26,9 @@ pub(super) struct Outcome {
     /// Who gets what after a rollback.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     plan: Vec<String>,
+    /// The number for `--if-version`, after the dry run of a promotion.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gray_version: Option<u64>,
     /// The gray versions whose clients do not get it.
     overridden_by: Vec<GrayRelease>,
     /// Only after a wait.
@@ -48,6 +51,7 @@ impl Outcome {
             sentence,
             diff,
             plan: Vec::new(),
+            gray_version: None,
             overridden_by: Vec::new(),
             delivery: None,
             version: None,
@@ -70,6 +74,11 @@ impl Outcome {
 
     pub(super) fn with_plan(self, plan: Vec<String>) -> Self {
         Self { plan, ..self }
+    }
+
+    pub(super) fn with_gray_version(mut self, number: u64) -> Self {
+        self.gray_version = Some(number);
+        self
     }
 
     pub(super) fn about(mut self, gray: Option<&str>, md5: String) -> Self {

@@ -1,15 +1,17 @@
 //! The commands that widen, promote and end a gray version.
 
-use super::command::{MaskArgs, NoteArgs, WaitArgs};
+use super::command::{MaskArgs, NoteArgs, PromoteArgs, WaitArgs};
 use super::delivery::{Outcome, finish};
 use super::target::{Target, check_options, content_of, name_of, show_diff};
 use crate::Format;
 use crate::old_server::refuse_old_server;
 use crate::output::Output;
-use anyhow::{anyhow, bail};
+use anyhow::{bail, ensure};
+use muster_sdk::Error;
 use muster_sdk::configs::{ConfigOperation, ConfigVersion};
-use muster_sdk::{ConfigWriteOptions, Error};
 use serde_json::json;
+
+const FORCE_ADVICE: &str = "--force replaces the main content by the gray version as it is";
 
 pub(super) async fn rollout(
     target: &Target<'_>,
@@ -29,14 +31,26 @@ pub(super) async fn rollout(
 pub(super) async fn promote(
     target: &Target<'_>,
     name: Option<String>,
-    options: &ConfigWriteOptions,
-    masking: MaskArgs,
-    waiting: WaitArgs,
+    arguments: &PromoteArgs,
+    mut waiting: WaitArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let Target { key, client } = target;
     let (gray, main) = choose(target, name).await?;
-    let name = name_of(&gray);
+    let (name, masking) = (name_of(&gray), arguments.masking);
+    if let Some(expected) = arguments.if_version.filter(|expected| *expected != gray.version) {
+        bail!(
+            "the gray version {name} of {key} has version {}, not {expected}",
+            gray.version
+        );
+    }
+    if arguments.dry_run {
+        waiting.wait = false;
+        let outcome = preview(target, &gray, main.as_ref(), arguments, output).await?;
+        return finish(target, outcome, waiting, output).await;
+    }
+    let mut options = arguments.writing.options();
+    options.force = arguments.force;
     if !options.force && may_have_changed(target, name, main.as_ref()).await? {
         refuse_old_server(
             client,
@@ -44,15 +58,18 @@ pub(super) async fn promote(
         )
         .await?;
     }
-    check_options(client, options).await?;
-    let promoted = match client.config_writer(options).promote(key, name).await {
+    check_options(client, &options).await?;
+    let main_revision = main.as_ref().map_or(0, |main| main.revision);
+    let promoted = match client
+        .config_writer(&options)
+        .promote_if(key, name, gray.revision, main_revision)
+        .await
+    {
         Err(Error::Refused {
             status: 409, message, ..
         }) if message.contains("nothing is promoted") => {
             show_conflict(target, &gray, content_of(main.as_ref()), masking, output).await?;
-            return Err(anyhow!(
-                "{message}; --force replaces the main content by the gray version as it is"
-            ));
+            bail!("{message}; {FORCE_ADVICE}");
         }
         promoted => promoted.map_err(|error| target.refused(error))?,
     };
@@ -63,6 +80,34 @@ pub(super) async fn promote(
         false => format!("the gray version {name} is the main content of {key}"),
     };
     finish(target, Outcome::of(promoted, None, sentence, diff), waiting, output).await
+}
+
+/// Shows what a promotion would publish. Fails if the merge would.
+async fn preview(
+    target: &Target<'_>,
+    gray: &ConfigVersion,
+    main: Option<&ConfigVersion>,
+    arguments: &PromoteArgs,
+    output: &mut Output,
+) -> anyhow::Result<Outcome> {
+    let plan = match target.client.promotion_plan(&target.key, name_of(gray)).await {
+        Err(error @ Error::Refused { status: 404 | 501, .. }) => {
+            bail!("{error}; --dry-run needs a server of version 0.5.0 or later")
+        }
+        plan => plan?,
+    };
+    let is_current = plan.gray_revision == gray.revision && plan.main_revision == main.map_or(0, |main| main.revision);
+    ensure!(is_current, "somebody else has just changed {}", target.key);
+    if let Some(obstacle) = plan.obstacle.filter(|_| !arguments.force) {
+        show_conflict(target, gray, content_of(main), arguments.masking, output).await?;
+        bail!("nothing would be promoted, because {obstacle}; {FORCE_ADVICE}");
+    }
+    let diff = show_diff(content_of(main), &plan.content, arguments.masking, output)?;
+    let sentence = format!(
+        "dry run: nothing is published; --if-version {} promotes only this gray version",
+        gray.version
+    );
+    Ok(Outcome::new(false, sentence, diff).with_gray_version(gray.version))
 }
 
 /// Whether the main content may have changed since the gray version began.

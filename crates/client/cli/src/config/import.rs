@@ -2,25 +2,27 @@
 
 use super::command::{ImportArgs, Policy};
 use super::delivery::note_grays;
+use super::import_plan::{Plan, Safeguards, is_refused};
 use super::target::{check_options, content_of, show_diff};
 use crate::Format;
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
-use muster_config_files::{Bundle, Namespace, check_syntax};
+use muster_config_files::{Bundle, CONTENT_BYTES_MAX, Item, Namespace, check_syntax};
 use muster_model::{ConfigKey, NamespaceId};
-use muster_sdk::configs::{BATCH_MAX, ConfigItem, GrayRelease, ImportEffect, ImportPolicy, ImportReport, ImportStep};
-use muster_sdk::{Client, ConfigWriter};
+use muster_sdk::Client;
+use muster_sdk::configs::{GrayRelease, ImportEffect, ImportPolicy, ImportReport, ImportStep};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-
-/// A request ends when its contents have reached this size.
-pub(crate) const BATCH_BYTES: usize = 2 << 20;
 
 /// Checks the syntax of the contents that were read from `source`.
 pub(super) fn check(bundle: &Bundle, source: &Path, no_check: bool) -> anyhow::Result<()> {
     let mut is_valid = true;
     for item in bundle.items.iter().filter(|_| !no_check) {
+        // The plan refuses it, and the check would need many times its size.
+        if item.draft.content.len() > CONTENT_BYTES_MAX {
+            continue;
+        }
         let format = item.draft.format.as_deref().unwrap_or_default();
         if let Err(error) = check_syntax(format, &item.draft.content) {
             note(format!("{}/{} is not valid {format}: {error}", item.group, item.id));
@@ -35,10 +37,9 @@ pub(super) fn check(bundle: &Bundle, source: &Path, no_check: bool) -> anyhow::R
     Ok(())
 }
 
-/// Imports a bundle. If the user has `named` a namespace, an import that would replace configurations in others is refused.
 pub(super) async fn run(
     bundle: Bundle,
-    named: Option<&NamespaceId>,
+    safeguards: Safeguards,
     options: ImportArgs,
     client: &Client,
     output: &mut Output,
@@ -55,42 +56,42 @@ pub(super) async fn run(
         Policy::Skip => ImportPolicy::Skip,
         Policy::Overwrite => ImportPolicy::Overwrite,
     };
-    let items = bundle
-        .items
-        .into_iter()
-        .map(|it| ConfigItem::new(&it.key(&NamespaceId::public()), it.draft.into()));
-    let items: Vec<_> = items.collect();
+    let items = bundle.items;
     let namespaces = lacking(bundle.namespaces, client).await?;
     let mut writing = options.writing.options();
     writing.exceed_history = options.exceed_history;
     let writer = client.config_writer(&writing);
     check_options(client, &writing).await?;
-    let ImportReport {
-        mut steps,
-        grays,
-        history_bytes,
-        ..
-    } = send(&items, policy, true, &writer).await?;
-    let fits = check_history(history_bytes, options.exceed_history, client).await;
-    let ends_grays = options.writing.end_gray && !grays.is_empty();
-    let replaces = |it: &ImportStep| it.effect == ImportEffect::Update || ends_grays && grays.contains_key(&it.key);
-    let replaced = items.iter().zip(&steps).filter(|(_, step)| replaces(step));
-    let namespaces_replaced = replaced.map(|(item, _)| &*item.namespace);
-    let elsewhere: BTreeSet<_> = namespaces_replaced
-        .filter(|it| named.is_some_and(|named| *it != named.as_str()))
-        .collect();
-    let is_written = !options.dry_run && fits.is_ok() && elsewhere.is_empty() && !steps.iter().any(is_refused);
+    let mut plan = Plan::new(&items, policy, &safeguards, &writer, client).await?;
+    let fits = check_history(plan.report.history_bytes, options.exceed_history, client).await;
+    let ends_grays = options.writing.end_gray && !plan.report.grays.is_empty();
+    let elsewhere = match &safeguards.only_namespace {
+        Some(named) => replaced_outside(named, &items, &plan.report, ends_grays),
+        None => BTreeSet::new(),
+    };
+    let is_accepted = fits.is_ok() && elsewhere.is_empty() && !plan.report.steps.iter().any(is_refused);
+    let is_written = is_accepted && !options.dry_run;
     if is_written {
         for it in &namespaces {
             let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
             saved.with_context(|| format!("cannot create the namespace {}", it.id))?;
         }
-        if count(&steps, ImportEffect::Create) + count(&steps, ImportEffect::Update) > 0 || ends_grays {
-            let written = send(&items, policy, false, &writer).await;
-            steps = written
-                .context("the import is incomplete; run it again to continue")?
-                .steps;
+        let steps = &plan.report.steps;
+        if count(steps, ImportEffect::Create) + count(steps, ImportEffect::Update) > 0 || ends_grays {
+            plan.write(&writer)
+                .await
+                .context("the import is incomplete; run it again to continue")?;
         }
+    }
+    let ImportReport { steps, grays, .. } = plan.report;
+    if is_written && let Some(folder) = safeguards.folder {
+        let agreed = items
+            .iter()
+            .zip(&steps)
+            .filter(|(_, step)| step.effect != ImportEffect::Skip);
+        folder
+            .record(&Vec::from_iter(agreed.map(|(item, _)| item)), client)
+            .await;
     }
     note_imported_grays(&grays, ends_grays, is_written);
     let namespaces: Vec<_> = namespaces.iter().map(|it| it.id.as_str()).collect();
@@ -123,12 +124,29 @@ pub(super) async fn run(
         count(&steps, ImportEffect::Conflict),
     ) {
         (0, 0) => Ok(()),
+        (0, conflicts) if policy == ImportPolicy::Overwrite => bail!(
+            "configurations that have changed on both sides: {conflicts}; --dry-run shows the differences; merge them into each file, \
+             publish it with `muster config set NAME FILE`, and import again"
+        ),
         (0, conflicts) => {
             bail!("configurations that exist and differ: {conflicts}; choose --policy overwrite or --policy skip")
         }
         (1, _) => bail!("1 configuration is invalid"),
         (invalid, _) => bail!("{invalid} configurations are invalid"),
     }
+}
+
+/// Returns the other namespaces in which the import replaces something.
+fn replaced_outside(named: &NamespaceId, items: &[Item], plan: &ImportReport, ends_grays: bool) -> BTreeSet<String> {
+    let mut others = BTreeSet::new();
+    for (item, step) in items.iter().zip(&plan.steps) {
+        let namespace = item.key(&NamespaceId::public()).namespace;
+        let ends_gray = ends_grays && plan.grays.contains_key(&step.key);
+        if namespace != *named && (step.effect == ImportEffect::Update || ends_gray) {
+            others.insert(namespace.to_string());
+        }
+    }
+    others
 }
 
 /// Checks the plan of a whole import. The store checks each request, and would refuse only the one that exceeds the history.
@@ -138,7 +156,7 @@ pub(crate) async fn check_history(bytes: u64, may_exceed: bool, client: &Client)
             || client
                 .config_limits()
                 .await?
-                .is_none_or(|limits| bytes <= limits.history_bytes_max),
+                .is_none_or(|limits| bytes <= limits.history_room.unwrap_or(limits.history_bytes_max)),
         "this would replace {bytes} bytes, more than the history keeps (config_store.history_bytes_max); \
          export them first, and add --exceed-history"
     );
@@ -171,37 +189,9 @@ async fn lacking(mut namespaces: Vec<Namespace>, client: &Client) -> anyhow::Res
     Ok(namespaces)
 }
 
-/// Sends the items in batches. Returns a step for each.
-async fn send(
-    mut items: &[ConfigItem],
-    policy: ImportPolicy,
-    dry_run: bool,
-    writer: &ConfigWriter<'_>,
-) -> anyhow::Result<ImportReport> {
-    let mut report = ImportReport::default();
-    while !items.is_empty() {
-        let mut bytes = 0;
-        let fitting = items.iter().take(BATCH_MAX).take_while(|item| {
-            bytes += item.value.content.len();
-            bytes <= BATCH_BYTES
-        });
-        let (batch, rest) = items.split_at(fitting.count().max(1));
-        let plan = writer.import(batch, policy, dry_run).await;
-        let plan = plan.with_context(|| format!("at {}/{}", batch[0].group, batch[0].id))?;
-        if let Some(step) = plan.steps.iter().find(|step| !dry_run && is_refused(step)) {
-            bail!("somebody else has just changed {}", step.key);
-        }
-        report.steps.extend(plan.steps);
-        report.grays.extend(plan.grays);
-        report.history_bytes += plan.history_bytes;
-        items = rest;
-    }
-    Ok(report)
-}
-
 /// Prints what is not unchanged. A dry run also shows the differences.
 async fn print_steps(
-    items: &[ConfigItem],
+    items: &[Item],
     steps: &[ImportStep],
     options: &ImportArgs,
     client: &Client,
@@ -216,11 +206,11 @@ async fn print_steps(
         let reason = step.reason.as_ref().map(|it| format!(": {it}")).unwrap_or_default();
         output.line(&format!("{effect:9} {}{reason}", step.key))?;
         if options.dry_run && matches!(step.effect, ImportEffect::Update | ImportEffect::Conflict) {
-            let key = ConfigKey::parse(&item.namespace, &item.group, &item.id)?;
+            let key = item.key(&NamespaceId::public());
             let present = client.config(&key, false).await?.main;
             show_diff(
                 content_of(present.as_ref()),
-                &item.value.content,
+                &item.draft.content,
                 options.masking,
                 output,
             )?;
@@ -242,8 +232,4 @@ fn summary(steps: &[ImportStep], is_written: bool) -> String {
 
 fn count(steps: &[ImportStep], effect: ImportEffect) -> usize {
     steps.iter().filter(|step| step.effect == effect).count()
-}
-
-fn is_refused(step: &ImportStep) -> bool {
-    matches!(step.effect, ImportEffect::Conflict | ImportEffect::Invalid)
 }

@@ -7,22 +7,15 @@ use crate::connection::Connection;
 use crate::missing::{Kind, note_empty};
 use crate::names::Parts;
 use crate::namespace_ids::{self, Intent};
-use crate::output::{Output, Table, counted, note, or_dash};
-use anyhow::{Context, bail, ensure};
-use md5::{Digest, Md5};
-use muster_config_files::{
-    Bundle, Item, Limits, METADATA_FILE, Namespace, ReplacedFile, ZipFormat, read_folder, read_zip, replaced_files,
-    write_folder, write_zip,
-};
+use crate::output::{Output, Table, or_dash};
+use anyhow::{Context, ensure};
+use muster_config_files::{Bundle, Item, Namespace};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_runtime::Clock;
-use muster_runtime::files::{self, Existing, Readers};
-use muster_sdk::configs::{ConfigItem, ConfigValue, ConfigVersion, ListedConfig};
+use muster_sdk::configs::{ConfigItem, ConfigVersion, ListedConfig};
 use muster_sdk::{Client, ConfigFilter};
 use serde::Serialize;
-use std::collections::{BTreeMap, BTreeSet};
-use std::io::ErrorKind;
-use std::path::Path;
+use std::collections::BTreeSet;
 
 /// How often a list starts again because configurations were added or removed.
 const RESTARTS_MAX: usize = 5;
@@ -70,7 +63,7 @@ pub(crate) fn item_of(namespace: &NamespaceId, version: ConfigVersion) -> Config
 }
 
 /// Returns the namespace of a selection, or `None` for all, and the filter for each one.
-async fn scope_of(
+pub(super) async fn scope_of(
     selection: Selection,
     all_namespaces: bool,
     connection: &Connection,
@@ -162,143 +155,8 @@ pub(super) async fn list(
     Ok(())
 }
 
-pub(super) async fn export(
-    target: &Path,
-    selection: Selection,
-    all_namespaces: bool,
-    overwrite: bool,
-    connection: &Connection,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<()> {
-    let is_zip = target.extension().is_some_and(|it| it.eq_ignore_ascii_case("zip"));
-    let (scope, filter) = scope_of(selection, all_namespaces, connection, client).await?;
-    let (own, mut bundle) = (scope.as_ref().unwrap_or(&connection.namespace), Bundle::default());
-    match (scope.is_none(), is_zip) {
-        (true, true) => bail!("a zip has one namespace; export all of them to a folder"),
-        (true, false) => bundle.namespaces = namespaces(client).await?,
-        (false, _) => {}
-    }
-    let mut ids: Vec<_> = bundle.namespaces.iter().map(|it| &it.id).collect();
-    ids.extend(&scope);
-    for namespace in ids {
-        for it in all_of(namespace, &filter, client).await? {
-            let key = ConfigKey::parse(namespace.as_str(), &it.group, &it.id)?;
-            if is_zip && it.value.data_key.as_ref().is_some_and(|key| !key.is_empty()) {
-                note(format!(
-                    "a zip has no place for the key with which {key} is encrypted; a folder has"
-                ));
-            }
-            bundle.items.push(Item::new(key, it.value.into()));
-        }
-    }
-    ensure!(!bundle.items.is_empty(), "there is no configuration to export");
-    if is_zip {
-        let zip = write_zip(&bundle.items, ZipFormat::New)?;
-        let is_safe = overwrite || has_all_of_zip(target, own, client).await?;
-        let existing = if is_safe { Existing::Replace } else { Existing::Refuse };
-        match files::write(target, &zip, existing, Readers::Owner) {
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => bail!(
-                "nothing is exported, because {0} exists, and the cluster does not have all of its contents; --overwrite replaces it, \
-                 and `muster config import {0}` imports it",
-                target.display()
-            ),
-            written => written.with_context(|| target.display().to_string())?,
-        }
-    } else {
-        let (replaced, mut lost) = (replaced_files(target, &bundle)?, Vec::new());
-        for file in replaced.iter().filter(|_| !overwrite) {
-            if !is_file_in_history(file, own, client).await? {
-                lost.push(&*file.name);
-            }
-        }
-        if !overwrite && has_edited_details(target, &bundle, own, client).await? {
-            lost.push(METADATA_FILE);
-        }
-        ensure!(
-            lost.is_empty(),
-            "nothing is exported, because the cluster does not have the contents of these files: {}; --overwrite replaces or removes them",
-            lost.join(", ")
-        );
-        write_folder(target, &bundle)?;
-        for file in replaced {
-            note(format!(
-                "{} {}",
-                if file.is_removed { "removed" } else { "replaced" },
-                file.name
-            ));
-        }
-    }
-    output.done(&format!(
-        "exported {} to {}",
-        counted(bundle.items.len(), "configuration"),
-        target.display()
-    ))
-}
-
-/// Whether the cluster has this content, so that it can be got back.
-async fn is_in_history(key: &ConfigKey, content: &[u8], client: &Client) -> anyhow::Result<bool> {
-    let (history, md5) = (client.config_history(key).await?, format!("{:x}", Md5::digest(content)));
-    Ok(history.writes.iter().any(|write| write.written.md5 == md5))
-}
-
-async fn is_file_in_history(file: &ReplacedFile, namespace: &NamespaceId, client: &Client) -> anyhow::Result<bool> {
-    match ConfigKey::from_name(&file.name).or_else(|| ConfigKey::from_name(&format!("{namespace}/{}", file.name))) {
-        Some(key) => is_in_history(&key, &file.content, client).await,
-        None => Ok(false),
-    }
-}
-
-/// Whether the folder gives one of the exported configurations a type, a description or tags that it has never had in the cluster.
-async fn has_edited_details(
-    folder: &Path,
-    new: &Bundle,
-    namespace: &NamespaceId,
-    client: &Client,
-) -> anyhow::Result<bool> {
-    let details =
-        |it: &ConfigValue| [&it.format, &it.app, &it.description, &it.tags].map(|it| it.clone().unwrap_or_default());
-    let exported = new
-        .items
-        .iter()
-        .map(|item| (item.key(namespace), details(&item.draft.clone().into())));
-    let exported: BTreeMap<_, _> = exported.collect();
-    let earlier = folder
-        .join(METADATA_FILE)
-        .is_file()
-        .then(|| read_folder(folder, Limits::LOCAL).ok());
-    for item in earlier.flatten().into_iter().flat_map(|bundle| bundle.items) {
-        let (key, held) = (item.key(namespace), details(&item.draft.into()));
-        if exported.get(&key).is_some_and(|new| *new != held) {
-            let writes = client.config_history(&key).await?.writes;
-            if !writes.iter().any(|write| details(&write.written.value) == held) {
-                return Ok(true);
-            }
-        }
-    }
-    Ok(false)
-}
-
-/// Whether the file is a zip export that has nothing but contents of the cluster.
-async fn has_all_of_zip(path: &Path, namespace: &NamespaceId, client: &Client) -> anyhow::Result<bool> {
-    let file = path
-        .is_file()
-        .then(|| muster_text::read_bytes(path, Limits::LOCAL.bytes).ok())
-        .flatten();
-    let bundle = file.and_then(|file| read_zip(&file, Limits::LOCAL).ok());
-    let Some(bundle) = bundle.filter(|bundle| bundle.skipped.is_empty()) else {
-        return Ok(false);
-    };
-    for item in &bundle.items {
-        if !is_in_history(&item.key(namespace), item.draft.content.as_bytes(), client).await? {
-            return Ok(false);
-        }
-    }
-    Ok(true)
-}
-
 /// Returns the namespaces that have configurations.
-async fn namespaces(client: &Client) -> anyhow::Result<Vec<Namespace>> {
+pub(super) async fn namespaces(client: &Client) -> anyhow::Result<Vec<Namespace>> {
     let rows = client.namespaces().await?;
     let namespace = |id: String| {
         let row = rows.iter().find(|row| row.id == id);

@@ -2,9 +2,13 @@
 
 mod command;
 mod delivery;
+mod export;
+mod exported_folder;
 mod file;
+mod git;
 mod gray;
 mod import;
+mod import_plan;
 mod lists;
 mod output_file;
 mod publish;
@@ -14,7 +18,8 @@ mod target;
 mod versions;
 
 pub(crate) use command::{ConfigCommand, DumpArgs, MaskArgs, WriteArgs};
-pub(crate) use import::{BATCH_BYTES, check_history, note_imported_grays};
+pub(crate) use import::{check_history, note_imported_grays};
+pub(crate) use import_plan::BATCH_BYTES;
 pub(crate) use lists::{all_of, item_of};
 pub use source::ReadBackup;
 pub(crate) use target::{check_options, show_diff};
@@ -22,7 +27,10 @@ pub(crate) use target::{check_options, show_diff};
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
 use crate::output::Output;
-use command::Name;
+use anyhow::ensure;
+use command::{Name, Policy};
+use exported_folder::ExportedFolder;
+use import_plan::{Masks, Safeguards};
 use muster_config_files::Item;
 use muster_model::NamespaceId;
 use muster_sdk::Client;
@@ -82,32 +90,35 @@ pub(crate) async fn run(
             note,
             waiting,
         } => gray::rollout(&target(name).await?, percent, &note, waiting, output).await,
-        C::Promote {
-            version: it,
-            force,
-            masking,
-            writing,
-        } => {
-            let mut options = writing.options();
-            options.force = force;
-            gray::promote(&target(it.name).await?, it.gray, &options, masking, it.waiting, output).await
+        C::Promote { version: it, arguments } => {
+            gray::promote(&target(it.name).await?, it.gray, &arguments, it.waiting, output).await
         }
         C::End { version: it, note } => gray::end(&target(it.name).await?, it.gray, &note, it.waiting, output).await,
         C::Delete { name, note } => publish::delete(&target(name).await?, &note, output).await,
         C::Import {
             source,
             no_check,
+            allow_mask,
+            revert,
             options,
         } => {
-            let bundle = source::read(&source, connection, read_backup)?;
+            ensure!(
+                !revert || options.policy == Policy::Overwrite,
+                "--revert needs --policy overwrite"
+            );
+            let (bundle, destination) = source::read(&source, connection, read_backup)?;
             import::check(&bundle, &source.source, no_check)?;
             let fills = |it: &Item| it.key(&connection.namespace).namespace == connection.namespace;
             if bundle.items.iter().any(fills) && bundle.namespaces.iter().all(|it| it.id != connection.namespace) {
                 namespace_ids::check(&connection.namespace, intent, connection, client).await?;
             }
-            let named =
-                Some(&connection.namespace).filter(|it| !source.all_namespaces && **it != NamespaceId::public());
-            import::run(bundle, named, options, client, output).await
+            let is_limited = !source.all_namespaces && destination != NamespaceId::public();
+            let safeguards = Safeguards {
+                only_namespace: is_limited.then_some(destination),
+                masks: Masks::of(&source.source, allow_mask),
+                folder: ExportedFolder::open(&source.source, revert, client).await?,
+            };
+            import::run(bundle, safeguards, options, client, output).await
         }
         C::Export {
             target,
@@ -115,7 +126,7 @@ pub(crate) async fn run(
             all_namespaces,
             overwrite,
         } => {
-            lists::export(
+            export::run(
                 &target,
                 selection,
                 all_namespaces,
@@ -137,7 +148,7 @@ pub(crate) async fn run(
                 None => None,
             };
             let bundle = lists::copies(selection, to_namespace, to_group, connection, client).await?;
-            import::run(bundle, None, options, client, output).await
+            import::run(bundle, Safeguards::default(), options, client, output).await
         }
     }
 }

@@ -5,7 +5,7 @@ use super::delivery::{Outcome, finish, note_grays};
 use super::target::{Target, check_options, content_of, described, name_of, read_content, show_diff};
 use crate::output::{Output, agrees, note};
 use anyhow::{Context, bail, ensure};
-use muster_config_files::{check_syntax, format_of};
+use muster_config_files::{check_masks, check_syntax, format_of};
 use muster_runtime::system;
 use muster_sdk::configs::{ConfigItem, ConfigValue, ConfigVersion, GrayRelease, ImportPolicy};
 use std::ffi::{OsStr, OsString};
@@ -76,6 +76,12 @@ impl<'a> Change<'a> {
     }
 
     fn check(&self, content: &str) -> anyhow::Result<()> {
+        // Before the syntax: stars are no valid YAML, and that error would advise --no-check.
+        if !self.options.allow_mask
+            && let Err(mask) = check_masks(content_of(self.base.as_ref()), content)
+        {
+            bail!("{mask}; `muster config get` prints the real content (--allow-mask publishes the stars)");
+        }
         // Clients that publish without a type get `text`, and applications go by the extension.
         let format = match (&*self.format, &self.options.format) {
             ("text", None) => format_of(self.target.key.id.as_str()),

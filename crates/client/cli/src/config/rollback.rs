@@ -7,7 +7,7 @@ use crate::Format;
 use crate::old_server::refuse_old_server;
 use crate::output::{Output, note};
 use anyhow::{anyhow, ensure};
-use muster_config_files::{HistoryRow, RollbackStep, RollbackTarget, plan_rollback};
+use muster_config_files::{HistoryRow, RollbackError, RollbackStep, RollbackTarget, plan_rollback};
 use muster_sdk::configs::{
     ConfigHistory, ConfigOperation, ConfigPublication, ConfigVersion, ConfigWrite, ServedConfig,
 };
@@ -26,7 +26,7 @@ pub(super) struct Plan {
     newest: u64,
 }
 
-fn row_of(write: &ConfigWrite) -> HistoryRow<'_> {
+pub(super) fn row_of(write: &ConfigWrite) -> HistoryRow<'_> {
     let version = &write.written;
     HistoryRow {
         number: version.version,
@@ -218,17 +218,38 @@ impl Plan {
     }
 }
 
+/// Returns a goal that means the same at the servers of all releases: the last change, or the number of a version.
+fn goal_of(arguments: &RollbackArgs, history: &ConfigHistory) -> Result<RollbackTarget, RollbackError> {
+    let wanted = match arguments.version {
+        Some(number) if arguments.to_all => return Ok(RollbackTarget::VersionToAll(number)),
+        Some(number) => return Ok(RollbackTarget::Version(number)),
+        None if arguments.delete => return Ok(RollbackTarget::LastChange),
+        None if arguments.waiting.keep_gray => RollbackTarget::PreviousMain,
+        None => RollbackTarget::LastChangeWithoutDeletion,
+    };
+    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
+    let steps = plan_rollback(&rows, wanted, false)?;
+    if plan_rollback(&rows, RollbackTarget::LastChange, false).as_ref() == Ok(&steps) {
+        return Ok(RollbackTarget::LastChange);
+    }
+    let previous_main = steps.first().and_then(|step| step.to);
+    previous_main
+        .map(RollbackTarget::Version)
+        .ok_or(RollbackError::NoEarlierVersion)
+}
+
 pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &mut Output) -> anyhow::Result<()> {
     let Target { key, client } = target;
-    let (mut options, number) = (arguments.writing.options(), arguments.version);
-    let goal = match (number, arguments.to_all) {
-        (None, _) => RollbackTarget::LastChange,
-        (Some(number), false) => RollbackTarget::Version(number),
-        (Some(number), true) => RollbackTarget::VersionToAll(number),
-    };
+    let mut options = arguments.writing.options();
+    options.delete = arguments.delete;
     let served = client.config(key, true).await?;
     let history = client.config_history(key).await?;
     ensure!(history.is_kept, NO_HISTORY);
+    let goal = goal_of(&arguments, &history).map_err(|error| anyhow!("{key} {error}"))?;
+    let number = match goal {
+        RollbackTarget::Version(number) | RollbackTarget::VersionToAll(number) => Some(number),
+        _ => None,
+    };
     let plan = Plan::new(target, served, &history, goal, options.end_gray).await?;
     let (sentences, diff) = plan.show(&arguments, output)?;
     let mut waiting = arguments.waiting;

@@ -5,19 +5,19 @@ use crate::connection::Connection;
 use crate::names::Parts;
 use anyhow::{Context, ensure};
 use muster_config_files::{Bundle, Limits, read_folder};
-use muster_model::matches_wildcards;
+use muster_model::{NamespaceId, matches_wildcards};
 use muster_text::Source;
 use std::path::Path;
 
 /// Returns the configurations in a backup, or `None` for another file. The path is that of its key. Only the server knows this format.
 pub type ReadBackup = fn(&[u8], Option<&Path>) -> anyhow::Result<Option<Bundle>>;
 
-/// Returns the selected configurations, each in the namespace that it is imported into.
+/// Returns the selected configurations, each in the namespace that it is imported into, and the namespace that the user has chosen for them.
 pub(super) fn read(
     options: &SourceOptions,
     connection: &Connection,
     read_backup: ReadBackup,
-) -> anyhow::Result<Bundle> {
+) -> anyhow::Result<(Bundle, NamespaceId)> {
     let (source, namespace) = (&*options.source, &connection.namespace);
     let name = || source.display().to_string();
     let (mut bundle, is_backup) = if source.is_dir() {
@@ -35,8 +35,13 @@ pub(super) fn read(
     if !is_backup {
         let is_whole = options.pattern.is_none() && options.key.is_none();
         ensure!(is_whole, "{} is no backup, so it takes no pattern and no --key", name());
-        bundle.place(namespace);
-        return Ok(bundle);
+        // A default never moves configurations that name their own namespace.
+        let destination = match connection.is_namespace_from_context && bundle.names_namespaces() {
+            true => NamespaceId::public(),
+            false => namespace.clone(),
+        };
+        bundle.place(&destination);
+        return Ok((bundle, destination));
     }
     let parts = Parts::of(options.pattern.as_deref().unwrap_or("*"));
     let [own, group, id] = parts.or_options(connection, "*");
@@ -56,5 +61,5 @@ pub(super) fn read(
         bundle != Bundle::default(),
         "the backup has no configuration {wanted}; --namespace or --all-namespaces says where to look"
     );
-    Ok(bundle)
+    Ok((bundle, namespace.clone()))
 }

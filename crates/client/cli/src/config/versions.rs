@@ -1,7 +1,7 @@
 //! The commands about the versions of one configuration.
 
 use super::command::{MaskArgs, Sides};
-use super::rollback::Plan;
+use super::rollback::{Plan, row_of};
 use super::target::{NO_HISTORY, Target, content_of, read_content, show_diff};
 use crate::Format;
 use crate::clock_face::{past_time, time_of_day};
@@ -9,7 +9,7 @@ use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
 use crate::output::{Output, Table, note, or_dash};
 use anyhow::ensure;
-use muster_config_files::RollbackTarget;
+use muster_config_files::{RollbackTarget, has_dropped_versions};
 use muster_runtime::Clock;
 use muster_sdk::Error;
 use muster_sdk::configs::{AnnotatedWrite, ConfigHistory, ConfigOperation};
@@ -31,6 +31,10 @@ pub(super) async fn history(target: &Target<'_>, output: &mut Output) -> anyhow:
         note(NO_HISTORY);
     }
     ensure!(!history.writes.is_empty(), target.missing());
+    let rows: Vec<_> = history.writes.iter().map(|it| row_of(&it.write)).collect();
+    if history.is_kept && has_dropped_versions(&rows) {
+        note("the history has dropped older versions to make room (config_store.history_bytes_max)");
+    }
     output.show(&history, |history, output| {
         let mut table = Table::new(&["VERSION", "TIME", "CHANGE", "GRAY", "AUTHOR", "TYPE", "BYTES", "NOTE"]);
         for annotated in &history.writes {

@@ -8,7 +8,7 @@ mod names;
 use names::{is_feature, is_in_name, is_secret, is_setting};
 use std::ops::Range;
 
-const MASK: &str = "******";
+pub(crate) const MASK: &str = "******";
 
 /// The entries below the name of a secret: lines that are indented more, and lists with the same indentation.
 ///

@@ -323,3 +323,47 @@ async fn a_publication_names_the_gray_versions_that_override_it_or_ends_them() {
     ending.promote(&context, &a, ROLLOUT).await.unwrap();
     assert_eq!(rig.content("a").unwrap(), "gray");
 }
+
+#[tokio::test]
+async fn an_import_replaces_only_the_version_that_its_plan_has_shown() {
+    let (rig, items) = (Rig::start(Limits::default()), [(key("a"), draft("imported"))]);
+    let context = rig.bed.context();
+    // Somebody creates it, changes it, deletes it, and does nothing.
+    for (meanwhile, effect) in [
+        (Some("1"), Effect::Conflict),
+        (Some("2"), Effect::Conflict),
+        (None, Effect::Conflict),
+        (None, Effect::Create),
+    ] {
+        let plan = rig.store.plan(&context, &items, Policy::Overwrite).await.unwrap();
+        if let Some(content) = meanwhile {
+            rig.publish("a", content, None).await.unwrap();
+        } else {
+            rig.store.remove(&context, &key("a")).await.unwrap();
+        }
+        let shown = [Some(plan.steps[0].revision)];
+        let done = rig
+            .store
+            .import_if(&context, &items, Policy::Overwrite, &shown)
+            .await
+            .unwrap();
+        assert_eq!(done.steps[0].effect, effect);
+        assert_eq!(rig.content("a").as_deref() == meanwhile, effect == Effect::Conflict);
+    }
+}
+
+#[tokio::test]
+async fn a_promotion_publishes_only_what_its_plan_has_shown() {
+    let (rig, key) = (Rig::start(Limits::default()), key("a"));
+    let context = rig.bed.context();
+    rig.roll_out("a", &draft("tried")).await;
+    let plan = rig.store.promotion(&context, &key, ROLLOUT).unwrap();
+    rig.roll_out("a", &draft("untried")).await;
+    rig.publish("a", "main", None).await.unwrap();
+    for (gray, main) in [(Some(plan.gray.revision), None), (None, Some(plan.main_revision()))] {
+        assert_eq!(
+            rig.store.promote_if(&context, &key, ROLLOUT, gray, main).await,
+            Err(Error::Changed)
+        );
+    }
+}

@@ -1,0 +1,249 @@
+//! `muster config export`. It replaces only its own unedited export of the same cluster, and contents that the cluster's history has.
+
+use super::command::Selection;
+use super::exported_folder::cluster_id;
+use super::lists::{all_of, namespaces, scope_of};
+use super::rollback::row_of;
+use crate::connection::Connection;
+use crate::output::{Output, counted, note};
+use anyhow::{Context, bail, ensure};
+use md5::{Digest, Md5};
+use muster_config_files::{
+    Baseline, Bundle, Fingerprint, Item, Limits, METADATA_FILE, ReplacedFile, ZipFormat, has_dropped_versions,
+    has_stamp, read_folder, read_zip, replaced_files, stamped, write_folder, write_zip,
+};
+use muster_model::{ConfigKey, NamespaceId};
+use muster_runtime::files::{self, Existing, Readers};
+use muster_sdk::Client;
+use muster_sdk::configs::ConfigValue;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
+use std::path::Path;
+
+pub(super) async fn run(
+    target: &Path,
+    selection: Selection,
+    all_namespaces: bool,
+    overwrite: bool,
+    connection: &Connection,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let is_zip = target.extension().is_some_and(|it| it.eq_ignore_ascii_case("zip"));
+    let (scope, filter) = scope_of(selection, all_namespaces, connection, client).await?;
+    let (own, mut bundle) = (scope.as_ref().unwrap_or(&connection.namespace), Bundle::default());
+    match (scope.is_none(), is_zip) {
+        (true, true) => bail!("a zip has one namespace; export all of them to a folder"),
+        (true, false) => bundle.namespaces = namespaces(client).await?,
+        (false, _) => {}
+    }
+    let mut ids: Vec<_> = bundle.namespaces.iter().map(|it| &it.id).collect();
+    ids.extend(&scope);
+    for namespace in ids {
+        for it in all_of(namespace, &filter, client).await? {
+            let key = ConfigKey::parse(namespace.as_str(), &it.group, &it.id)?;
+            if is_zip && it.value.data_key.as_ref().is_some_and(|key| !key.is_empty()) {
+                note(format!(
+                    "a zip has no place for the key with which {key} is encrypted; a folder has"
+                ));
+            }
+            bundle.items.push(Item::new(key, it.value.into()));
+        }
+    }
+    ensure!(!bundle.items.is_empty(), "there is no configuration to export");
+    let export = Export {
+        target,
+        bundle,
+        namespace: own,
+        cluster: cluster_id(client).await?,
+        overwrite,
+        client,
+    };
+    match is_zip {
+        true => export.write_zip().await?,
+        false => export.write_folder().await?,
+    }
+    let exported = counted(export.bundle.items.len(), "configuration");
+    output.done(&format!("exported {exported} to {}", target.display()))
+}
+
+struct Export<'a> {
+    target: &'a Path,
+    bundle: Bundle,
+    /// That of the files whose path has none.
+    namespace: &'a NamespaceId,
+    /// `None` at an older server.
+    cluster: Option<String>,
+    overwrite: bool,
+    client: &'a Client,
+}
+
+impl Export<'_> {
+    fn origin(&self) -> Option<String> {
+        Some(format!("{}/{}", self.cluster.as_ref()?, self.namespace))
+    }
+
+    async fn write_zip(&self) -> anyhow::Result<()> {
+        let mut zip = write_zip(&self.bundle.items, ZipFormat::New)?;
+        if let Some(origin) = self.origin() {
+            zip = stamped(zip, &origin);
+        }
+        let is_safe = self.overwrite || self.may_replace_zip().await?;
+        let existing = if is_safe { Existing::Replace } else { Existing::Refuse };
+        match files::write(self.target, &zip, existing, Readers::Owner) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => bail!(
+                "nothing is exported, because {0} exists, and the cluster does not have all of its contents; --overwrite replaces it, \
+                 and `muster config import {0}` imports it",
+                self.target.display()
+            ),
+            written => written.with_context(|| self.target.display().to_string()),
+        }
+    }
+
+    async fn may_replace_zip(&self) -> anyhow::Result<bool> {
+        if !self.target.is_file() {
+            return Ok(false);
+        }
+        let Ok(file) = muster_text::read_bytes(self.target, Limits::LOCAL.bytes) else {
+            return Ok(false);
+        };
+        if self.origin().is_some_and(|origin| has_stamp(&file, &origin)) {
+            return Ok(true);
+        }
+        let Some(earlier) = read_zip(&file, Limits::LOCAL).ok().filter(|it| it.skipped.is_empty()) else {
+            return Ok(false);
+        };
+        // Releases before 0.5.0 wrote no stamp. Their bytes show that nobody has edited the zip, but not from which cluster it is.
+        let is_unedited = write_zip(&earlier.items, ZipFormat::New).is_ok_and(|again| again == file);
+        for item in &earlier.items {
+            match self
+                .search_history(&item.key(self.namespace), item.draft.content.as_bytes())
+                .await?
+            {
+                InHistory::Found => {}
+                InHistory::MaybeDropped if is_unedited => {}
+                InHistory::MaybeDropped | InHistory::Absent => return Ok(false),
+            }
+        }
+        Ok(true)
+    }
+
+    async fn write_folder(&self) -> anyhow::Result<()> {
+        let replaced = replaced_files(self.target, &self.bundle)?;
+        if !self.overwrite {
+            let lost = self.lost_files(&replaced).await?;
+            ensure!(
+                lost.is_empty(),
+                "nothing is exported, because the cluster does not have the contents of these files: {}; --overwrite replaces or removes them",
+                lost.join(", ")
+            );
+        }
+        write_folder(self.target, &self.bundle)?;
+        // Last, because an old file beside a new baseline would count as an edit.
+        self.write_baseline()?;
+        for file in replaced {
+            let verb = if file.is_removed { "removed" } else { "replaced" };
+            note(format!("{verb} {}", file.name));
+        }
+        Ok(())
+    }
+
+    fn write_baseline(&self) -> anyhow::Result<()> {
+        let Some(cluster) = self.cluster.clone() else {
+            note(
+                "an import of this folder can revert newer changes; the check for that needs a server of version 0.5.0 and feature level 5",
+            );
+            return Ok(());
+        };
+        let mut baseline = Baseline::new(cluster);
+        for item in &self.bundle.items {
+            let fingerprint = Fingerprint::of(&item.draft);
+            baseline.record(item.key(self.namespace), fingerprint, fingerprint);
+        }
+        Ok(baseline.write(self.target)?)
+    }
+
+    /// Returns the names of the files with edits that nobody could get back.
+    async fn lost_files<'f>(&self, replaced: &'f [ReplacedFile]) -> anyhow::Result<Vec<&'f str>> {
+        let (unedited, edited) = self.earlier_export();
+        let mut lost = Vec::new();
+        for file in replaced {
+            let in_namespace = || ConfigKey::from_name(&format!("{}/{}", self.namespace, file.name));
+            let may_go = match ConfigKey::from_name(&file.name).or_else(in_namespace) {
+                Some(key) if unedited.contains(&key) => true,
+                Some(key) => self.search_history(&key, &file.content).await? == InHistory::Found,
+                None => false,
+            };
+            if !may_go {
+                lost.push(&*file.name);
+            }
+        }
+        if self.has_unknown_details(edited).await? {
+            lost.push(METADATA_FILE);
+        }
+        Ok(lost)
+    }
+
+    /// Returns the configurations of the folder that are known to be unedited, and the others.
+    fn earlier_export(&self) -> (BTreeSet<ConfigKey>, Vec<Item>) {
+        let (mut unedited, mut others) = (BTreeSet::new(), Vec::new());
+        if !self.target.join(METADATA_FILE).is_file() {
+            return (unedited, others);
+        }
+        // Without a readable baseline or folder, the history decides for each file.
+        let baseline = Baseline::read(self.target).ok().flatten();
+        let baseline = baseline.filter(|baseline| Some(&baseline.cluster) == self.cluster.as_ref());
+        for item in read_folder(self.target, Limits::LOCAL)
+            .into_iter()
+            .flat_map(|it| it.items)
+        {
+            let key = item.key(self.namespace);
+            if baseline
+                .as_ref()
+                .is_some_and(|it| it.is_unedited(&key, Fingerprint::of(&item.draft)))
+            {
+                unedited.insert(key);
+            } else {
+                others.push(item);
+            }
+        }
+        (unedited, others)
+    }
+
+    /// Whether the folder gives one of the exported configurations a type, a description or tags that it has never had in the cluster.
+    async fn has_unknown_details(&self, edited: Vec<Item>) -> anyhow::Result<bool> {
+        let details = |it: &ConfigValue| {
+            [&it.format, &it.app, &it.description, &it.tags].map(|it| it.clone().unwrap_or_default())
+        };
+        let keyed = |item: Item| (item.key(self.namespace), details(&item.draft.into()));
+        let exported: BTreeMap<_, _> = self.bundle.items.iter().cloned().map(keyed).collect();
+        for (key, held) in edited.into_iter().map(keyed) {
+            if exported.get(&key).is_some_and(|new| *new != held) {
+                let writes = self.client.config_history(&key).await?.writes;
+                if !writes.iter().any(|write| details(&write.written.value) == held) {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    async fn search_history(&self, key: &ConfigKey, content: &[u8]) -> anyhow::Result<InHistory> {
+        let writes = self.client.config_history(key).await?.writes;
+        let md5 = format!("{:x}", Md5::digest(content));
+        Ok(if writes.iter().any(|write| write.written.md5 == md5) {
+            InHistory::Found
+        } else if has_dropped_versions(&Vec::from_iter(writes.iter().map(row_of))) {
+            InHistory::MaybeDropped
+        } else {
+            InHistory::Absent
+        })
+    }
+}
+
+#[derive(PartialEq)]
+enum InHistory {
+    Found,
+    MaybeDropped,
+    Absent,
+}

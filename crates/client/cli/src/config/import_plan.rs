@@ -1,0 +1,215 @@
+//! What an import does with each configuration: the plan of the servers, without what the command holds back.
+
+use super::exported_folder::ExportedFolder;
+use super::target::content_of;
+use anyhow::{Context, bail, ensure};
+use muster_config_files::{ChangedSide, Item, check_masks, has_mask};
+use muster_model::NamespaceId;
+use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportReport, ImportStep};
+use muster_sdk::{Client, ConfigWriter};
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// A request ends when its contents have reached this size.
+pub(crate) const BATCH_BYTES: usize = 2 << 20;
+
+#[derive(Default)]
+pub(super) struct Safeguards {
+    /// The import is refused if it would replace configurations in another namespace.
+    pub(super) only_namespace: Option<NamespaceId>,
+    pub(super) masks: Masks,
+    pub(super) folder: Option<ExportedFolder>,
+}
+
+/// Whether a content may have a mask in place of a secret.
+#[derive(Clone, Copy, Default)]
+pub(super) enum Masks {
+    #[default]
+    Allowed,
+    RefusedInUpdates,
+    Refused,
+}
+
+impl Masks {
+    pub(super) fn of(source: &Path, is_allowed: bool) -> Self {
+        match (is_allowed, source.is_dir()) {
+            (true, _) => Self::Allowed,
+            // People edit folders. Exports and dumps contain what applications use already.
+            (false, true) => Self::Refused,
+            (false, false) => Self::RefusedInUpdates,
+        }
+    }
+
+    fn are_refused_in(self, effect: ImportEffect) -> bool {
+        matches!(
+            (self, effect),
+            (Self::Refused, ImportEffect::Create) | (Self::Refused | Self::RefusedInUpdates, ImportEffect::Update)
+        )
+    }
+}
+
+pub(super) struct Plan<'a> {
+    items: &'a [Item],
+    policy: ImportPolicy,
+    /// The steps that the command has decided, by the place of their item. These items are not sent.
+    held_back: BTreeMap<usize, ImportStep>,
+    /// With a step for each item.
+    pub(super) report: ImportReport,
+}
+
+impl<'a> Plan<'a> {
+    pub(super) async fn new(
+        items: &'a [Item],
+        policy: ImportPolicy,
+        safeguards: &Safeguards,
+        writer: &ConfigWriter<'_>,
+        client: &Client,
+    ) -> anyhow::Result<Self> {
+        let mut plan = Self {
+            items,
+            policy,
+            held_back: BTreeMap::new(),
+            report: ImportReport::default(),
+        };
+        plan.hold_back_long_contents(client).await?;
+        plan.report = plan.send(true, writer).await?;
+        // The other policies replace nothing.
+        if policy == ImportPolicy::Overwrite
+            && let Some(folder) = safeguards.folder.as_ref().filter(|folder| !folder.reverts)
+        {
+            plan.hold_back_outdated_files(folder, client).await?;
+        }
+        plan.hold_back_masks(safeguards.masks, client).await?;
+        if !plan.held_back.is_empty() {
+            // The rest needs less of the history, and ends fewer gray versions. The revisions stay those that were checked.
+            let mut rest = plan.send(true, writer).await?;
+            rest.revisions = std::mem::take(&mut plan.report.revisions);
+            plan.report = rest;
+        }
+        Ok(plan)
+    }
+
+    /// Writes the plan. Fails at a configuration that has changed since.
+    pub(super) async fn write(&mut self, writer: &ConfigWriter<'_>) -> anyhow::Result<()> {
+        self.report.steps = self.send(false, writer).await?.steps;
+        Ok(())
+    }
+
+    fn hold_back(&mut self, place: usize, effect: ImportEffect, reason: String) {
+        let key = self.items[place].key(&NamespaceId::public()).to_string();
+        self.held_back.entry(place).or_insert(ImportStep {
+            key,
+            effect,
+            reason: Some(reason),
+        });
+    }
+
+    /// A server would close the connection in the middle of a request that is too long.
+    async fn hold_back_long_contents(&mut self, client: &Client) -> anyhow::Result<()> {
+        let Some(limits) = client.config_limits().await? else {
+            return Ok(());
+        };
+        for (place, item) in self.items.iter().enumerate() {
+            let (bytes, max) = (item.draft.content.len() as u64, limits.content_bytes_max);
+            if bytes > max {
+                let reason = format!("the content has {bytes} bytes, more than {max} (config_store.content_bytes_max)");
+                self.hold_back(place, ImportEffect::Invalid, reason);
+            }
+        }
+        Ok(())
+    }
+
+    async fn hold_back_outdated_files(&mut self, folder: &ExportedFolder, client: &Client) -> anyhow::Result<()> {
+        let all_stored = folder.stored(&Vec::from_iter(self.items), client).await?;
+        for (place, item) in self.items.iter().enumerate() {
+            let (key, step) = (item.key(&NamespaceId::public()), &self.report.steps[place]);
+            if step.effect == ImportEffect::Unchanged || !folder.covers(&key) {
+                continue;
+            }
+            let stored = all_stored.get(&key);
+            let planned = self.report.revisions.get(&step.key);
+            ensure!(
+                planned.is_none_or(|planned| *planned == stored.map_or(0, |it| it.revision)),
+                "nothing is imported; somebody else has just changed {key}, or you may not read it"
+            );
+            let change = if stored.is_some() { "changed" } else { "deleted" };
+            let (effect, file) = match folder.changed_side(item, stored, client).await? {
+                ChangedSide::NotCluster => continue,
+                ChangedSide::OnlyCluster => (ImportEffect::Skip, "not edited (--revert goes back to it)"),
+                ChangedSide::Both => (ImportEffect::Conflict, "edited"),
+            };
+            self.hold_back(
+                place,
+                effect,
+                format!("{change} in the cluster since the export, and the file is {file}"),
+            );
+        }
+        Ok(())
+    }
+
+    async fn hold_back_masks(&mut self, masks: Masks, client: &Client) -> anyhow::Result<()> {
+        for (place, item) in self.items.iter().enumerate() {
+            if !masks.are_refused_in(self.report.steps[place].effect) || !has_mask(&item.draft.content) {
+                continue;
+            }
+            let stored = client.config(&item.key(&NamespaceId::public()), false).await?.main;
+            if let Err(mask) = check_masks(content_of(stored.as_ref()), &item.draft.content) {
+                self.hold_back(
+                    place,
+                    ImportEffect::Invalid,
+                    format!("{mask} (--allow-mask imports it)"),
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends the items that are not held back, in batches.
+    async fn send(&self, dry_run: bool, writer: &ConfigWriter<'_>) -> anyhow::Result<ImportReport> {
+        let (mut report, mut steps) = (ImportReport::default(), self.held_back.clone());
+        let places: Vec<_> = (0..self.items.len())
+            .filter(|place| !steps.contains_key(place))
+            .collect();
+        let mut rest = &places[..];
+        while !rest.is_empty() {
+            let batch = self.first_batch(rest);
+            let answer = writer
+                .import_if(&batch, self.policy, dry_run, &self.report.revisions)
+                .await;
+            let answer = answer.with_context(|| format!("at {}/{}", batch[0].group, batch[0].id))?;
+            ensure!(
+                answer.steps.len() == batch.len(),
+                "the server has ignored a configuration"
+            );
+            if let Some(step) = answer.steps.iter().find(|step| !dry_run && is_refused(step)) {
+                bail!("somebody else has just changed {}", step.key);
+            }
+            steps.extend(rest.iter().copied().zip(answer.steps));
+            report.grays.extend(answer.grays);
+            report.revisions.extend(answer.revisions);
+            report.history_bytes += answer.history_bytes;
+            rest = &rest[batch.len()..];
+        }
+        report.steps = steps.into_values().collect();
+        Ok(report)
+    }
+
+    fn first_batch(&self, places: &[usize]) -> Vec<ConfigItem> {
+        let (mut batch, mut bytes) = (Vec::new(), 0);
+        for item in places.iter().take(BATCH_MAX).map(|place| &self.items[*place]) {
+            bytes += item.draft.content.len();
+            if bytes > BATCH_BYTES && !batch.is_empty() {
+                break;
+            }
+            batch.push(ConfigItem::new(
+                &item.key(&NamespaceId::public()),
+                item.draft.clone().into(),
+            ));
+        }
+        batch
+    }
+}
+
+pub(super) fn is_refused(step: &ImportStep) -> bool {
+    matches!(step.effect, ImportEffect::Conflict | ImportEffect::Invalid)
+}
