@@ -96,21 +96,21 @@ async fn the_level_rises_only_as_far_as_a_write_needs_and_then_nobody_is_asked()
     assert_eq!(persistent.store().level(), Level::FIRST);
     persistent.transact(put("config/a", "1"), in_seconds(5)).await.unwrap();
     assert_eq!(persistent.value(level::KEY).unwrap().value, "2");
-    group.set_members(members(&[5, 5, 0]));
+    group.set_members(members(&[6, 6, 0]));
     persistent.transact(put("config/b", "1"), in_seconds(5)).await.unwrap();
     let refused = persistent.finish_upgrade(in_seconds(5)).await;
     assert!(matches!(
         refused,
         Err(WriteError::Propose(ProposeError::UpgradeNeeded { .. }))
     ));
-    group.set_members(members(&[5, 5, 5]));
+    group.set_members(members(&[6, 6, 6]));
     assert_eq!(persistent.finish_upgrade(in_seconds(5)).await, Ok(Level::NEWEST));
     assert_eq!(persistent.store().level(), Level::NEWEST);
 }
 
 #[tokio::test]
 async fn an_edit_at_level_1_works_as_in_the_first_release() {
-    let (_dir, persistent, _group) = upgrading(&[5, 5, 5]);
+    let (_dir, persistent, _group) = upgrading(&[6, 6, 6]);
     let (a, deadline) = (service("a"), in_seconds(5));
     persistent.register(&a, instance(1), deadline).await.unwrap();
     let enabled = || persistent.service(&a).unwrap().instances.get(&key(1)).unwrap().enabled;
@@ -150,7 +150,7 @@ async fn a_cluster_with_a_member_of_the_second_release_gets_its_level() {
 #[tokio::test]
 async fn level_5_gives_a_cluster_an_id_and_keeps_the_one_that_its_sites_know() {
     for known in [None, Some(77)] {
-        let (_dir, persistent, _group) = upgrading(&[5]);
+        let (_dir, persistent, _group) = upgrading(&[6]);
         if known.is_some() {
             let written = persistent.transact(put(crate::CLUSTER_ID_KEY, "77"), in_seconds(5));
             written.await.unwrap();
@@ -164,7 +164,7 @@ async fn level_5_gives_a_cluster_an_id_and_keeps_the_one_that_its_sites_know() {
 
 #[tokio::test]
 async fn a_saved_state_does_not_carry_the_level_to_another_cluster() {
-    let (_dir, persistent, _group) = upgrading(&[5]);
+    let (_dir, persistent, _group) = upgrading(&[6]);
     persistent.finish_upgrade(in_seconds(5)).await.unwrap();
     let saved = SavedState::read(&persistent.saved().write().unwrap()).unwrap();
     assert_eq!(saved.summary().records, [].into());
@@ -217,7 +217,7 @@ async fn a_plain_configuration_keeps_level_2_and_gets_a_history_after_the_upgrad
     };
     assert_eq!(publish("one", None).await, Ok(true));
     assert!(publish("secret", Some("key")).await.is_err());
-    group.set_members(members(&[5, 5, 5]));
+    group.set_members(members(&[6, 6, 6]));
     assert_eq!(
         (publish("two", None).await, publish("two", None).await),
         (Ok(true), Ok(false))
