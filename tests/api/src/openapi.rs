@@ -308,6 +308,8 @@ fn unknown_missing_and_mistyped_members_are_errors() {
 #[tokio::test]
 async fn every_get_answers_as_described() {
     let (rig, document) = (furnished().await, document());
+    let rollout = "/v1/cs/configs?dataId=orders.yaml&group=DEFAULT_GROUP&content=a&grayName=rollout&grayRuleExp=a%3Db";
+    rig.call("POST", rollout).await.is(200, "true");
     let mut well = 0;
     for (endpoint, path) in served() {
         // This endpoint shows the digest of the real store, which these tests do not use.
