@@ -5,6 +5,7 @@ use crate::writes::Change;
 use crate::{Entry, Error, Expect, Gray, Store};
 use muster_access::Context;
 use muster_model::{ConfigDraft, ConfigKey};
+use muster_persistent::{ConfigExpect, KeyValues};
 use muster_runtime::long_work;
 use std::collections::HashMap;
 
@@ -26,7 +27,7 @@ pub enum Effect {
     Unchanged,
     /// The policy is [`Policy::Skip`], or a later item has the same key.
     Skip,
-    /// The policy is [`Policy::Abort`].
+    /// The policy is [`Policy::Abort`], or the configuration has changed since the caller's plan.
     Conflict,
     /// The rule that the item breaks.
     Invalid(String),
@@ -37,6 +38,8 @@ pub enum Effect {
 pub struct Step {
     pub key: ConfigKey,
     pub effect: Effect,
+    /// That of the stored configuration, or 0 if there is none.
+    pub revision: u64,
     /// The stored configuration, if there is one and the caller may read it.
     pub before: Option<Entry>,
     /// The gray versions whose clients do not get the item, unless the options end them. Empty if the caller may not read them.
@@ -58,6 +61,28 @@ impl Plan {
     pub fn is_refused(&self) -> bool {
         let refuses = |step: &Step| matches!(step.effect, Effect::Conflict | Effect::Invalid(_));
         self.steps.iter().any(refuses)
+    }
+}
+
+/// Makes a conflict of each write whose configuration has changed already, and gives the others a condition against later changes.
+fn expect_revisions(plan: &mut Plan, changes: &mut [Change<'_>], revisions: &[Option<u64>]) {
+    let mut expected = HashMap::new();
+    for (step, revision) in plan.steps.iter_mut().zip(revisions) {
+        // An unchanged item is no conflict, so that a request can be repeated.
+        let (Effect::Create | Effect::Update, Some(revision)) = (&step.effect, *revision) else {
+            continue;
+        };
+        if revision != step.revision {
+            step.effect = Effect::Conflict;
+        }
+        expected.insert(&step.key, revision);
+    }
+    for change in changes {
+        match expected.get(change.key) {
+            None => {}
+            Some(0) => change.stored.expect = Some(ConfigExpect::Absent(true)),
+            Some(revision) => change.stored.expect = Some(ConfigExpect::Revision(*revision)),
+        }
     }
 }
 
@@ -87,7 +112,23 @@ impl Store {
         items: &[(ConfigKey, ConfigDraft)],
         policy: Policy,
     ) -> Result<Plan, Error> {
-        let (plan, changes) = self.prepare(context, items, policy).await?;
+        self.import_if(context, items, policy, &[]).await
+    }
+
+    /// As [`Store::import`], with the [`Step::revision`] that an earlier plan has shown for each item, if any. An item that would replace
+    /// another version is a conflict.
+    ///
+    /// # Errors
+    /// Those of [`Store::import`].
+    pub async fn import_if(
+        &self,
+        context: &Context,
+        items: &[(ConfigKey, ConfigDraft)],
+        policy: Policy,
+        revisions: &[Option<u64>],
+    ) -> Result<Plan, Error> {
+        let (mut plan, mut changes) = self.prepare(context, items, policy).await?;
+        expect_revisions(&mut plan, &mut changes, revisions);
         if !plan.is_refused() {
             self.check_history_room(plan.history_bytes)?;
             let author = items.first().and_then(|(_, draft)| draft.author.as_deref());
@@ -105,6 +146,30 @@ impl Store {
         items.iter().try_for_each(|(key, _)| self.check_write(context, key))?;
         self.persistent().read_barrier(context.deadline).await?;
         long_work(|| self.compare(context, items, policy))
+    }
+
+    fn effect_of(
+        &self,
+        context: &Context,
+        table: &KeyValues,
+        change: &Change<'_>,
+        draft: &ConfigDraft,
+        policy: Policy,
+    ) -> Effect {
+        if let Err(error) = self.check_draft(context, change.key, draft) {
+            return Effect::Invalid(error.to_string());
+        }
+        if table.config(&change.stored.name).is_none() {
+            return Effect::Create;
+        }
+        if table.changed_record(&change.stored).is_none() {
+            return Effect::Unchanged;
+        }
+        match policy {
+            Policy::Abort => Effect::Conflict,
+            Policy::Skip => Effect::Skip,
+            Policy::Overwrite => Effect::Update,
+        }
     }
 
     fn compare<'i>(
@@ -125,14 +190,9 @@ impl Store {
         for (index, (key, draft)) in items.iter().enumerate() {
             let change = Change::new("import configuration", key, Some(draft), expect.clone());
             let held = table.config(&change.stored.name);
-            let effect = match (self.check_draft(context, key, draft), policy) {
-                _ if last[key] != index => Effect::Skip,
-                (Err(error), _) => Effect::Invalid(error.to_string()),
-                _ if held.is_none() => Effect::Create,
-                _ if table.changed_record(&change.stored).is_none() => Effect::Unchanged,
-                (_, Policy::Abort) => Effect::Conflict,
-                (_, Policy::Skip) => Effect::Skip,
-                (_, Policy::Overwrite) => Effect::Update,
+            let effect = match last[key] == index {
+                true => self.effect_of(context, &table, &change, draft, policy),
+                false => Effect::Skip,
             };
             let replaces_cipher_text = effect == Effect::Update && self.drops_encryption(&change);
             let effect = match replaces_cipher_text.then(|| self.check_cipher_text(&change)) {
@@ -154,12 +214,14 @@ impl Store {
                 let expect = Expect::Revision(held.revision);
                 changes.push(Change::new("import configuration", key, Some(draft), expect));
             }
+            let revision = held.as_ref().map_or(0, |held| held.revision);
             let before = held.filter(|_| visible.shows(resource(key)));
             let before = before.map(|held| Entry::new(&key.to_string(), held));
             let key = key.clone();
             steps.push(Step {
                 key,
                 effect,
+                revision,
                 before,
                 overridden_by,
                 replaces_cipher_text,

@@ -18,7 +18,7 @@ impl Level {
     pub const FOURTH: Self = Self(4);
     /// Version 0.4.0. The cluster has an id.
     pub const FIFTH: Self = Self(5);
-    /// Version 0.5.0. A persistent instance can have an id that its client has chosen.
+    /// Version 0.5.0. A persistent instance can have an id that its client has chosen, and the largest histories shrink first.
     pub const SIXTH: Self = Self(6);
     /// The level of this binary.
     pub const NEWEST: Self = Self::SIXTH;
