@@ -109,6 +109,10 @@ class Directory389(Rig):
         self.assertEqual(set(re.findall("SRCH .*", self.requests(1))), by_doctor)
         self.assertTrue(any("memberUid=alice" in search for search in by_doctor), by_doctor)
 
+    def test_doctor_names_rules_that_can_match_nobody(self) -> None:
+        self.nodes({"url": self.server(1), "base_dn": BASE, "bind_dn": SERVICE, "roles": [f"{BASE} -> dev"]})
+        self.assertIn("no group of ldap.roles shows a member", self.doctor())
+
     def test_a_replica_that_refuses_the_search_password_pauses_only_itself(self) -> None:
         good, stale = self.server(1), self.server(2)
         self.change(stale, f"dn: {SERVICE}\nchangetype: modify\nreplace: userPassword\nuserPassword: the-old-one\n")

@@ -1,11 +1,11 @@
 //! A connection to one server, and the operations on it.
 
 use crate::config::{Config, Server};
-use crate::entry::{Entry, LOCKS, UID, values};
+use crate::entry::{Entry, LOCKS, UID};
 use crate::error::Error;
 use crate::filters::{self, Members};
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, Fuse, try_join_all};
+use futures_util::future::{BoxFuture, Fuse, join_all};
 use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, Scope, SearchEntry, SearchOptions, SearchResult, StdStream};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -23,11 +23,8 @@ const BIND_REFUSALS: [u32; 5] = [19, 48, 49, 50, 53];
 const NO_SUCH_ENTRY: [u32; 3] = [10, 32, 34];
 /// Asks for no attributes (RFC 4511, 4.5.1.8).
 const NO_ATTRIBUTES: [&str; 1] = ["1.1"];
-/// The results of a server that may answer later: timeLimitExceeded, adminLimitExceeded, busy, unavailable and other.
-const TRANSIENT: [u32; 5] = [3, 11, 51, 52, 80];
-/// An attribute of the root DSE, and its values in Active Directory's Domain Services and Lightweight Directory Services.
-const CAPABILITIES: &str = "supportedCapabilities";
-const ACTIVE_DIRECTORY: [&str; 2] = ["1.2.840.113556.1.4.800", "1.2.840.113556.1.4.1851"];
+/// The results for a filter that the server cannot evaluate: unavailableCriticalExtension, inappropriateMatching and unwillingToPerform.
+const UNSUPPORTED: [u32; 3] = [12, 18, 53];
 
 /// A connection that is bound as the account for searches. Dropping it closes it. Do not use it after an error.
 pub struct Connection<'d> {
@@ -35,8 +32,8 @@ pub struct Connection<'d> {
     /// Set when an operation fails, so that the next connection prefers another server.
     has_failed: &'d AtomicBool,
     ldap: Ldap,
-    /// `None` until the server has been asked.
-    members: Option<Members>,
+    /// Nested, until the server refuses such a search. Its root DSE would not tell: a proxy for Active Directory shows its own.
+    members: Members,
     /// Reads and writes the socket. It runs only during an operation, so a connection needs no task.
     driver: Fuse<BoxFuture<'static, ()>>,
 }
@@ -61,7 +58,7 @@ impl<'d> Connection<'d> {
                 config,
                 has_failed,
                 ldap,
-                members: None,
+                members: Members::Nested,
                 // If it ends, the waiting operation fails.
                 driver: driver.drive().map(drop).boxed().fuse(),
             };
@@ -128,29 +125,21 @@ impl<'d> Connection<'d> {
     /// # Errors
     /// The server has not answered, or has refused a search. A group that does not exist has no members.
     pub async fn groups_of(&mut self, person: &Entry, name: &str) -> Result<Vec<&'d str>, Error> {
-        if self.config.groups.is_empty() {
-            return Ok(Vec::new());
-        }
-        let members = self.searchable_members().await?;
-        let filter = filters::group_with(&person.dn, person.uid(name), members);
         let (groups, ldap) = (&self.config.groups, self.ldap.clone());
-        let mut searches = Vec::new();
-        for group in groups {
-            searches.push(matches(ldap.clone(), group, &filter));
-        }
-        let found = self.run(try_join_all(searches)).await?;
-        let with_person = groups.iter().zip(found).filter(|(_, has_person)| *has_person);
-        Ok(with_person.map(|(group, _)| group.as_str()).collect())
-    }
-
-    /// Asks the server what kind it is, once for each connection.
-    async fn searchable_members(&mut self) -> Result<Members, Error> {
-        if let Some(known) = self.members {
-            return Ok(known);
-        }
-        let members = self.run(read_root_dse(self.ldap.clone())).await?;
-        self.members = Some(members);
-        Ok(members)
+        let filter = |members| filters::group_with(&person.dn, person.uid(name), members);
+        let members = self.members;
+        let searching = async {
+            match matching(&ldap, groups, &filter(members)).await {
+                Err(Error::UnsupportedFilter(_)) if members == Members::Nested => {
+                    let found = matching(&ldap, groups, &filter(Members::Direct)).await?;
+                    Ok((found, Members::Direct))
+                }
+                found => Ok((found?, members)),
+            }
+        };
+        let (found, members) = self.run(searching).await?;
+        self.members = members;
+        Ok(found)
     }
 
     /// Checks that the search for people finds anybody. Otherwise a person who is not found need not have been removed.
@@ -208,6 +197,13 @@ impl<'d> Connection<'d> {
                 return Err(Error::Other(format!("the group {group} of ldap.roles is not visible")));
             }
         }
+        // A single group may be empty on purpose.
+        let (groups, ldap) = (&self.config.groups, self.ldap.clone());
+        let with_members = self.run(matching(&ldap, groups, filters::WITH_MEMBERS)).await?;
+        if with_members.is_empty() && !groups.is_empty() {
+            let text = "no group of ldap.roles shows a member: check that ldap.bind_dn may read member, uniqueMember or memberUid";
+            return Err(Error::Other(text.to_owned()));
+        }
         Ok(())
     }
 
@@ -244,31 +240,31 @@ impl<'d> Connection<'d> {
     }
 }
 
-/// Reads from the server's description of itself (RFC 4512, 5.1) which members it can find. Active Directory shows that entry to
-/// everybody, so a server that hides it is of another kind.
-async fn read_root_dse(mut ldap: Ldap) -> Result<Members, Error> {
-    let SearchResult(mut found, result) = ldap.search("", Scope::Base, filters::ANY, [CAPABILITIES]).await?;
-    // A guess would take the roles from the members of nested groups.
-    if TRANSIENT.contains(&result.rc) {
-        return Err(Error::refused("the search for the root DSE", &result));
+/// Returns those of `groups` that match `filter`. It awaits all answers also after a refusal, so the connection stays usable.
+async fn matching<'g>(ldap: &Ldap, groups: &'g [String], filter: &str) -> Result<Vec<&'g str>, Error> {
+    let mut searches = Vec::new();
+    for group in groups {
+        searches.push(matches(ldap.clone(), group, filter));
     }
-    let Some(root) = found.pop().map(SearchEntry::construct) else {
-        return Ok(Members::Direct);
-    };
-    let capabilities = values(&root, CAPABILITIES);
-    match capabilities.iter().any(|oid| ACTIVE_DIRECTORY.contains(&oid.as_str())) {
-        true => Ok(Members::Nested),
-        false => Ok(Members::Direct),
+    let answers = join_all(searches).await;
+    let mut found = Vec::new();
+    for (group, answer) in groups.iter().zip(answers) {
+        if answer? {
+            found.push(group.as_str());
+        }
     }
+    Ok(found)
 }
 
 /// Whether the entry `dn` exists and matches `filter`.
 async fn matches(mut ldap: Ldap, dn: &str, filter: &str) -> Result<bool, Error> {
     let SearchResult(found, result) = ldap.search(dn, Scope::Base, filter, NO_ATTRIBUTES).await?;
+    let refusal = || Error::refused(&format!("the search for the group {dn}"), &result);
     match result.rc {
         SUCCESS => Ok(!found.is_empty()),
         code if NO_SUCH_ENTRY.contains(&code) => Ok(false),
-        _ => Err(Error::refused(&format!("the search for the group {dn}"), &result)),
+        code if UNSUPPORTED.contains(&code) => Err(Error::UnsupportedFilter(refusal().to_string())),
+        _ => Err(refusal()),
     }
 }
 

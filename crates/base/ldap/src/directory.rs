@@ -82,7 +82,7 @@ impl Directory {
             Err(error @ Error::SearchPassword(_)) => {
                 *self.refusals[index].lock() = Some((Instant::now(), error.clone()))
             }
-            Err(Error::Other(_)) => {}
+            Err(Error::UnsupportedFilter(_) | Error::Other(_)) => {}
         }
         opened
     }

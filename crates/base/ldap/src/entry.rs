@@ -58,7 +58,7 @@ impl Entry {
 }
 
 /// Servers spell the name of an attribute as their schema does.
-pub(crate) fn values<'e>(entry: &'e SearchEntry, attribute: &str) -> &'e [String] {
+fn values<'e>(entry: &'e SearchEntry, attribute: &str) -> &'e [String] {
     let found = entry
         .attrs
         .iter()

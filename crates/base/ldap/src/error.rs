@@ -12,6 +12,9 @@ pub enum Error {
     /// A server has refused the password of the account for searches.
     #[error("{0}")]
     SearchPassword(String),
+    /// A server cannot evaluate the filter of a search for a group.
+    #[error("{0}")]
+    UnsupportedFilter(String),
     #[error("{0}")]
     Other(String),
 }

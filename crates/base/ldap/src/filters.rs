@@ -4,6 +4,8 @@ use ldap3::{ldap_escape, parse_filter};
 
 /// Matches every entry.
 pub(crate) const ANY: &str = "(objectClass=*)";
+/// Matches a group whose members the account for searches can read.
+pub(crate) const WITH_MEMBERS: &str = "(|(member=*)(uniqueMember=*)(memberUid=*))";
 /// The matching rule by which Active Directory also finds the members of nested groups. 389 Directory Server refuses a search with it.
 const IN_CHAIN: &str = "1.2.840.113556.1.4.1941";
 
