@@ -179,6 +179,12 @@ impl Persistent {
         // Older releases accept this registration without its id. So it must neither fail during an upgrade nor prevent the rollback.
         if self.certain_level() < Level::SIXTH {
             instance = instance.with_own_id("");
+        } else if instance.own_id().is_none()
+            && let Some(stored) = self.service(service)
+            && let Some(id) = stored.instances.get(&instance.key).and_then(|stored| stored.own_id())
+        {
+            // Only gRPC can name an id. An import or a script that repeats the registration must not erase it.
+            instance = instance.with_own_id(id);
         }
         self.change(Action::Register(service.clone(), instance), deadline).await
     }

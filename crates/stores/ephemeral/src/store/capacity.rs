@@ -5,12 +5,12 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// This much metadata counts as one more instance, so that the limit on instances also limits the memory.
+/// This much metadata, with the id that a client has chosen, counts as one more instance, so that the limit on instances also limits the memory.
 const BYTES_OF_AN_INSTANCE: usize = 2_048;
 
 /// Returns as how many further instances one counts.
 pub(super) fn bulk(instance: &Instance) -> usize {
-    instance.metadata.bytes() / BYTES_OF_AN_INSTANCE
+    (instance.metadata.bytes() + instance.own_id().map_or(0, str::len)) / BYTES_OF_AN_INSTANCE
 }
 
 pub(super) fn bulk_of_all<'a>(instances: impl IntoIterator<Item = &'a Arc<Instance>>) -> usize {

@@ -277,6 +277,8 @@ async fn an_instance_keeps_its_own_id_once_the_upgrade_is_finished_and_never_fin
     persistent.register(&a, named.clone(), deadline).await.unwrap();
     persistent.edit(&a, &key(1), disable(), deadline).await.unwrap();
     assert_eq!(stored().own_id(), Some("db-1"));
+    persistent.register(&a, instance(1), deadline).await.unwrap();
+    assert_eq!(stored().own_id(), Some("db-1"), "an import names no id");
     assert_eq!(Action::Register(a.clone(), named).level(), Level::SIXTH);
 }
 
