@@ -1,7 +1,9 @@
 //! A node without a majority tells load balancers so, asks its HTTP clients to try other nodes, and serves those that stay.
 
 use super::rig::{JAVA, Rig};
-use muster_model::Kind;
+use muster_model::{Kind, ServiceKey};
+use muster_operations::Polling;
+use muster_runtime::Clock;
 use std::time::Duration;
 
 #[tokio::test]
@@ -81,7 +83,7 @@ async fn a_subscriber_gets_each_list_of_a_node_that_is_cut_off_once() {
 async fn a_long_poll_without_a_change_is_sent_on() {
     let rig = cut_off().await;
     let poll = b"POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01 HTTP/1.1\r\nHost: h\r\n\
-        Long-Pulling-Timeout: 30000\r\nContent-Length: 0\r\n\r\n";
+        User-Agent: Java/17.0.15\r\nLong-Pulling-Timeout: 30000\r\nContent-Length: 0\r\n\r\n";
     assert_eq!(rig.raw(poll).await.status, 503);
 }
 
@@ -93,7 +95,22 @@ async fn libraries_of_eureka_are_sent_on_and_scripts_are_not() {
     assert_eq!(eureka(&rig, "POST", "ORDERS", instance).await, 204);
     assert_eq!(eureka(&rig, "PUT", "ORDERS/one", "").await, 200);
     assert_eq!(eureka(&rig, "PUT", "ORDERS/one?lastDirtyTimestamp=1", "").await, 503);
-    assert_eq!(eureka(&rig, "GET", "delta", "").await, 503);
+    assert_eq!(eureka(&rig, "GET", "delta", "").await, 200);
+    let of_node = b"PUT /eureka/apps/ORDERS/one HTTP/1.1\r\nHost: h\r\naccept-encoding: gzip, deflate\r\ncontent-length: 0\r\n\r\n";
+    assert_eq!(rig.raw(of_node).await.status, 503);
+}
+
+#[tokio::test]
+async fn a_drain_waits_one_fetch_longer_after_a_refused_delta() {
+    let rig = cut_off().await;
+    rig.register("orders", "10.0.0.1:80", Kind::Ephemeral).await;
+    let orders = ServiceKey::parse("public", "DEFAULT_GROUP", "orders").unwrap();
+    let lag = || rig.states().eureka.lag_of(&orders, Clock::system().now()).unwrap();
+    assert_eq!(eureka(&rig, "GET", "delta", "").await, 200);
+    let usual = lag();
+    let of_java = b"GET /eureka/apps/delta HTTP/1.1\r\nHost: h\r\nUser-Agent: Java/17.0.15\r\n\r\n";
+    assert_eq!(rig.raw(of_java).await.status, 503);
+    assert_eq!(lag(), usual + Duration::from_secs(30));
 }
 
 async fn eureka(rig: &Rig, method: &str, path: &str, body: &str) -> u16 {

@@ -143,6 +143,8 @@ class Scene:
         self.start_at_third_node()
         for program in self.programs.values():
             program.tell("call")
+        # Only an idle client for Python is asked to move.
+        self.start("python", ADDRESSES[2:])
         self.judge.faults.clear()
         for node in self.nodes[:2]:
             node.kill()

@@ -3,6 +3,7 @@
 //! [`Eureka`] implements the protocol. This module only routes requests to it. The endpoints are not in the OpenAPI
 //! document: the clients exist already, and OpenAPI cannot describe all forms of the protocol.
 
+use crate::cut_off;
 use crate::loaded::LazyEureka;
 use crate::{Answer, Eureka, Format, IDENTITY, List, Refusal, Request, RequestBody};
 use hyper::StatusCode;
@@ -11,7 +12,6 @@ use muster_consensus::ProposeError;
 use muster_http::api::{Api, Login};
 use muster_http::call::Handler::{self, NotOffered, Sync};
 use muster_http::call::{self, future};
-use muster_http::cut_off::Dispensable;
 use muster_http::dialect::{Dialect, FailureBody, RequestHead};
 use muster_http::endpoint::{ADMIN_READ, BodyKind, Endpoint, READ, WRITE};
 use muster_http::failure::Failure;
@@ -244,20 +244,7 @@ forward!(cancel, set_status, remove_status);
 async fn renew(call: &Call<'_>) -> Result<Reply, Failure> {
     let (eureka, request) = eureka(call)?;
     let answer = reply(eureka.renew(&request).await)?;
-    // The status 404 must arrive, because it makes the client register again.
-    if answer.status != StatusCode::OK || !call.is_cut_off() || !is_renewal_of_library(call) {
-        return Ok(answer);
-    }
-    Ok(call
-        .send_on(Dispensable::EurekaRenewal, call.uri.path())
-        .unwrap_or(answer))
-}
-
-/// Tells libraries from scripts, which may not try again. Most of Eureka's libraries do not name themselves.
-fn is_renewal_of_library(call: &Call<'_>) -> bool {
-    let is_java_or_python = call.form.verbatim("lastDirtyTimestamp").is_some();
-    let is_node = call.header("user-agent").is_none() && call.header("accept-encoding") == Some("gzip, deflate");
-    is_java_or_python || is_node
+    Ok(cut_off::after_renewal(call, answer))
 }
 
 async fn applications(call: &Call<'_>) -> Result<Reply, Failure> {
@@ -267,12 +254,7 @@ async fn applications(call: &Call<'_>) -> Result<Reply, Failure> {
 async fn changes(call: &Call<'_>) -> Result<Reply, Failure> {
     let (eureka, _) = eureka(call)?;
     let answer = list(call, eureka.changes(call.context.received)).await?;
-    if answer.status != StatusCode::OK || !call.is_cut_off() {
-        return Ok(answer);
-    }
-    Ok(call
-        .send_on(Dispensable::EurekaDelta, call.agent_text())
-        .unwrap_or(answer))
+    Ok(call.api.refused_deltas.after_delta(call, answer))
 }
 
 /// Sends a list. Most lists are cached. Encoding one takes long, so it waits for its turn.

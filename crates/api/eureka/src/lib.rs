@@ -26,6 +26,7 @@ mod batch;
 mod body;
 mod calls;
 mod changes;
+mod cut_off;
 mod details;
 mod endpoints;
 mod entry;

@@ -1,6 +1,7 @@
 //! Creates the registry for Eureka clients when it is first needed. Most clusters have no such clients.
 
 use crate::calls::Eureka;
+use crate::cut_off::RefusedDeltas;
 use crate::registry::reuse_of;
 use crate::servers::Server;
 use muster_admin_model::migration::EurekaPeer;
@@ -17,12 +18,18 @@ pub struct LazyEureka {
     naming: Naming,
     clock: Clock,
     eureka: OnceCell<Arc<Eureka>>,
+    pub(crate) refused_deltas: RefusedDeltas,
 }
 
 impl LazyEureka {
     pub fn new(naming: Naming, clock: Clock) -> Self {
         let eureka = OnceCell::new();
-        Self { naming, clock, eureka }
+        Self {
+            naming,
+            clock,
+            eureka,
+            refused_deltas: RefusedDeltas::default(),
+        }
     }
 
     /// Creates the registry at the first call. Further calls wait until it exists.
@@ -52,7 +59,7 @@ impl LazyEureka {
 impl Polling for LazyEureka {
     fn lag_of(&self, service: &ServiceKey, now: Instant) -> Option<Duration> {
         let eureka = self.get().filter(|eureka| eureka.has_clients_of(service, now))?;
-        Some(reuse_of(&eureka.registry.current()))
+        Some(reuse_of(&eureka.registry.current()) + self.refused_deltas.lag(now))
     }
 
     fn show_changes_of(&self, service: &ServiceKey) {

@@ -23,11 +23,17 @@ use std::time::{Duration, Instant};
 /// Kubernetes, each attempt is a chance to reach another node.
 const REFUSED_ATTEMPTS: u32 = 2;
 
+/// The time in which a client of Nacos makes all attempts of a call. It is shorter than the intervals of beats and polls.
+const NACOS_CALL: Duration = Duration::from_secs(3);
+
+/// A subscriber gets an unchanged list again in one of so many rounds, because the pushes and the first answer may all be lost.
+const LIST_IS_REPEATED_EVERY: u32 = 8;
+
 /// The time in which a client of Eureka makes all attempts of a call. It tries the same node again before it takes the next one.
 const EUREKA_CALL: Duration = Duration::from_secs(5);
 
 /// The default interval of Eureka's clients.
-const EUREKA_INTERVAL: Duration = Duration::from_secs(30);
+pub const EUREKA_INTERVAL: Duration = Duration::from_secs(30);
 
 /// An answer that a client library can do without.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -53,38 +59,35 @@ impl Dispensable {
         Self::EurekaDelta,
     ];
 
-    fn pace(self) -> Pace {
-        let pace = |pause_first, pause_max| Pace {
+    /// How often a round begins, and which requests of a round get no answer.
+    fn rule(self) -> (Pace, Withheld) {
+        let pauses = |pause_first, pause_max| Pace {
             pause_first,
             pause_max,
             // Longer than every pause, and shorter than the 10 minutes after which Eureka's client can choose this node again.
             forgotten_after: Duration::from_secs(300),
         };
-        let seconds = Duration::from_secs;
+        // Nacos's libraries choose a node at random for each beat and list. So each call is a round, with its repetitions.
+        let each_call = pauses(NACOS_CALL, NACOS_CALL);
         match self {
-            // These libraries choose a node at random for each request. So the pause does not grow: it is shorter than their interval,
-            // and covers only the repetitions of a request that has failed.
-            Self::Beat | Self::SubscribedList => pace(seconds(3), seconds(3)),
-            Self::LongPoll => Pace::QUICK,
+            Self::Beat => (each_call, Withheld::FirstAttempts),
+            Self::SubscribedList => (each_call, Withheld::Repeats),
+            Self::LongPoll => (Pace::QUICK, Withheld::FirstAttempts),
             // Three heartbeats in a row are refused before the pause exceeds the interval. The majority keeps the lease that long.
-            Self::EurekaRenewal => pace(2 * EUREKA_CALL, 8 * EUREKA_INTERVAL),
-            Self::EurekaDelta => pace(2 * EUREKA_INTERVAL, 8 * EUREKA_INTERVAL),
-        }
-    }
-
-    fn is_withheld(self, round: Round, now: Instant) -> bool {
-        match self {
-            Self::Beat | Self::LongPoll => round.visits <= REFUSED_ATTEMPTS,
-            // In the first round the list is news. A client that asks again at once has no other node, or has lost its list.
-            Self::SubscribedList => round.number > 1 && round.visits == 1,
-            Self::EurekaRenewal => now < round.began + EUREKA_CALL,
+            Self::EurekaRenewal => (
+                pauses(2 * EUREKA_CALL, 8 * EUREKA_INTERVAL),
+                Withheld::AllFor(EUREKA_CALL),
+            ),
             // The clients at one address send equal requests, so a round must last until each of them has fetched once.
-            Self::EurekaDelta => now < round.began + EUREKA_INTERVAL,
+            Self::EurekaDelta => (
+                pauses(2 * EUREKA_INTERVAL, 8 * EUREKA_INTERVAL),
+                Withheld::AllFor(EUREKA_INTERVAL),
+            ),
         }
     }
 
     /// What the client gets in place of the answer.
-    fn substitute(self) -> Reply {
+    pub fn substitute(self) -> Reply {
         let reply = match self {
             // Java and Node keep their list, which may be the majority's, and Go tries another node. After an error, Java would poll so
             // rarely that its subscription ends.
@@ -100,6 +103,31 @@ impl Dispensable {
     }
 }
 
+/// The requests of a round that get no answer.
+#[derive(Clone, Copy)]
+enum Withheld {
+    FirstAttempts,
+    /// All within this time from the beginning of the round.
+    AllFor(Duration),
+    /// Those whose answer the client has got in an earlier round.
+    Repeats,
+}
+
+impl Withheld {
+    fn includes(self, round: Round, now: Instant) -> bool {
+        match self {
+            Self::FirstAttempts => round.visits <= REFUSED_ATTEMPTS,
+            Self::AllFor(time) => now < round.began + time,
+            Self::Repeats => {
+                let is_list_due = round.number % LIST_IS_REPEATED_EVERY == 1;
+                // Go asks again at once if it has no other node.
+                let insists = round.visits > 1;
+                !is_list_due && !insists
+            }
+        }
+    }
+}
+
 /// The HTTP clients of a node that may be cut off.
 pub struct CutOff {
     has_majority: CachedReadiness,
@@ -111,7 +139,7 @@ impl CutOff {
     pub fn new(share: &SourceShare, clock: &Clock) -> Self {
         Self {
             has_majority: CachedReadiness::new(clock),
-            rounds: Dispensable::ALL.map(|answer| Rounds::new(answer.pace(), share)),
+            rounds: Dispensable::ALL.map(|answer| Rounds::new(answer.rule().0, share)),
         }
     }
 
@@ -130,7 +158,8 @@ impl CutOff {
     /// Notes the visit of a client. Returns the reply that sends it on, or `None` if it gets its answer.
     pub fn ask(&self, answer: Dispensable, source: IpAddr, description: impl Hash, now: Instant) -> Option<Reply> {
         let round = self.rounds[answer as usize].visit(source, description, now)?;
-        answer.is_withheld(round, now).then(|| answer.substitute())
+        let (_, withheld) = answer.rule();
+        withheld.includes(round, now).then(|| answer.substitute())
     }
 }
 
@@ -165,6 +194,15 @@ mod tests {
     #[test]
     fn a_subscriber_gets_a_list_once_and_again_if_it_insists() {
         assert_eq!(withheld(Dispensable::SubscribedList, [0, 10, 12, 40]), [10, 40]);
+    }
+
+    #[test]
+    fn a_subscriber_that_has_lost_its_list_gets_it_again() {
+        let polls = (0..100).step_by(10);
+        assert_eq!(
+            withheld(Dispensable::SubscribedList, polls),
+            [10, 20, 30, 40, 50, 60, 70, 90]
+        );
     }
 
     #[test]

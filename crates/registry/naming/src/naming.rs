@@ -372,15 +372,18 @@ impl Naming {
         unchanged_for >= CUT_OFF_AFTER || has_long_heard_few
     }
 
-    /// Waits until this node may be [cut off](Naming::is_cut_off). If it is cut off already, the wait takes 7 s.
+    /// Waits until this node is [cut off](Naming::is_cut_off), and at least 7 s.
     pub async fn until_cut_off(&self) {
         let mut views = self.membership().watch();
-        if views.wait_for(|view| !view.quorum).await.is_err() {
-            // The node stops.
-            return std::future::pending().await;
+        while views.wait_for(|view| !view.quorum).await.is_ok() {
+            // Boxed, because it is rare. The extra time outlasts the cache that callers keep of the answer.
+            Box::pin(tokio::time::sleep(CUT_OFF_AFTER + Duration::from_millis(200))).await;
+            if self.is_cut_off() {
+                return;
+            }
         }
-        // Boxed, because it is rare. The extra time outlasts the cache that callers keep of the answer.
-        Box::pin(tokio::time::sleep(CUT_OFF_AFTER + Duration::from_millis(200))).await;
+        // The node stops.
+        std::future::pending().await
     }
 
     /// Waits until this node is not behind. A stream calls it before it checks permissions, and sends something.

@@ -54,12 +54,19 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             let text = "this node has reached its limit of waiting requests, for all or for your address";
             Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text)
         })?;
+        let was_cut_off = call.is_cut_off();
         let keys = tokio::select! {
             keys = listener.changed() => keys,
             () = tokio::time::sleep_until(began + wait) => Default::default(),
             () = call.server.stopping.begun() => Default::default(),
-            // Only the next poll can be sent to another node.
-            () = call.naming.until_cut_off(), if !is_of_sdk(call) => Default::default(),
+            () = call.naming.until_cut_off(), if polls_again_after_failure(call) => {
+                if !was_cut_off {
+                    // Replicas behind one address share their rounds. This reaches each of them.
+                    return Ok(Dispensable::LongPoll.substitute());
+                }
+                // The client's next poll can begin its next round.
+                Default::default()
+            }
         };
         let tells = |key: &ConfigKey| keys.contains(key) && store.may_still_read(&call.context, key);
         changed.extend(configs.iter().filter(|config| tells(&config.key)));
@@ -70,16 +77,27 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
     Ok(Reply::plain(changed_configs(changed.into_iter())).not_cached())
 }
 
-/// Returns the reply that makes the client poll another node, if this node is cut off. All of Nacos's libraries poll again after a failure.
-/// muster's SDK reports the failure to its caller.
+/// Returns the reply that makes the client poll another node, if this node is cut off.
 fn send_on(call: &Call<'_>) -> Option<Reply> {
-    if !call.is_cut_off() || is_of_sdk(call) {
+    if !call.is_cut_off() || !polls_again_after_failure(call) {
         return None;
     }
     call.send_on(
         Dispensable::LongPoll,
         (call.agent_text(), LISTENING.value(&call.form).ok()),
     )
+}
+
+/// Nacos's libraries do. A script or muster's SDK would report the failure.
+fn polls_again_after_failure(call: &Call<'_>) -> bool {
+    let agent = call.agent_text();
+    let is_go_or_python = agent.starts_with("Nacos-");
+    // The library 1.x leaves the header to the JDK.
+    let is_java = agent.starts_with("Java/");
+    let is_node = call
+        .header("client-version")
+        .is_some_and(|name| name.starts_with("nodejs-"));
+    is_go_or_python || is_java || is_node
 }
 
 fn is_of_sdk(call: &Call<'_>) -> bool {

@@ -1,0 +1,61 @@
+//! Which of Eureka's clients a node that is cut off [sends on](muster_http::cut_off). Scripts may not try again, so they get their answers.
+
+use hyper::StatusCode;
+use muster_http::call::CheckedRequest;
+use muster_http::cut_off::{Dispensable, EUREKA_INTERVAL};
+use muster_http::reply::Reply;
+use parking_lot::Mutex;
+use std::time::{Duration, Instant};
+
+/// How the HTTP clients begin their `User-Agent` that Netflix's library and Spring Cloud can use.
+const JAVA_AGENTS: [&str; 4] = ["Java", "Jersey", "Apache-HttpClient", "ReactorNetty"];
+
+/// Longer than a drain that was under way when a delta was refused.
+const REFUSAL_MATTERS: Duration = Duration::from_secs(300);
+
+/// Returns `answer`, or the reply that sends the client on.
+pub(crate) fn after_renewal(request: &CheckedRequest<'_>, answer: Reply) -> Reply {
+    // The status 404 must arrive, because it makes the client register again.
+    if answer.status != StatusCode::OK || !request.is_cut_off() {
+        return answer;
+    }
+    let is_java_or_python = request.form.verbatim("lastDirtyTimestamp").is_some();
+    // eureka-js-client 4.5 sends neither parameters nor a name.
+    let is_node = request.header("user-agent").is_none() && request.header("accept-encoding") == Some("gzip, deflate");
+    if !is_java_or_python && !is_node {
+        return answer;
+    }
+    request
+        .send_on(Dispensable::EurekaRenewal, request.uri.path())
+        .unwrap_or(answer)
+}
+
+/// When this node has last refused a delta.
+#[derive(Default)]
+pub(crate) struct RefusedDeltas(Mutex<Option<Instant>>);
+
+impl RefusedDeltas {
+    /// Returns `answer`, or the reply that sends the client on. Only Java needs that: the other libraries fetch where they renew.
+    pub(crate) fn after_delta(&self, request: &CheckedRequest<'_>, answer: Reply) -> Reply {
+        if answer.status != StatusCode::OK || !request.is_cut_off() {
+            return answer;
+        }
+        let agent = request.agent_text();
+        if !JAVA_AGENTS.iter().any(|name| agent.starts_with(name)) {
+            return answer;
+        }
+        let Some(refusal) = request.send_on(Dispensable::EurekaDelta, agent) else {
+            return answer;
+        };
+        *self.0.lock() = Some(request.context.received);
+        refusal
+    }
+
+    /// How much later than usual a client may learn of a change. A drain waits that much longer (G13).
+    pub(crate) fn lag(&self, now: Instant) -> Duration {
+        match *self.0.lock() {
+            Some(refused) if now < refused + REFUSAL_MATTERS => EUREKA_INTERVAL,
+            _ => Duration::ZERO,
+        }
+    }
+}
