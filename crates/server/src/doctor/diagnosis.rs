@@ -181,8 +181,16 @@ fn without_leader(reports: &[&NodeReport]) -> Vec<String> {
         .iter()
         .map(|member| &*member.peer_address)
         .collect();
+    let mut faults = reports.iter().flat_map(|told| &told.status.faults);
+    let first_step = match faults.any(|fault| fault.cause == "refused") {
+        // A node that refuses a call runs, and its network works.
+        true => {
+            "check the settings data_dir, members and peer of the nodes that refuse calls, and keep their folders. Then "
+        }
+        false => "",
+    };
     let mut problems = vec![format!(
-        "there is no leader, so persistent writes are refused: start the nodes that do not run, and check that the nodes \
+        "there is no leader, so persistent writes are refused: {first_step}start the nodes that do not run, and check that the nodes \
          reach each other at {}",
         addresses.join(", ")
     )];

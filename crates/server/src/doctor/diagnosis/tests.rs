@@ -54,6 +54,19 @@ fn the_address_for_members_is_the_one_that_the_node_has() {
 }
 
 #[test]
+fn without_a_leader_nodes_that_refuse_calls_point_to_their_settings() {
+    let alone = node(1, |told| {
+        told.status.leader = None;
+        told.status.faults = vec![Fault {
+            cause: "refused".into(),
+            ..fault(2)
+        }];
+    });
+    let found = problems(&[alone], 0);
+    assert!(found[0].contains("check the settings data_dir, members"), "{found:?}");
+}
+
+#[test]
 fn the_member_at_which_all_faulty_links_end_is_named_first() {
     let with_fault = |id| node(id, |told| told.status.faults = vec![fault(2)]);
     let found = problems(&[with_fault(1), node(2, |_| {}), with_fault(3)], 0);
