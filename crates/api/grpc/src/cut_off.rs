@@ -9,8 +9,8 @@ use muster_runtime::SourceShare;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// A new connection is left alone for this time, in which its client registers and subscribes.
-const SETTLING: Duration = Duration::from_secs(5);
+/// A new connection is left alone for this time, in which its client registers and subscribes. Java does that every 3 s.
+const SETTLING: Duration = Duration::from_millis(3_500);
 
 /// The clients of a round are asked within so many seconds, so that they do not all arrive at the other nodes at once.
 const SPREAD_S: u64 = 3;
@@ -18,6 +18,7 @@ const SPREAD_S: u64 = 3;
 /// After a move, Python subscribes again by a timer of 30 s, and gets no pushes until then. So a client that comes back is soon left alone.
 const PYTHON_PACE: Pace = Pace {
     pause_first: Duration::from_secs(15),
+    short_pauses: 1,
     pause_max: Duration::from_secs(300),
     ..Pace::QUICK
 };

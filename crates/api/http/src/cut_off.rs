@@ -63,6 +63,7 @@ impl Dispensable {
     fn rule(self) -> (Pace, Withheld) {
         let pauses = |pause_first, pause_max| Pace {
             pause_first,
+            short_pauses: 1,
             pause_max,
             // Longer than every pause, and shorter than the 10 minutes after which Eureka's client can choose this node again.
             forgotten_after: Duration::from_secs(300),

@@ -28,8 +28,10 @@ const CLIENTS_MAX: usize = 200_000;
 /// How often one kind of client is asked.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
-    /// The time from the beginning of the first round to the second round. It doubles with each round.
+    /// The time from the beginning of the first round to the second round.
     pub pause_first: Duration,
+    /// So many pauses have that length. Each later one is twice as long as the one before.
+    pub short_pauses: u32,
     pub pause_max: Duration,
     /// A client that was not seen for this time has used another node. It is forgotten, so its pauses begin again.
     pub forgotten_after: Duration,
@@ -39,12 +41,14 @@ impl Pace {
     /// For clients that lose nothing by a vain search. They find a majority within 30 s, whenever one appears.
     pub const QUICK: Self = Self {
         pause_first: Duration::from_secs(4),
+        // Behind a Service of Kubernetes, one of three attempts leads back to this node.
+        short_pauses: 4,
         pause_max: Duration::from_secs(20),
         forgotten_after: Duration::from_secs(45),
     };
 
     fn pause_after(&self, round: u32) -> Duration {
-        let factor = 2_u32.saturating_pow(round - 1);
+        let factor = 2_u32.saturating_pow(round.saturating_sub(self.short_pauses));
         self.pause_first.saturating_mul(factor).min(self.pause_max)
     }
 }
@@ -170,12 +174,12 @@ mod tests {
 
     #[test]
     fn a_client_that_comes_back_is_asked_after_growing_pauses() {
-        assert_eq!(beginnings(0..70), [0, 4, 12, 28, 48, 68]);
+        assert_eq!(beginnings(0..90), [0, 4, 8, 12, 16, 24, 40, 60, 80]);
     }
 
     #[test]
     fn the_pauses_begin_again_for_a_client_that_has_used_another_node() {
-        assert_eq!(beginnings((0..15).chain(60..75)), [0, 4, 12, 60, 64, 72]);
+        assert_eq!(beginnings((0..25).chain(70..80)), [0, 4, 8, 12, 16, 24, 70, 74, 78]);
     }
 
     #[test]

@@ -29,7 +29,7 @@ async fn a_client_that_comes_back_is_served_stays_listed_and_is_asked_again_afte
     let time = StillTime::begin();
     let rig = Rig::without_majority(|_| {}).await;
     let mut waits = Vec::new();
-    for _ in 0..6 {
+    for _ in 0..8 {
         let (mut client, mut stream, info) = rig.java().await;
         rig.publish(info.id, "s", &["10.0.0.1:80"]);
         let wait = seconds_until_asked(&rig, &time, &mut client, &mut stream).await;
@@ -39,7 +39,10 @@ async fn a_client_that_comes_back_is_served_stays_listed_and_is_asked_again_afte
         assert_eq!(rig.listed("s"), 1);
     }
     // The spread moves each request by up to 2 s.
-    for (wait, expected) in waits.iter().zip([7..=9, 5..=7, 6..=10, 14..=18, 18..=22, 18..=22]) {
+    for (wait, expected) in waits
+        .iter()
+        .zip([7..=9, 4..=6, 4..=6, 4..=6, 4..=6, 6..=10, 14..=18, 18..=22])
+    {
         assert!(expected.contains(wait), "{waits:?}");
     }
 }
