@@ -96,6 +96,10 @@ def publish(content: str) -> bool:
     return send(PORTS[0], "POST", f"/nacos/v1/cs/configs?dataId=color&group=G&content={content}").status == 200
 
 
+def is_preferred(node: int) -> bool:
+    return send(PORTS[node], "GET", "/health/majority").status == 200
+
+
 def register(node: int, service: str, port: int) -> None:
     """Registers an instance that needs no beats for ten minutes."""
     lease = quote(json.dumps({"preserved.heart.beat.timeout": "600000", "preserved.ip.delete.timeout": "600000"}))
@@ -190,6 +194,11 @@ class Scene:
         assert max(absent.pop(python), default=0) <= PYTHON_IS_LISTED_WITHIN, "Python has registered too late"
         assert not any(absent.values()), "a living instance was missing"
         assert not self.judge.faults, self.judge.faults
+
+        assert [is_preferred(node) for node in range(3)] == [True, True, False]
+        firewall()
+        eventually("load balancers use the third node again", lambda: is_preferred(2), pause_s=0.01)
+        assert call(ADDRESSES[2], "/nacos/v1/cs/configs?dataId=color&group=G") == "green", "it has not caught up"
 
     def race(self, rounds: int) -> None:
         """The programs register while they are moved. Afterwards their new connections must have all registrations."""

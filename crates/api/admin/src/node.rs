@@ -39,7 +39,7 @@ pub(crate) fn actuator_health(state: &Stage, _: &HeaderMap) -> Reply {
 /// the load balancer does not send them back.
 pub(crate) fn majority(state: &Stage, _: &HeaderMap) -> Reply {
     let has_majority = match &state.node {
-        Node::Serving { naming, .. } => naming.membership().view().quorum,
+        Node::Serving { naming, .. } => naming.is_with_majority(),
         Node::Starting(_) => false,
     };
     status_reply(has_majority && state.readiness().ready)

@@ -357,6 +357,13 @@ impl Naming {
         self.consensus().is_behind()
     }
 
+    /// Whether this node reaches a majority and has its data. After a partition, the members answer before the missed writes arrive.
+    pub fn is_with_majority(&self) -> bool {
+        let status = self.raft_status();
+        let is_alone = status.members.len() == 1;
+        self.membership().view().quorum && (is_alone || !status.health.is_out_of_step)
+    }
+
     /// Whether this node has reached no majority of the members for about 10 s. It still serves, but asks its clients to try other nodes.
     pub fn is_cut_off(&self) -> bool {
         let view = self.membership().view();

@@ -11,6 +11,8 @@ pub struct Health {
     pub is_behind: bool,
     /// Whether it is behind only because it has caught up too short a time ago.
     pub is_returning: bool,
+    /// Whether it has not confirmed in the last seconds that it has all committed writes, as just after a partition.
+    pub is_out_of_step: bool,
     pub faults: Vec<Fault>,
 }
 

@@ -110,6 +110,7 @@ impl Monitor {
         Health {
             is_behind: self.is_behind(),
             is_returning: self.lag.is_behind() && self.lag.is_in_step(now),
+            is_out_of_step: !self.lag.is_in_step(now),
             faults: self.faults.clone(),
         }
     }
