@@ -105,23 +105,98 @@ async fn read<'k>(link: Connection<'_>, key: &'k ConfigKey) -> Result<Vec<AtNaco
     Ok(rows)
 }
 
+/// What both sides have of a configuration, and what they had in common last.
+struct Facts<'k> {
+    history: History,
+    /// The first one counts as what Nacos has.
+    rows: Vec<AtNacos<'k>>,
+    /// Whether the two tenants of the default namespace differ. `rows` then lacks the one that equals muster's.
+    has_two_contents: bool,
+    entry: Option<Entry>,
+    own: Option<Digests>,
+    stored: StoredBase,
+    base: Option<Digests>,
+    is_restoring: bool,
+}
+
+impl Facts<'_> {
+    fn at_nacos(&self) -> Option<&Digests> {
+        self.rows.first().map(|row| &row.digests)
+    }
+
+    /// Returns the merge base for the moment when muster has what Nacos has.
+    fn next_base(&self, step: Step) -> MergeBase {
+        let at_nacos = self.at_nacos();
+        let is_unchanged = step == Step::Equal && self.base.as_ref() == at_nacos;
+        let history = match is_unchanged {
+            true => history_of_unchanged(&self.stored.base, at_nacos.is_some(), self.history.last_id()),
+            false => Some(self.history.last_id()),
+        };
+        MergeBase {
+            details: at_nacos.map(|it| it.details.clone()),
+            history,
+            modified_ms: self.rows.first().and_then(|row| row.modified_ms),
+            ..MergeBase::of(at_nacos.map(|it| &*it.content))
+        }
+    }
+}
+
+/// Returns the row of Nacos's history to remember for a configuration that neither side has changed.
+fn history_of_unchanged(base: &MergeBase, exists: bool, last_id: u64) -> Option<u64> {
+    if base.question.is_some() {
+        // The question has ended, so the history counts as it is now.
+        return Some(last_id);
+    }
+    match (exists, last_id) {
+        (false, _) => base.history,
+        // Nacos has purged the rows. A restore can bring them back, and they must not look new then.
+        (true, 0) => base.history.or(Some(0)),
+        (true, _) => Some(last_id),
+    }
+}
+
+/// Says why a step may spread a loss of data. `is_in_history`: Nacos's history leads from the merge base to what Nacos has.
+fn doubt_about(step: Step, is_restoring: bool, is_in_history: bool) -> Option<Doubt> {
+    match step {
+        Step::ToNacos | Step::Conflict if is_restoring => Some(Doubt::Restored),
+        Step::ToMuster | Step::Conflict if !is_in_history => Some(Doubt::NotInHistory),
+        _ => None,
+    }
+}
+
 /// Returns whether there is anything to show of the configuration. The error says what still differs.
+///
+/// Invariants:
+/// - A content is replaced only by a change of the other side that is beyond doubt, or by the decision of a person.
+/// - The merge base advances only to what both sides were seen to have.
 async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, Error> {
-    let Connection {
-        reader, node, nacos, ..
-    } = link;
+    let facts = gather(link, key).await?;
+    if let Some(version) = facts.stored.base.lost_version {
+        // Up to version 0.3.0, the merge base named the conflict. The next one will not.
+        conflicts::name(link.node, key, version, Default::default()).await?;
+    }
+    let step = permitted_step(link, key, &facts).await?;
+    copy(link, key, &facts, step).await?;
+    let next = facts.next_base(step);
+    let is_shown = !next.is_removal();
+    conclude(link, key, &facts, next).await?;
+    Ok(is_shown)
+}
+
+async fn gather<'k>(link: Connection<'_>, key: &'k ConfigKey) -> Result<Facts<'k>, Error> {
+    let node = link.node;
     // Before the content: a later row would make the next change look like none.
-    let history = nacos.history(key).await?;
+    let history = link.nacos.history(key).await?;
     let mut rows = read(link, key).await?;
     if !node.may_write() {
         return Err(Error::failed("the cluster is not ready for writes"));
     }
-    let persistent = &node.parts.persistent;
     let entry = node.parts.configs.query(&node.context(), key).map_err(Error::failed)?;
     let is_restoring = node.is_restoring();
-    let stored = StoredBase::read(persistent, format!("{START}{key}"));
+    let stored = StoredBase::read(&node.parts.persistent, format!("{START}{key}"));
+    let is_listed = link.reader.with_config(key, |state| state.is_listed);
     // With a merge base, the history tells whether it was removed.
-    if rows.is_empty() && stored.base.digest.is_none() && reader.with_config(key, |state| state.is_listed) {
+    if is_listed && rows.is_empty() && stored.base.digest.is_none() {
         return Err(Error::failed(LISTED_WITHOUT_CONTENT));
     }
     let own = entry.as_ref().map(Digests::of_entry);
@@ -130,84 +205,102 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
         // The link may have written only one of them so far.
         rows.retain(|row| Some(&row.digests) != own.as_ref());
     }
-    let other = rows.first().map(|row| &row.digests);
-    let base = Digests::of_base(&stored.base, [own.as_ref(), other]);
-    let digests = [base.as_ref(), own.as_ref(), other].map(Digests::joined);
+    let base = Digests::of_base(&stored.base, [own.as_ref(), rows.first().map(|row| &row.digests)]);
+    Ok(Facts {
+        history,
+        rows,
+        has_two_contents,
+        entry,
+        own,
+        stored,
+        base,
+        is_restoring,
+    })
+}
+
+/// Returns the direction in which to copy. If a person has to decide, it stores the question and fails.
+async fn permitted_step(link: Connection<'_>, key: &ConfigKey, facts: &Facts<'_>) -> Result<Step, Error> {
+    let Connection { reader, node, .. } = link;
+    let digests = [facts.base.as_ref(), facts.own.as_ref(), facts.at_nacos()].map(Digests::joined);
     let digests = digests.each_ref().map(Option::as_deref);
+    let [base, own, at_nacos] = digests;
     let step = reader.with_config(key, |state| {
-        state.md5 = other.map(|it| it.content.clone());
-        state.pending.step(digests[0], digests[1], digests[2])
+        state.md5 = facts.at_nacos().map(|it| it.content.clone());
+        state.pending.step(base, own, at_nacos)
     });
-    if has_two_contents && (rows.len() > 1 || step != Step::ToNacos) {
+    let completes_own_write = facts.rows.len() == 1 && step == Step::ToNacos;
+    if facts.has_two_contents && !completes_own_write {
         return Err(Error::failed(TWO_CONTENTS));
     }
-    let doubt = match step {
-        Step::ToNacos | Step::Conflict if is_restoring => Some(Doubt::Restored),
-        Step::ToMuster | Step::Conflict if !history.explains(&stored.base, other.is_some()) => {
-            if nacos.history(key).await? != history {
-                reader.due_configs.add(key.clone(), node.now());
-                return Err(Error::failed("it has just changed at Nacos"));
-            }
-            Some(Doubt::NotInHistory)
-        }
-        _ => None,
-    };
-    let mut next = MergeBase {
-        details: other.map(|it| it.details.clone()),
-        history: Some(history.last_id()),
-        modified_ms: rows.first().and_then(|row| row.modified_ms),
-        ..MergeBase::of(other.map(|it| &*it.content))
-    };
+
+    let is_in_history = facts.history.explains(&facts.stored.base, at_nacos.is_some());
+    let doubt = doubt_about(step, facts.is_restoring, is_in_history);
+    let may_be_lost_at_nacos = doubt == Some(Doubt::NotInHistory);
+    // An ordinary write between the reads of the history and of the content looks the same.
+    if may_be_lost_at_nacos && link.nacos.history(key).await? != facts.history {
+        reader.due_configs.add(key.clone(), node.now());
+        return Err(Error::failed("it has just changed at Nacos"));
+    }
+
     let own_now = || {
         let entry = node.parts.configs.query(&node.context(), key).ok()?;
         Digests::joined(entry.as_ref().map(Digests::of_entry).as_ref())
     };
-    let permitted = permitted(node, &stored, Finding { step, digests, doubt }, own_now).await;
-    if doubt == Some(Doubt::NotInHistory) && matches!(permitted, Err(Error::Undecided(_))) {
+    let permitted = permitted(node, &facts.stored, Finding { step, digests, doubt }, own_now).await;
+    if may_be_lost_at_nacos && matches!(permitted, Err(Error::Undecided(_))) {
         // So that a person sees both questions together. After a failure, this one follows the decision.
         let _ = betas::follow(link, key, doubt).await;
     }
-    if let Some(version) = stored.base.lost_version {
-        conflicts::name(node, key, version, Default::default()).await?;
-    }
-    match permitted? {
-        Step::Equal if base.as_ref() == other => {
-            // A restore can bring back rows that Nacos has removed.
-            let is_current = stored.base.question.is_some() || other.is_some() && history.last_id() > 0;
-            next.history = next.history.filter(|_| is_current).or(stored.base.history);
-            next.history = next.history.or(other.map(|_| 0));
-        }
-        Step::Equal => {}
+    permitted
+}
+
+/// Carries out a step. Succeeds if both sides are known to be equal afterwards.
+async fn copy(link: Connection<'_>, key: &ConfigKey, facts: &Facts<'_>, step: Step) -> Result<(), Error> {
+    let conflict = match step {
+        Step::Equal => return Ok(()),
         Step::ToNacos => {
-            let sent = to_nacos(link, key, entry.as_ref(), &rows).await;
-            reader.with_config(key, |state| state.pending.sent(digests[1], &sent));
+            let sent = to_nacos(link, key, facts.entry.as_ref(), &facts.rows).await;
+            let own = Digests::joined(facts.own.as_ref());
+            link.reader
+                .with_config(key, |state| state.pending.sent(own.as_deref(), &sent));
+            // Nacos can report a success without writing, so only the next comparison tells.
             return Err(Error::behind(sent));
         }
-        step => {
-            let draft = rows.first().map(|row| row.draft.clone());
-            to_muster(link, key, entry, draft, (step == Step::Conflict).then_some(&history)).await?;
-            reader.with_config(key, |state| state.pending.taken());
-        }
-    }
-    let is_shown = !next.is_removal();
-    let has_gone_back = stored
-        .base
-        .question
-        .as_ref()
-        .is_some_and(|it| it.doubt == Doubt::NotInHistory)
-        || next.history < stored.base.history;
-    let is_unwatched = base.is_some() && !reader.with_config(key, |state| state.is_beta_watched);
-    let doubt = has_gone_back
-        .then_some(Doubt::NotInHistory)
-        .or(is_unwatched.then_some(Doubt::Unwatched));
-    // First, because the new merge base does not tell that any more.
+        Step::ToMuster => None,
+        Step::Conflict => Some(&facts.history),
+    };
+    let draft = facts.rows.first().map(|row| row.draft.clone());
+    to_muster(link, key, facts.entry.clone(), draft, conflict).await?;
+    link.reader.with_config(key, |state| state.pending.taken());
+    Ok(())
+}
+
+/// Compares the beta release, and stores the `next` merge base.
+async fn conclude(link: Connection<'_>, key: &ConfigKey, facts: &Facts<'_>, next: MergeBase) -> Result<(), Error> {
+    let Connection { reader, node, .. } = link;
+    let old = &facts.stored.base;
+    let was_in_doubt = old.question.as_ref().is_some_and(|it| it.doubt == Doubt::NotInHistory);
+    let has_gone_back = was_in_doubt || next.history < old.history;
+    let is_new = facts.base.is_none();
+    let is_watched = is_new || reader.with_config(key, |state| state.is_beta_watched);
+    let doubt = match (has_gone_back, is_watched) {
+        (true, _) => Some(Doubt::NotInHistory),
+        (false, false) => Some(Doubt::Unwatched),
+        (false, true) => None,
+    };
+
     let followed = betas::follow(link, key, doubt).await;
-    reader.with_config(key, |state| state.is_beta_watched |= followed.is_ok() || base.is_none());
-    if !has_gone_back || matches!(followed, Ok(()) | Err(Error::Undecided(_))) {
-        stored.replace(next, persistent, node.deadline()).await?;
+    reader.with_config(key, |state| state.is_beta_watched |= followed.is_ok() || is_new);
+
+    // Only the old merge base tells that the database has gone back. It stays until the beta release was judged in that light.
+    let is_judged = matches!(followed, Ok(()) | Err(Error::Undecided(_)));
+    if is_judged || !has_gone_back {
+        facts
+            .stored
+            .replace(next, &node.parts.persistent, node.deadline())
+            .await?;
     }
-    followed?;
-    Ok(is_shown)
+    followed
 }
 
 /// Replaces the configuration in each tenant that has it.
@@ -282,6 +375,39 @@ fn merged(mut draft: ConfigDraft, other: &str) -> ConfigDraft {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_step_is_in_doubt_if_the_side_that_has_changed_may_have_lost_data() {
+        for (step, is_restoring, is_in_history, doubt) in [
+            (Step::Equal, true, false, None),
+            (Step::ToNacos, false, false, None),
+            (Step::ToNacos, true, true, Some(Doubt::Restored)),
+            (Step::ToMuster, true, true, None),
+            (Step::ToMuster, false, false, Some(Doubt::NotInHistory)),
+            (Step::Conflict, false, true, None),
+            (Step::Conflict, false, false, Some(Doubt::NotInHistory)),
+            (Step::Conflict, true, false, Some(Doubt::Restored)),
+        ] {
+            assert_eq!(doubt_about(step, is_restoring, is_in_history), doubt, "{step:?}");
+        }
+    }
+
+    #[test]
+    fn the_last_row_of_the_history_is_remembered_after_a_purge_or_a_removal() {
+        for (history, exists, last_id, next) in [
+            (Some(7), true, 9, Some(9)),
+            (Some(7), true, 0, Some(7)),
+            (None, true, 0, Some(0)),
+            (Some(7), false, 3, Some(7)),
+            (None, false, 3, None),
+        ] {
+            let base = MergeBase {
+                history,
+                ..MergeBase::default()
+            };
+            assert_eq!(history_of_unchanged(&base, exists, last_id), next);
+        }
+    }
 
     #[test]
     fn applications_that_add_themselves_to_a_mapping_on_different_sides_both_stay() {
