@@ -4,7 +4,7 @@ use muster_model::{ConfigDraft, ConfigId, ConfigKey, GroupName, NamespaceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// More than any valid path has. Reports cut longer ones.
-const PATH_CHARS_MAX: usize = 512;
+pub(crate) const PATH_CHARS_MAX: usize = 512;
 const SAME_KEY: &str = "another entry has the same key, and is used instead";
 
 /// The configurations of a file or a folder. No key occurs twice.
@@ -15,6 +15,11 @@ pub struct Bundle {
     pub items: Vec<Item>,
     /// The entries that cannot be imported.
     pub skipped: Vec<Skipped>,
+    /// The paths of the items that the tool which wrote the dump may have damaged: they have `?` where other characters may have been, and
+    /// not the MD5 of their row.
+    pub garbled: Vec<String>,
+    /// The paths of the other items that do not have the MD5 of their row. Usually somebody has edited them with SQL.
+    pub with_stale_md5: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,6 +1,6 @@
 //! Dumps of Nacos's database. History and gray versions are not read.
 
-use crate::bundle::{Bundle, Collector, Error, Limits};
+use crate::bundle::{Bundle, Collector, Error, Limits, PATH_CHARS_MAX};
 use crate::syntax::format_of;
 use md5::{Digest, Md5};
 use muster_model::ConfigDraft;
@@ -79,12 +79,35 @@ fn collect(rows: &Rows) -> Result<Collector, Problem> {
             data_key: detail("encrypted_data_key")?,
             ..ConfigDraft::default()
         };
+        note_wrong_md5(row, &mut collector.bundle)?;
         collector.add(Some(or_empty(row, "tenant_id")?), row.text("group_id")?, id, draft);
     }
     for table in GRAY_TABLES.iter().filter(|it| rows.other_tables.contains_key(**it)) {
         collector.skip(table, "gray versions are not imported; publish them again");
     }
     Ok(collector)
+}
+
+/// A dump in a character set without Chinese has `?` for each such character, and only the MD5 tells.
+fn note_wrong_md5(row: &Row, bundle: &mut Bundle) -> Result<(), Problem> {
+    // A script can leave the column out, or compute it.
+    let has_md5 = row.text("md5").is_ok_and(|md5| !md5.is_empty());
+    if !has_md5 || has_right_md5(row) {
+        return Ok(());
+    }
+    let namespace = match or_empty(row, "tenant_id")? {
+        "" => "public",
+        id => id,
+    };
+    let path = format!("{namespace}/{}/{}", row.text("group_id")?, row.text("data_id")?);
+    let content = row.text("content")?;
+    // A single question mark is in each URL with parameters.
+    let paths = match content.contains("??") || content.contains(char::REPLACEMENT_CHARACTER) {
+        true => &mut bundle.garbled,
+        false => &mut bundle.with_stale_md5,
+    };
+    paths.push(path.chars().take(PATH_CHARS_MAX).collect());
+    Ok(())
 }
 
 fn or_empty<'a>(row: &'a Row, column: &str) -> Result<&'a str, Problem> {
@@ -105,6 +128,20 @@ mod tests {
         format!(
             "INSERT INTO config_info (data_id, group_id, content, md5) VALUES ('a', 'G', '{written}', '{md5:x}');\n"
         )
+    }
+
+    #[test]
+    fn a_content_that_lacks_the_md5_of_its_row_is_imported_and_named() {
+        for (written, md5_of, garbled, stale) in [
+            ("a: ??", "a: \u{914d}\u{7f6e}", 1, 0),
+            ("a: ??", "a: ??", 0, 0),
+            ("a: b?c", "edited", 0, 1),
+        ] {
+            let bundle = read(neutral(written, md5_of).as_bytes(), Limits::UPLOAD).unwrap();
+            assert_eq!(bundle.items[0].draft.content, written);
+            assert_eq!(bundle.garbled, vec!["public/G/a"; garbled]);
+            assert_eq!(bundle.with_stale_md5, vec!["public/G/a"; stale]);
+        }
     }
 
     #[test]

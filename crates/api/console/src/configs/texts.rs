@@ -146,5 +146,7 @@ sentences! {
     are_equal(count: usize) "Equal in both: {count}" "{count} 个配置相同"
     configs_written(count: usize) "Configurations written: {count}" "已写入 {count} 个配置"
     new_namespaces(names: &str) "These namespaces get their names: {names}" "将创建以下命名空间：{names}"
+    garbled(path: &str) "{path} seems to have lost characters, and lacks the MD5 of its row. Dump again with the character set utf8mb4." "{path} 似乎丢失了字符，且与该行的 MD5 不符。请使用 utf8mb4 字符集重新导出。"
+    with_stale_md5(count: usize) "Contents that lack the MD5 of their row, as after an edit with SQL: {count}" "{count} 个配置的内容与该行的 MD5 不符，可能曾用 SQL 修改"
     configs_stay(count: usize) "Its configurations stay, too ({count}):" "其中的 {count} 个配置也会保留："
 }

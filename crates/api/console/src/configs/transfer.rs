@@ -60,6 +60,8 @@ struct Batch {
     /// The namespaces that get a name.
     namespaces: Vec<Namespace>,
     skipped: Vec<Skipped>,
+    garbled: Vec<String>,
+    with_stale_md5: usize,
 }
 
 impl From<Bundle> for Batch {
@@ -69,6 +71,8 @@ impl From<Bundle> for Batch {
             items: bundle.items.into_iter().map(keyed).collect(),
             namespaces: bundle.namespaces,
             skipped: bundle.skipped,
+            garbled: bundle.garbled,
+            with_stale_md5: bundle.with_stale_md5.len(),
         }
     }
 }
@@ -316,6 +320,8 @@ impl TransferParams {
                 @if !batch.skipped.is_empty() { span.warn { (texts.not_read()) " " b { (grouped(batch.skipped.len())) } } }
             }
             @if !names.is_empty() { p.add { (texts.new_namespaces(&names.join(", "))) } }
+            @for path in batch.garbled.iter().take(ROWS_MAX) { p.note.warn { (texts.garbled(path)) } }
+            @if batch.with_stale_md5 > 0 { p.add { (texts.with_stale_md5(batch.with_stale_md5)) } }
             ul.facts.plan {
                 @for skipped in batch.skipped.iter().take(ROWS_MAX) {
                     li { span.warn { (texts.not_read()) } div.long { b { (skipped.name) } " " (texts.reason_of(&skipped.reason)) } }

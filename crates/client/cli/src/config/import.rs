@@ -43,6 +43,17 @@ pub(super) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    for path in &bundle.garbled {
+        note(format!(
+            "{path} seems to have lost characters, and lacks the MD5 of its row; dump again with --default-character-set=utf8mb4"
+        ));
+    }
+    if let Some(first) = bundle.with_stale_md5.first() {
+        let count = bundle.with_stale_md5.len();
+        note(format!(
+            "contents that lack the MD5 of their row, as after an edit with SQL: {count}, such as {first}"
+        ));
+    }
     for it in &bundle.skipped {
         note(format!("left out {}: {}", it.name, it.reason));
     }
