@@ -122,11 +122,17 @@ groups:
         annotations:
           summary: "a certificate of {{ $labels.instance }} ends in less than 14 days"
       - alert: MusterLinkFails
-        expr: muster_link_delay_seconds > 30 or muster_link_differences > 0
+        expr: muster_link_delay_seconds > 30 or muster_link_differences > 0 or muster_link_undecided > 0 or muster_link_faulty_servers > 0
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "muster and Nacos differ; run muster migrate status"
+      - alert: MusterUnsafeTokenKey
+        expr: muster_auth_unsafe_key_accepted > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} accepts tokens that anybody can sign; finish the migration from Nacos"
       - alert: MusterSiteFails
         expr: muster_site_problems > 0
         for: 2m

@@ -32,6 +32,7 @@ tests:
       - { series: 'muster_connections_max{listener="grpc"}', values: 1000x30 }
       - { series: 'muster_tls_certificate_end_seconds', values: 100000x30 }
       - { series: 'muster_link_differences', values: 1x30 }
+      - { series: 'muster_auth_unsafe_key_accepted', values: 1x30 }
       - { series: 'muster_site_problems', values: 1x30 }
       - { series: 'muster_pods_watch_age_seconds', values: 100x30 }
       - { series: 'muster_pods_instances{effect="kept"}', values: 1x30 }
@@ -62,6 +63,7 @@ tests:
           - { labels: '{alertname="MusterConnectionsMax"}', value: 1 }
           - { labels: '{alertname="MusterCertificateEnds"}', value: 1 }
           - { labels: '{alertname="MusterLinkFails"}', value: 1 }
+          - { labels: '{alertname="MusterUnsafeTokenKey"}', value: 1 }
           - { labels: '{alertname="MusterSiteFails"}', value: 1 }
           - { labels: '{alertname="MusterPodsStale"}', value: 1 }
           - { labels: '{alertname="MusterPodsKept"}', value: 1 }

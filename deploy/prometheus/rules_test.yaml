@@ -331,6 +331,21 @@ tests:
             exp_annotations:
               summary: "muster and Nacos differ; run muster migrate status"
 
+  - name: an unsafe token key fires until it stops working
+    interval: 15s
+    input_series:
+      - series: muster_auth_unsafe_key_accepted{job="registry", instance="a"}
+        values: 1x16 0x16
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: MusterUnsafeTokenKey
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry, instance: a }
+            exp_annotations:
+              summary: "a accepts tokens that anybody can sign; finish the migration from Nacos"
+      - eval_time: 6m
+        alertname: MusterUnsafeTokenKey
+
   - name: a problem with another site fires if it lasts
     interval: 15s
     input_series:

@@ -231,6 +231,9 @@ impl Findings {
     fn check_access(&mut self, settings: &Settings) {
         let access = &settings.access;
         self.check(access.token_secret_file.as_deref(), |_| settings.token_secrets());
+        self.check(access.unsafe_token_secret_file.as_deref(), |_| {
+            settings.unsafe_token_secret()
+        });
         self.check(access.first_admin_password_file.as_deref(), first_admin::read_password);
         for issuer in &access.issuers {
             self.check(issuer.client_secret_file.as_deref(), read_secret);

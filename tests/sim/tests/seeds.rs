@@ -261,6 +261,17 @@ fn instances_without_a_namespace_and_the_end_of_a_beta_release_are_copied() {
     }
 }
 
+#[test]
+fn instances_are_copied_without_the_database_and_safe_needs_each_member_of_nacos() {
+    migrate(2, "no-database,pending-edit,members");
+}
+
+#[test]
+#[ignore = "slow: a further seed"]
+fn another_address_of_nacos_3_shortens_no_list_and_the_plan_names_a_large_content() {
+    migrate(4, "no-database,other-address,too-large,members");
+}
+
 // Two clusters with the same name.
 
 #[test]

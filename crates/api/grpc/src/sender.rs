@@ -23,7 +23,7 @@ pub(crate) async fn caller(
         return Ok(caller);
     }
     // Boxed, because it is rare and large.
-    Box::pin(auth.caller(credentials, connection.peer.ip(), deadline)).await
+    Box::pin(auth.client_caller(credentials, connection.peer.ip(), deadline)).await
 }
 
 /// Finds the credentials in `metadata.headers`, where Nacos's clients send them.

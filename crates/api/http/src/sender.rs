@@ -22,6 +22,24 @@ pub const SESSION_COOKIE: &str = "muster_session";
 /// Parsed once, because every request is searched for it.
 static ACCESS_TOKEN: HeaderName = HeaderName::from_static("accesstoken");
 
+/// What applications call to register, discover and use configurations. Only these accept a token with an unsafe key of Nacos.
+const CLIENT_PATHS: [&str; 14] = [
+    "/v1/cs/configs",
+    "/v1/cs/configs/listener",
+    "/v1/ns/instance",
+    "/v1/ns/instance/beat",
+    "/v1/ns/instance/list",
+    "/v1/ns/service/list",
+    "/v2/cs/config",
+    "/v2/ns/instance",
+    "/v2/ns/instance/beat",
+    "/v2/ns/instance/list",
+    "/v2/ns/service/list",
+    "/v3/client/cs/config",
+    "/v3/client/ns/instance",
+    "/v3/client/ns/instance/list",
+];
+
 /// What is known about the sender of a request.
 pub(crate) struct Sender<'r> {
     pub(crate) headers: &'r HeaderMap,
@@ -106,7 +124,10 @@ async fn caller(
         return Ok(caller);
     }
     // Boxed, because it is rare and large.
-    let identified = Box::pin(auth.caller(credentials, sender.peer.ip(), deadline)).await;
+    let identified = match CLIENT_PATHS.contains(&endpoint.path) {
+        true => Box::pin(auth.client_caller(credentials, sender.peer.ip(), deadline)).await,
+        false => Box::pin(auth.caller(credentials, sender.peer.ip(), deadline)).await,
+    };
     identified.map_err(|error| match error {
         LoginError::Refused
         | LoginError::NoRole(_)

@@ -13,7 +13,7 @@ pub const RESOLVED_MAX: usize = 100;
 #[derive(Clone, Default, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct NacosSource {
-    /// all servers of Nacos, separated by commas: host:port or https://host:port
+    /// one or more addresses of Nacos, separated by commas: host:port or https://host:port
     pub from: String,
     /// an administrator of Nacos, if it has logins
     pub user: Option<String>,
@@ -136,6 +136,15 @@ pub struct MigrationReport {
     /// The age of the last comparison of all data.
     #[serde(default)]
     pub compared_ms_ago: Option<u64>,
+    /// How many of the servers with unknown clients are also down for the other servers of Nacos.
+    #[serde(default)]
+    pub dead_servers: usize,
+    /// Whether Nacos has the key of `access.unsafe_token_secret_file`, and so refuses the tokens that muster issues.
+    #[serde(default)]
+    pub has_unsafe_key: bool,
+    /// A sentence for each thing that the link cannot see, so that a person has to check it.
+    #[serde(default)]
+    pub notes: Vec<String>,
 }
 
 impl MigrationReport {

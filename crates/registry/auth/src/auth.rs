@@ -11,6 +11,7 @@ use crate::ldap::{Ldap, LdapConfig};
 use crate::password::random;
 use crate::provider::Provider;
 use crate::records::{UserRecord, concerns_rights};
+use crate::secret::UnsafeTokenSecret;
 use crate::signing_keys::SigningKeys;
 use crate::token::Claims;
 use crate::{
@@ -56,6 +57,8 @@ pub struct Config {
     /// Keys that Nacos servers share with this cluster. The first one signs tokens in place of the keys that muster creates.
     /// Tokens of all of them are accepted.
     pub token_secrets: Vec<TokenSecret>,
+    /// A key of Nacos whose tokens only [`Auth::client_caller`] accepts, and only during a migration.
+    pub unsafe_token_secret: Option<UnsafeTokenSecret>,
     /// The URL of this cluster in the tokens of OAuth2 clients. `None`: the one that a client has used.
     pub issuer: Option<String>,
     /// Whether OAuth2 clients with the grant type `password` can exchange the password of a user for tokens.
@@ -83,6 +86,7 @@ impl Default for Config {
             // Nacos's default.
             token_ttl: Duration::from_secs(18_000),
             token_secrets: Vec::new(),
+            unsafe_token_secret: None,
             issuer: None,
             password_grant: false,
             jwt_type: JwtType::default(),
@@ -210,6 +214,7 @@ impl Auth {
         };
         let auth = Self { inner: Arc::new(inner) };
         auth.follow_changes(&persistent, tasks);
+        auth.report_unsafe_key(tasks);
         auth.follow_issuers(tasks);
         auth.follow_directory();
         auth.revoke_shared_logins();
@@ -369,14 +374,6 @@ impl Auth {
         self.inner.clock.trusted_ms().saturating_sub(ttl_ms)
     }
 
-    /// Whether a key of this cluster has signed the token. Its user need not exist.
-    pub fn has_signed(&self, token: &str) -> bool {
-        self.inner
-            .keyring
-            .verify(token, self.inner.clock.trusted_ms())
-            .is_some()
-    }
-
     /// Returns what a principal may do as of now. `None` if the user was deleted or has a new password, or if the token was revoked.
     pub fn permissions(&self, principal: &Principal) -> Option<Arc<Permissions>> {
         match principal {
@@ -436,7 +433,7 @@ impl Auth {
         self.inner.audit.newest(count, wanted)
     }
 
-    fn caller_of(&self, user: &str, record: &UserRecord, token_id: &str) -> Arc<Caller> {
+    pub(crate) fn caller_of(&self, user: &str, record: &UserRecord, token_id: &str) -> Arc<Caller> {
         Arc::new(Caller {
             principal: Principal::Login(Arc::new(Login {
                 user: user.into(),
@@ -521,7 +518,7 @@ impl Auth {
     }
 
     /// Returns the user that a login token was issued for, if the token was not revoked.
-    fn user_of(&self, claims: &Claims) -> Result<UserRecord, Unknown> {
+    pub(crate) fn user_of(&self, claims: &Claims) -> Result<UserRecord, Unknown> {
         let record = self.inner.accounts.active_user(&claims.sub).ok_or(Unknown::Newer)?;
         match claims.password_set_ms {
             Some(set_ms) if set_ms > record.password_set_ms => Err(Unknown::Newer),
@@ -529,8 +526,11 @@ impl Auth {
             Some(_) => Ok(record),
             None => {
                 // A token of Nacos tells only when it ends, and so when it was issued.
-                let issued_ms = (claims.exp * 1_000).saturating_sub(self.inner.config.token_ttl.as_millis() as u64);
-                if issued_ms + 1_000 < record.password_set_ms {
+                let issued_ms = claims
+                    .exp
+                    .saturating_mul(1_000)
+                    .saturating_sub(self.inner.config.token_ttl.as_millis() as u64);
+                if issued_ms.saturating_add(1_000) < record.password_set_ms {
                     return Err(Unknown::Refused);
                 }
                 Ok(record)

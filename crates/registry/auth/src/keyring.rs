@@ -1,6 +1,7 @@
 //! The keys that sign and verify the tokens of logins.
 
 use crate::AccountError;
+use crate::key_readings::Reading;
 use crate::records::SIGNING_KEYS;
 use crate::secret::TokenSecret;
 use crate::signing_keys::SigningKeys;
@@ -22,19 +23,18 @@ impl Keyring {
         }
     }
 
-    /// Returns the key for new tokens. `None` if there is no key yet.
-    pub(crate) fn signer(&self, now_ms: u64) -> Option<TokenKey> {
+    /// Returns the key for new tokens. `None` if there is no key yet. `reading` is that of the linked Nacos.
+    pub(crate) fn signer(&self, now_ms: u64, reading: Option<Reading>) -> Option<TokenKey> {
         match self.shared.first() {
-            Some(shared) => Some(TokenKey::new(shared.bytes())),
+            Some(shared) => Some(shared.signer(reading)),
             None => self.replicated.signer(now_ms).map(|key| TokenKey::new(&key.secret)),
         }
     }
 
     /// Returns the claims of a token that one of the keys has signed. The token can have expired.
     pub(crate) fn verify(&self, token: &str, now_ms: u64) -> Option<Claims> {
-        let mut shared = self.shared.iter().map(|secret| TokenKey::new(secret.bytes()));
         let mut replicated = self.replicated.all(now_ms).map(|key| TokenKey::new(&key.secret));
-        let of_shared = shared.find_map(|key| key.verify(token));
+        let of_shared = self.shared.iter().find_map(|secret| Some(secret.verify(token)?.1));
         of_shared.or_else(|| replicated.find_map(|key| key.verify(token)))
     }
 

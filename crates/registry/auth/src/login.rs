@@ -90,7 +90,10 @@ impl Auth {
             .ensure(now_ms, deadline)
             .await
             .map_err(LoginError::NoKey)?;
-        let key = inner.keyring.signer(now_ms).ok_or(LoginError::Busy)?;
+        let key = inner
+            .keyring
+            .signer(now_ms, self.reading_of_nacos())
+            .ok_or(LoginError::Busy)?;
         let ttl = inner.config.token_ttl;
         Ok(Session {
             token: key.sign(&Claims {

@@ -1,15 +1,9 @@
 //! A key for tokens that an operator sets, so that Nacos servers and muster accept each other's tokens.
 
+use crate::key_readings::{BASE64, Reading};
+use crate::token::{Claims, TokenKey};
 use base64::Engine;
-use base64::engine::DecodePaddingMode;
-use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
 use std::fmt;
-
-/// Nacos accepts keys with and without padding.
-const BASE64: GeneralPurpose = GeneralPurpose::new(
-    &base64::alphabet::STANDARD,
-    GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
-);
 
 /// The shortest key of HMAC-SHA-256 (RFC 7518, 3.2).
 const BYTES_MIN: usize = 32;
@@ -17,39 +11,93 @@ const BYTES_MIN: usize = 32;
 /// How the keys start that Nacos has shipped or has shown in its documentation. Whoever knows them can sign tokens.
 const PUBLISHED: [&str; 2] = ["SecretKey0123", "ThisIsMyCustomSecretKey"];
 
-/// A key for tokens. Its text never appears in logs.
+/// A key for tokens, in each way in which a version of Nacos reads it. Its text never appears in logs.
 #[derive(Clone, PartialEq, Eq)]
-pub struct TokenSecret(Vec<u8>);
+pub struct TokenSecret(Vec<(Reading, Vec<u8>)>);
+
+/// A key of Nacos that others may know. It only verifies the tokens of clients during a migration, and cannot sign.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct UnsafeTokenSecret(TokenSecret);
 
 /// Why a text cannot be used as a key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum TokenSecretError {
-    #[error("must be base64")]
-    NotBase64,
-    #[error("must have at least {BYTES_MIN} bytes before base64")]
+    #[error("must have at least {BYTES_MIN} bytes, or 43 characters if it is base64")]
     TooShort,
-    #[error("is published in the documentation of Nacos, so everybody could sign tokens")]
+    #[error(
+        "is published in the documentation of Nacos, so everybody could sign tokens; to migrate from a Nacos with this key, name the \
+         file in access.unsafe_token_secret_file instead"
+    )]
     Published,
 }
 
+impl UnsafeTokenSecret {
+    /// As [`TokenSecret::parse`], but also for a published key.
+    ///
+    /// # Errors
+    /// [`TokenSecretError::TooShort`].
+    pub fn parse(text: &str) -> Result<Self, TokenSecretError> {
+        TokenSecret::read(text.trim()).map(Self)
+    }
+
+    /// The default key of Nacos, and the examples of its documentation.
+    pub(crate) fn published() -> impl Iterator<Item = Self> {
+        let default = format!("SecretKey{}", "0123456789".repeat(6));
+        let texts = [
+            BASE64.encode(&default),
+            BASE64.encode("ThisIsMyCustomSecretKey012345678"),
+            default,
+        ];
+        texts.into_iter().filter_map(|text| Self::parse(&text).ok())
+    }
+
+    pub(crate) fn verify(&self, token: &str) -> Option<Claims> {
+        self.0.verify(token).map(|(_, claims)| claims)
+    }
+}
+
 impl TokenSecret {
-    /// Parses the value of `nacos.core.auth.plugin.nacos.token.secret.key`.
+    /// Parses the value of Nacos's setting `token.secret.key`.
     ///
     /// # Errors
     /// [`TokenSecretError`].
     pub fn parse(text: &str) -> Result<Self, TokenSecretError> {
         let is_published = |text: &[u8]| PUBLISHED.iter().any(|start| text.starts_with(start.as_bytes()));
-        if is_published(text.as_bytes()) {
-            return Err(TokenSecretError::Published);
+        let secret = Self::read(text)?;
+        for (_, bytes) in &secret.0 {
+            // The published text can be the key itself, or its base64.
+            if is_published(bytes) || is_published(BASE64.encode(bytes).as_bytes()) {
+                return Err(TokenSecretError::Published);
+            }
         }
-        let secret = BASE64.decode(text).map_err(|_| TokenSecretError::NotBase64)?;
-        if is_published(&secret) {
-            return Err(TokenSecretError::Published);
-        }
-        if secret.len() < BYTES_MIN {
+        Ok(secret)
+    }
+
+    fn read(text: &str) -> Result<Self, TokenSecretError> {
+        let mut readings: Vec<_> = Reading::ALL
+            .into_iter()
+            .filter_map(|it| Some((it, it.of(text)?)))
+            .collect();
+        readings.retain(|(_, bytes)| bytes.len() >= BYTES_MIN);
+        readings.dedup_by(|one, other| one.1 == other.1);
+        if readings.is_empty() {
             return Err(TokenSecretError::TooShort);
         }
-        Ok(Self(secret))
+        Ok(Self(readings))
+    }
+
+    /// Returns the claims of a token that any version of Nacos has signed with this key, and how that version reads the key.
+    pub(crate) fn verify(&self, token: &str) -> Option<(Reading, Claims)> {
+        self.0.iter().find_map(|(reading, bytes)| {
+            let claims = TokenKey::new(bytes).verify(token);
+            Some((*reading, claims.or_else(|| TokenKey::sha_256(bytes).verify(token))?))
+        })
+    }
+
+    /// Returns the key for tokens that a Nacos with this reading accepts.
+    pub(crate) fn signer(&self, reading: Option<Reading>) -> TokenKey {
+        let read = self.0.iter().find(|(known, _)| Some(*known) == reading);
+        TokenKey::new(read.map_or(self.bytes(), |(_, bytes)| bytes))
     }
 
     /// Parses the keys in a file, one on each line. Empty lines do not count.
@@ -66,8 +114,9 @@ impl TokenSecret {
         }
     }
 
+    /// The first reading. Stored secrets are encrypted with it, so it must not depend on the version of Nacos.
     pub(crate) fn bytes(&self) -> &[u8] {
-        &self.0
+        &self.0[0].1
     }
 }
 
@@ -88,10 +137,7 @@ mod tests {
         for (text, expected) in [
             ("", TokenSecretError::TooShort),
             ("c2hvcnQ=", TokenSecretError::TooShort),
-            (
-                "not base64 at all, but long enough for a key",
-                TokenSecretError::NotBase64,
-            ),
+            (&format!("'{published}'"), TokenSecretError::Published),
             (&published, TokenSecretError::Published),
             (&encoded, TokenSecretError::Published),
             (

@@ -2,6 +2,7 @@
 
 mod issuers;
 mod ldap;
+mod nacos_tokens;
 mod oauth;
 mod providers;
 
@@ -846,7 +847,12 @@ async fn a_token_that_an_earlier_release_has_issued_for_an_ldap_row_ends() {
         .create_user("LDAP_alice", rehashed, &[], 1, admin.deadline)
         .await
         .unwrap();
-    let key = member.auth.inner.keyring.signer(member.clock.trusted_ms()).unwrap();
+    let key = member
+        .auth
+        .inner
+        .keyring
+        .signer(member.clock.trusted_ms(), None)
+        .unwrap();
     let token = key.sign(&Claims {
         sub: "LDAP_alice".to_owned(),
         exp: u64::from(u32::MAX),

@@ -7,6 +7,8 @@ use crate::jwt;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 
+const HS256: &str = "eyJhbGciOiJIUzI1NiJ9";
+
 /// What a token says.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Claims {
@@ -33,13 +35,21 @@ impl TokenKey {
     /// The length of the secret determines the algorithm, as in Nacos.
     pub(crate) fn new(secret: &[u8]) -> Self {
         let (algorithm, header) = match secret.len() {
-            ..48 => (hmac::HMAC_SHA256, "eyJhbGciOiJIUzI1NiJ9"),
+            ..48 => (hmac::HMAC_SHA256, HS256),
             48..64 => (hmac::HMAC_SHA384, "eyJhbGciOiJIUzM4NCJ9"),
             64.. => (hmac::HMAC_SHA512, "eyJhbGciOiJIUzUxMiJ9"),
         };
         Self {
             key: hmac::Key::new(algorithm, secret),
             header,
+        }
+    }
+
+    /// Up to 2.2.0, Nacos signs with SHA-256 whatever the length of the secret is.
+    pub(crate) fn sha_256(secret: &[u8]) -> Self {
+        Self {
+            key: hmac::Key::new(hmac::HMAC_SHA256, secret),
+            header: HS256,
         }
     }
 

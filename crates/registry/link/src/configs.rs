@@ -2,7 +2,7 @@
 
 use crate::decisions::{Finding, permitted};
 use crate::merge::{Doubt, MergeBase, Step, StoredBase};
-use crate::nacos::configs::md5;
+use crate::nacos::configs::{Stamp, md5};
 use crate::nacos::history::History;
 use crate::reader::Connection;
 use crate::{Error, betas, conflicts, metrics};
@@ -64,7 +64,7 @@ struct AtNacos<'k> {
     tenant: &'k str,
     draft: ConfigDraft,
     digests: Digests,
-    modified_ms: Option<u64>,
+    stamp: Stamp,
 }
 
 pub(crate) async fn compare(link: Connection<'_>, key: ConfigKey) {
@@ -92,13 +92,13 @@ async fn read<'k>(link: Connection<'_>, key: &'k ConfigKey) -> Result<Vec<AtNaco
     let mut rows = Vec::new();
     for tenant in link.nacos.tenants(key) {
         let draft = link.nacos.config(tenant, key, link.grpc).await?;
-        rows.extend(draft.map(|(draft, modified_ms)| {
+        rows.extend(draft.map(|(draft, stamp)| {
             let digests = Digests::of_draft(&draft);
             AtNacos {
                 tenant,
                 draft,
                 digests,
-                modified_ms,
+                stamp,
             }
         }));
     }
@@ -135,7 +135,7 @@ impl Facts<'_> {
         MergeBase {
             details: at_nacos.map(|it| it.details.clone()),
             history,
-            modified_ms: self.rows.first().and_then(|row| row.modified_ms),
+            modified_ms: self.rows.first().and_then(|row| row.stamp.modified_ms),
             ..MergeBase::of(at_nacos.map(|it| &*it.content))
         }
     }
@@ -226,6 +226,7 @@ async fn permitted_step(link: Connection<'_>, key: &ConfigKey, facts: &Facts<'_>
     let [base, own, at_nacos] = digests;
     let step = reader.with_config(key, |state| {
         state.md5 = facts.at_nacos().map(|it| it.content.clone());
+        state.grays = facts.history.grays;
         state.pending.step(base, own, at_nacos)
     });
     let completes_own_write = facts.rows.len() == 1 && step == Step::ToNacos;
@@ -317,11 +318,20 @@ async fn to_nacos(
             .await;
     }
     // The first one counts as what Nacos has, so it changes last.
-    for AtNacos { tenant, digests, .. } in rows.iter().rev() {
+    for AtNacos {
+        tenant, digests, stamp, ..
+    } in rows.iter().rev()
+    {
         match entry {
             Some(entry) => {
                 nacos
-                    .publish_config(tenant, key, entry, Some(&digests.content), grpc)
+                    .publish_config(
+                        tenant,
+                        key,
+                        entry,
+                        Some(stamp.md5.as_ref().unwrap_or(&digests.content)),
+                        grpc,
+                    )
                     .await?
             }
             None => nacos.remove_config(tenant, key).await?,

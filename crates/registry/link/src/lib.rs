@@ -14,6 +14,7 @@
 //! - Both sides store configurations and persistent instances. If they differ, the side that has changed since they were last equal wins
 //!   (`merge`). A change that may be a loss of data is not copied until an operator decides (`decisions`). The same holds for changes of
 //!   `accounts`.
+//! - The link finds the members of Nacos itself (`nacos::members`), and also serves the clients of those that are cut off (`stranded`).
 //! - Before `status` reports that Nacos can be switched off, the link reads all data of Nacos again (`recheck`).
 //! - The settings of the link are a `record` in the replicated state. Until this record exists, the link does nothing.
 
@@ -29,6 +30,7 @@ mod edits;
 mod error;
 mod holds;
 mod link;
+mod listeners;
 mod lists;
 mod merge;
 mod metrics;
@@ -49,6 +51,7 @@ mod selection;
 mod services;
 mod status;
 mod stored;
+mod stranded;
 
 pub use error::Error;
 pub use link::Link;

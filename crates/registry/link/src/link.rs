@@ -81,14 +81,17 @@ impl Link {
     /// # Errors
     /// Those of [`Link::plan`], and the obstacles of the plan. Nothing is changed then.
     pub async fn start(&self, source: NacosSource, request: &Request) -> Result<MigrationPlan, Error> {
-        let (mut record, node) = (Record::parse(source)?, &self.roles()?.node);
-        let source = node.source(record.clone())?;
+        let record = Record::parse(source)?;
+        let node = &self.roles()?.node;
+        let source = node.source(record)?;
         let (mut plan, accounts) = Box::pin(plan::survey(node, &source, request)).await?;
         if !plan.obstacles.is_empty() {
             return Err(Error::Failed(plan.obstacles.join("; ")));
         }
         let persistent = &node.parts.persistent;
         finish_upgrade(node).await?;
+        let mut record = source.record();
+        record.members = source.topology().urls;
         let known = Record::stored(persistent);
         let is_new = known.is_none();
         match known {
@@ -96,7 +99,7 @@ impl Link {
             None => forget_merge_bases(node).await?,
         }
         let revision = persistent.value(record::KEY).map(|stored| stored.revision);
-        store(node, record, revision).await?;
+        store(node, record, revision, source.last_token()).await?;
         plan.notes
             .extend(accounts::copy(node, request, &accounts, is_new).await);
         Ok(plan)
@@ -110,9 +113,10 @@ impl Link {
         let node = &self.roles()?.node;
         let (record, revision) = stored_record(node).await?;
         let record = record.with_login(user, password)?;
-        node.source(record.clone())?.connect_any().await?.accounts().await?;
+        let source = node.source(record.clone())?;
+        source.connect_any().await?.accounts().await?;
         finish_upgrade(node).await?;
-        store(node, record, Some(revision)).await
+        store(node, record, Some(revision), source.last_token()).await
     }
 
     /// Ends undecided differences in favour of one side, and waits until they are copied. Each is given with its state and its name.
@@ -259,7 +263,8 @@ impl Link {
         if !force {
             check_unneeded(&self.report(Purpose::Finish).await?)?;
         }
-        let removal = Transaction::delete_if(record::KEY.to_owned(), revision);
+        let mut removal = Transaction::delete_if(record::KEY.to_owned(), revision);
+        removal.writes.push(node.parts.auth.write_for_end_of_link());
         persistent
             .transact(removal, node.deadline())
             .await
@@ -302,9 +307,13 @@ async fn stored_record(node: &Node) -> Result<(Record, u64), Error> {
     Record::stored(persistent).ok_or(Error::NoLink)
 }
 
-async fn store(node: &Node, record: Record, revision: Option<u64>) -> Result<(), Error> {
+/// `token` is one that Nacos has just issued.
+async fn store(node: &Node, record: Record, revision: Option<u64>, token: Option<Arc<str>>) -> Result<(), Error> {
     let record = record.encrypted(&node.parts.auth, node.deadline()).await?;
-    let write = Transaction::put_if(record::KEY.to_owned(), revision, record.encode().into());
+    let mut write = Transaction::put_if(record::KEY.to_owned(), revision, record.encode().into());
+    write
+        .writes
+        .extend(token.map(|token| node.parts.auth.write_for_link(&token)));
     let written = node.parts.persistent.transact(write, node.deadline()).await;
     written.map(drop).map_err(Error::failed)
 }

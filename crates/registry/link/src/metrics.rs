@@ -18,6 +18,14 @@ metric!(pub(crate) DIFFERENCES: IntGauge = register_int_gauge!(
     "muster_link_differences",
     "Services and configurations that the link cannot make equal. 0 except on the node that reads Nacos."
 ));
+metric!(pub(crate) UNDECIDED: IntGauge = register_int_gauge!(
+    "muster_link_undecided",
+    "Services, configurations and accounts that wait for `muster migrate resolve`. 0 except on the node that reads Nacos."
+));
+metric!(pub(crate) FAULTY_SERVERS: IntGauge = register_int_gauge!(
+    "muster_link_faulty_servers",
+    "Members of the Nacos cluster that do not answer, or are cut off from the others. 0 except on the node that reads Nacos."
+));
 metric!(pub(crate) CONFLICTS: IntCounter = register_int_counter!(
     "muster_link_conflicts_total",
     "Configurations that both sides had changed, so that the change in muster was replaced."
@@ -37,6 +45,8 @@ pub(crate) fn register() {
     LazyLock::force(&COPIES);
     LazyLock::force(&DELAY);
     LazyLock::force(&DIFFERENCES);
+    LazyLock::force(&UNDECIDED);
+    LazyLock::force(&FAULTY_SERVERS);
     LazyLock::force(&CONFLICTS);
     for side in [Side::Muster, Side::Nacos] {
         WRITES.with_label_values(&[side.as_str()]);

@@ -41,20 +41,35 @@ async fn until(reader: &Reader, within: Duration, is_done: impl Fn() -> bool) {
     }
 }
 
-/// Returns the gRPC connections of all servers of Nacos.
+/// Returns the gRPC connections of the servers of Nacos that answer. `status` names the other servers.
 pub(crate) async fn connections(reader: &Reader) -> Result<Vec<(Nacos, MigrationClient)>, Error> {
     let mut all = Vec::new();
-    for nth in 0..reader.source.record().servers.len() {
-        let nacos = reader.source.connect(nth).await?;
-        all.extend(
-            nacos
-                .connections()
-                .await?
-                .into_iter()
-                .map(|client| (nacos.clone(), client)),
-        );
+    for nacos in reader.source.roll_call().await.servers()? {
+        let clients = nacos.connections().await?.clients;
+        all.extend(clients.into_iter().map(|client| (nacos.clone(), client)));
     }
     Ok(all)
+}
+
+/// Refuses clients that would connect without TLS to a node that demands it.
+async fn check_tls(reader: &Reader, ids: &[String]) -> Result<(), Error> {
+    if !matches!(reader.node.parts.tls[1], ClientTls::Required | ClientTls::Mutual) {
+        return Ok(());
+    }
+    for nacos in reader.source.roll_call().await.servers()? {
+        let all = nacos.connections().await?;
+        if let Some(client) = all
+            .clients
+            .iter()
+            .find(|it| ids.contains(&it.id) && !all.with_tls.contains(&it.id))
+        {
+            return Err(Error::Failed(format!(
+                "no client was asked to move, because muster accepts only TLS, and Nacos reports none for the client at {}; set tls.grpc_plaintext_too",
+                client.host
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Holds the instances that are registered at Nacos. Returns their addresses, also those that the link has not read yet.
@@ -104,17 +119,7 @@ fn of_connections(reader: &Reader, is_meant: impl Fn(&str) -> bool) -> Vec<Publi
 pub(crate) async fn to_muster(reader: &Reader, ids: &[String]) -> Result<MovedClients, Error> {
     let before = connections(reader).await?;
     let chosen: Vec<_> = before.iter().filter(|(_, client)| ids.contains(&client.id)).collect();
-    if matches!(reader.node.parts.tls[1], ClientTls::Required | ClientTls::Mutual) {
-        for nth in 0..reader.source.record().servers.len() {
-            let all = reader.source.connect(nth).await?.connections_and_tls().await?;
-            if let Some((client, _)) = all.iter().find(|(it, has_tls)| !has_tls && ids.contains(&it.id)) {
-                return Err(Error::Failed(format!(
-                    "no client was asked to move, because muster accepts only TLS, and Nacos reports none for the client at {}; set tls.grpc_plaintext_too",
-                    client.host
-                )));
-            }
-        }
-    }
+    check_tls(reader, ids).await?;
     let asking: Vec<_> = chosen
         .iter()
         .map(|(nacos, client)| published_by(reader, nacos, client))

@@ -1,14 +1,16 @@
 //! Reads a Nacos cluster, and says what a link with it would do. It changes nothing on either side.
 
-use crate::merge::StoredBase;
+use crate::merge::{PendingWrites, Step, StoredBase};
 use crate::nacos::ai::left_behind;
 use crate::nacos::clients::Accounts;
+use crate::nacos::configs::Row;
 use crate::nacos::{Catalog, Nacos, Session, Source};
 use crate::node::{ClientTls, Node, exported};
+use crate::queue::each;
 use crate::record::Record;
 use crate::{Error, accounts, configs, status, stored};
 use muster_admin_model::migration::{MigrationPlan, NacosNamespace};
-use muster_auth::{ADMIN_ROLE, Mode, Request};
+use muster_auth::{ADMIN_ROLE, Mode, NacosKey, Request};
 use muster_model::{ConfigKey, Instance, ServiceKey};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
@@ -18,6 +20,10 @@ use std::time::Duration;
 const REFUSALS_MAX: usize = 100;
 /// The time for comparing the passwords of Nacos with its default. One takes 60 ms.
 const PASSWORDS_WITHIN: Duration = Duration::from_secs(5);
+/// The time for reading what the lists of Nacos do not show: once for the services, and once for the configurations.
+const DETAILS_WITHIN: Duration = Duration::from_secs(30);
+/// The configurations that are tried. Nacos cannot read every row that was written with SQL.
+const PROBED_MAX: usize = 5;
 
 /// Returns the plan, and the accounts of Nacos.
 pub(crate) async fn survey(
@@ -25,35 +31,9 @@ pub(crate) async fn survey(
     source: &Arc<Source>,
     request: &Request,
 ) -> Result<(MigrationPlan, Accounts), Error> {
-    let record = source.record();
-    let nacos = source.connect(0).await?;
-    let mut with_tls = Vec::new();
-    for nth in 0..record.servers.len() {
-        let server = source.connect(nth).await?;
-        with_tls.extend(
-            server
-                .connections_and_tls()
-                .await?
-                .into_iter()
-                .map(|(_, has_tls)| has_tls),
-        );
-        if server.has_grpc() {
-            Session::open(&server).await?;
-        }
-    }
-    let mut plan = MigrationPlan {
-        version: nacos.version.to_string(),
-        clients: status::clients_at_nacos(source).await.known,
-        ..MigrationPlan::default()
-    };
-    if nacos.members.len() > record.servers.len() {
-        let (members, named) = (nacos.members.len(), record.servers.len());
-        plan.notes.push(format!(
-            "Nacos has {members} servers, and the link knows {named}; name all, so that it can list and move all clients"
-        ));
-    }
-    plan.notes
-        .extend(tls_notes(node.parts.tls, nacos.url.starts_with("https:"), &with_tls));
+    let mut plan = MigrationPlan::default();
+    let nacos = survey_servers(node, source, &mut plan).await?;
+    plan.notes.push(status::UNLISTED_GRAYS.to_owned());
     if !nacos.lists_clients() {
         plan.notes.push(
             "Nacos before 2.2 does not list clients that use HTTP; the link sees only their instances".to_owned(),
@@ -106,14 +86,69 @@ pub(crate) async fn survey(
     Ok((plan, accounts))
 }
 
+/// Finds the members of Nacos and their clients. Returns the server to read.
+async fn survey_servers(node: &Node, source: &Arc<Source>, plan: &mut MigrationPlan) -> Result<Nacos, Error> {
+    let mut call = source.roll_call().await;
+    if matches!(call.servers(), Err(Error::Unreachable(_))) {
+        // The first login at a busy server can take longer than a roll call waits.
+        source.connect_any().await?;
+        call = source.roll_call().await;
+    }
+    let servers = call.servers()?;
+    let nacos = source.connect_any().await?;
+    plan.version = nacos.version.to_string();
+    if nacos.has_grpc() {
+        plan.notes.extend(try_grpc(source, &nacos).await?);
+    }
+    let clients = status::clients_at_nacos(&call).await;
+    plan.clients = clients.known;
+    if servers.len() > 1 {
+        let urls: Vec<_> = servers.iter().map(|it| &*it.url).collect();
+        plan.notes
+            .push(format!("the link uses these servers of Nacos: {}", urls.join(", ")));
+    }
+    plan.notes.extend(clients.reasons);
+    for url in source.topology().cut_off {
+        plan.notes.push(format!(
+            "check all services at {url}: this server is cut off from other servers of Nacos"
+        ));
+    }
+    let mut with_tls = Vec::new();
+    for server in &servers {
+        let all = server.connections().await?;
+        with_tls.extend(all.clients.iter().map(|client| all.with_tls.contains(&client.id)));
+    }
+    let is_https = nacos.url.starts_with("https:");
+    let has_tls = [is_https, is_https && !source.record().has_plain_grpc];
+    plan.notes.extend(tls_notes(node.parts.tls, has_tls, &with_tls));
+    Ok(nacos)
+}
+
+/// Opens a gRPC connection. Nacos sets TLS for each port separately: if only plain gRPC works, `source` uses that, and a note says so.
+async fn try_grpc(source: &Source, nacos: &Nacos) -> Result<Option<String>, Error> {
+    let error = match Session::open(nacos).await {
+        Ok(_) => return Ok(None),
+        Err(error @ Error::Unreachable(_)) if nacos.url.starts_with("https:") => error,
+        Err(error) => return Err(error),
+    };
+    let mut record = source.record();
+    record.has_plain_grpc = true;
+    source.update(record);
+    Session::open(nacos).await.map_err(|_| error)?;
+    Ok(Some(
+        "the gRPC port of Nacos works only without TLS, so the link sends its token and its copies there unencrypted"
+            .to_owned(),
+    ))
+}
+
 /// Names the clients that muster's listeners would refuse. `with_tls` says of each gRPC client of Nacos whether it uses TLS.
-fn tls_notes(muster: [ClientTls; 2], is_https: bool, with_tls: &[bool]) -> Vec<String> {
+fn tls_notes(muster: [ClientTls; 2], [is_https, has_grpc_tls]: [bool; 2], with_tls: &[bool]) -> Vec<String> {
     let at_nacos = [
         ("http", !is_https, is_https),
         (
             "grpc",
-            !is_https || with_tls.contains(&false),
-            is_https || with_tls.contains(&true),
+            !has_grpc_tls || with_tls.contains(&false),
+            has_grpc_tls || with_tls.contains(&true),
         ),
     ];
     let mut notes = Vec::new();
@@ -223,6 +258,7 @@ async fn survey_services(
     catalog
         .namespaces
         .extend(nacos.namespaces().await?.into_iter().map(|(id, _)| id));
+    let mut keys = Vec::new();
     for namespace in catalog.namespaces {
         let services = nacos.services(&namespace, true).await?;
         let counts = namespaces.entry(namespace.clone()).or_default();
@@ -230,6 +266,7 @@ async fn survey_services(
             counts.services += 1;
             counts.instances += service.instances().count();
             let key = ServiceKey::parse(&namespace, &service.group_name, &service.service_name);
+            keys.extend(key.as_ref().ok().cloned());
             let checked = key
                 .map_err(|error| format!("muster refuses the name: {error}"))
                 .and_then(|key| {
@@ -255,7 +292,105 @@ async fn survey_services(
             refusals.extend(checked.err().map(|why| format!("service {name}: {why}")));
         }
     }
+    let selectors = label_selectors(node, nacos, &keys).await;
+    refusals.splice(0..0, selectors);
     Ok(addresses)
+}
+
+/// Names the services that have a `label` selector.
+async fn label_selectors(node: &Node, nacos: &Nacos, services: &[ServiceKey]) -> Vec<String> {
+    let deadline = node.now() + DETAILS_WITHIN;
+    let mut asking = Vec::new();
+    for service in services {
+        asking.push(async move {
+            match node.now() < deadline {
+                true => nacos.has_label_selector(service).await.ok(),
+                false => None,
+            }
+        });
+    }
+    let answers = each(asking).await;
+    let with_selector = services
+        .iter()
+        .zip(&answers)
+        .filter(|(_, answer)| **answer == Some(true));
+    let names: Vec<_> = with_selector.map(|(service, _)| stored::name_of(service)).collect();
+    let unchecked = answers.iter().filter(|answer| answer.is_none()).count();
+    let mut notes = Vec::new();
+    if !names.is_empty() {
+        notes.push(format!(
+            "these services have a label selector, and muster has no CMDB plugin that gives labels to hosts, so their callers can get other instances: {}",
+            names.join(", ")
+        ));
+    }
+    if unchecked > 0 {
+        notes.push(format!("{unchecked} services were not checked for a label selector"));
+    }
+    notes
+}
+
+/// Reads the contents that the list of Nacos 3 lacks, for their sizes. Returns the number of those that stay unknown.
+async fn measure(node: &Node, nacos: &Nacos, rows: &mut [Row]) -> usize {
+    let deadline = node.now() + DETAILS_WITHIN;
+    let mut seen = HashSet::new();
+    let mut reading = Vec::new();
+    for row in rows {
+        // Nacos 3 lists the default namespace twice.
+        if let (None, Ok(key)) = (row.bytes, row.key())
+            && seen.insert(key.clone())
+        {
+            reading.push(async move {
+                if node.now() < deadline
+                    && let Ok(Some((draft, _))) = nacos.config(nacos.tenants(&key)[0], &key, None).await
+                {
+                    row.measure(&draft.content);
+                }
+                usize::from(row.bytes.is_none())
+            });
+        }
+    }
+    each(reading).await.into_iter().sum()
+}
+
+/// Says what becomes of a configuration if muster has another content than Nacos, whose MD5 is `at_nacos`.
+async fn fate(
+    node: &Node,
+    nacos: &Nacos,
+    key: &ConfigKey,
+    at_nacos: Option<&str>,
+) -> Result<Option<&'static str>, Error> {
+    const WAITS: &str = "the sides differ, so it waits for a decision";
+    let persistent = &node.parts.persistent;
+    let Some(own) = node.parts.configs.query(&node.context(), key).map_err(Error::failed)? else {
+        return Ok(None);
+    };
+    // A new link begins without merge bases, and a running one keeps them.
+    let is_linked = persistent.value(crate::record::KEY).is_some();
+    let base = StoredBase::read(persistent, format!("{}{key}", configs::START)).base;
+    Ok(
+        match PendingWrites::default().step(base.digest.as_deref(), Some(&own.md5), at_nacos) {
+            Step::Equal => None,
+            _ if !is_linked => Some(MigrationPlan::REPLACED),
+            _ if base.question.is_some() => Some(WAITS),
+            Step::ToNacos => Some("muster keeps its newer content, which the link has yet to write to Nacos"),
+            Step::ToMuster | Step::Conflict => match nacos.history(key).await?.explains(&base, true) {
+                true => Some(MigrationPlan::REPLACED),
+                false => Some(WAITS),
+            },
+        },
+    )
+}
+
+async fn probe_any(nacos: &Nacos, rows: &[Row]) -> Result<(), Error> {
+    let keys: Vec<_> = rows.iter().filter_map(|row| row.key().ok()).take(PROBED_MAX).collect();
+    let mut outcome = Ok(());
+    for key in keys {
+        outcome = probe(nacos, &key).await;
+        if outcome.is_ok() {
+            break;
+        }
+    }
+    outcome
 }
 
 /// Returns a note if muster has a persistent instance with other values at the address of one of Nacos.
@@ -272,11 +407,16 @@ async fn survey_configs(
     namespaces: &mut BTreeMap<String, NacosNamespace>,
     refusals: &mut Vec<String>,
 ) -> Result<Contents, Error> {
-    let (store, context, mut names) = (&node.parts.configs, node.context(), Contents::new());
-    let limits = store.limits();
-    let rows = nacos.configs().await?;
-    if let Some(key) = rows.iter().find_map(|row| row.key().ok()) {
-        probe(nacos, &key).await?;
+    let mut names = Contents::new();
+    let limits = node.parts.configs.limits();
+    let mut rows = nacos.configs().await?;
+    probe_any(nacos, &rows).await?;
+    let unmeasured = measure(node, nacos, &mut rows).await;
+    if unmeasured > 0 {
+        refusals.insert(
+            0,
+            format!("{unmeasured} configurations were not checked for their size"),
+        );
     }
     let keys: HashSet<_> = rows.iter().filter_map(|row| row.key().ok()).collect();
     refusals.splice(0..0, left_behind(nacos, &keys));
@@ -287,14 +427,17 @@ async fn survey_configs(
             continue;
         }
         namespaces.entry(row.namespace().to_owned()).or_default().configs += 1;
-        let is_other = |key| matches!(store.query(&context, key), Ok(Some(own)) if Some(&own.md5) != row.md5.as_ref());
-        let why = match &row.key() {
-            Err(why) => why.clone(),
-            Ok(_) if row.bytes > limits.content_bytes_max => {
-                format!("it has {} bytes; raise config_store.content_bytes_max", row.bytes)
-            }
-            Ok(key) if is_other(key) => MigrationPlan::REPLACED.to_owned(),
-            Ok(_) => continue,
+        let why = match (row.key(), row.bytes) {
+            (Err(why), _) => why,
+            (Ok(_), Some(0)) => "its content is empty, which neither side can publish; fill or delete it".to_owned(),
+            (Ok(_), Some(bytes)) if bytes > limits.content_bytes_max => format!(
+                "it has {bytes} bytes, and this node accepts {}; raise config_store.content_bytes_max, or split it",
+                limits.content_bytes_max
+            ),
+            (Ok(key), _) => match fate(node, nacos, &key, row.md5.as_deref()).await? {
+                Some(fate) => fate.to_owned(),
+                None => continue,
+            },
         };
         refusals.push(format!("configuration {}: {why}", row.name()));
     }
@@ -347,19 +490,38 @@ async fn default_passwords(accounts: &Accounts) -> Vec<String> {
     found.into_iter().chain(rest).collect()
 }
 
+fn survey_key(key: NacosKey, mode: Mode, plan: &mut MigrationPlan) {
+    plan.shares_tokens = Some(key == NacosKey::Shared);
+    let text = match key {
+        NacosKey::Shared => return,
+        NacosKey::Unsafe => {
+            "clients keep Nacos's tokens when they move, but Nacos refuses those of muster. Until the link has ended and Nacos's tokens \
+             have expired, whoever knows Nacos's key can read and change services and configurations in muster too"
+        }
+        NacosKey::Published => {
+            "Nacos signs tokens with its default key, which everybody knows and muster refuses; put Nacos's token.secret.key into \
+             access.unsafe_token_secret_file on all nodes"
+        }
+        NacosKey::Unknown => {
+            "tokens do not work on both sides; put Nacos's token.secret.key into access.token_secret_file"
+        }
+    };
+    // Clients in Java before 2.5 keep a refused token for hours.
+    match (key, mode) {
+        (NacosKey::Unsafe, _) => plan.notes.push(text.to_owned()),
+        (_, Mode::Enforced) => plan.obstacles.push(text.to_owned()),
+        (_, Mode::Open | Mode::Observe) => {
+            plan.notes.push(format!(
+                "{text}, or moved clients lose their instances when you enforce access control"
+            ));
+        }
+    }
+}
+
 fn survey_accounts(node: &Node, request: &Request, token: &str, accounts: &Accounts, plan: &mut MigrationPlan) {
     let auth = &node.parts.auth;
     (plan.users, plan.permissions) = (accounts.users.len(), accounts.grants.len());
-    plan.shares_tokens = Some(auth.has_signed(token));
-    if !auth.has_signed(token) {
-        // Clients in Java before 2.5 keep a refused token for hours.
-        let text =
-            "tokens do not work on both sides; put Nacos's token.secret.key into access.token_secret_file".to_owned();
-        match auth.mode() {
-            Mode::Enforced => plan.obstacles.push(text),
-            Mode::Open | Mode::Observe => plan.notes.push(text),
-        }
-    }
+    survey_key(auth.key_of_nacos(token), auth.mode(), plan);
     let own = request
         .caller
         .permissions
@@ -401,7 +563,7 @@ mod tests {
             ([Required, Mutual], true, &[true], &["client_authority"]),
             ([Off, Off], false, &[true], &["tls.certificate"]),
         ] {
-            let notes = super::tls_notes(muster, is_https, clients);
+            let notes = super::tls_notes(muster, [is_https; 2], clients);
             assert!(
                 notes.len() == words.len() && notes.iter().zip(words).all(|(note, word)| note.contains(word)),
                 "{notes:?}"

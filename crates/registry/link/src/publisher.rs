@@ -1,12 +1,15 @@
 //! Registers copies of muster's instances at Nacos, over gRPC. They leave with their connection, so two nodes register the same ones.
-//! Nacos lists equal instances once.
+//! Nacos lists equal instances once. For the same reason, a connection is closed only after its successor has registered them.
 
 use crate::nacos::instances::{NacosInstance, is_oversized};
-use crate::nacos::{Caller, Session, Source};
+use crate::nacos::members::ROLL_CALL_EVERY;
+use crate::nacos::{Caller, Nacos, Session, Source};
 use crate::node::{Node, exported};
 use crate::queue::Queue;
+use crate::stranded::REJOINS_WITHIN;
 use crate::{Error, blank};
 use futures_util::future::join_all;
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use muster_model::{Instance, ServiceKey};
 use parking_lot::Mutex;
 use std::collections::{HashMap, HashSet};
@@ -20,6 +23,26 @@ const CONNECTIONS: usize = 16;
 pub(crate) const CHANGES_EVERY: Duration = Duration::from_millis(50);
 const RECONNECT_EVERY: Duration = Duration::from_millis(500);
 const RETRY_EVERY: Duration = Duration::from_secs(5);
+/// The time in which the other servers of Nacos learn what a new connection has registered. They tell each other after a second.
+const SPREAD: Duration = Duration::from_secs(3);
+
+/// Where copies are registered.
+#[derive(Clone, Copy)]
+enum Target<'a> {
+    /// At any of the main servers, beginning with the one that has this number.
+    Main(usize),
+    /// At the server with this URL, which gets nothing from the main ones.
+    CutOff(&'a str),
+}
+
+impl Target<'_> {
+    async fn connect(self, source: &Arc<Source>, attempt: usize) -> Result<Nacos, Error> {
+        match self {
+            Target::Main(first) => source.connect(first + attempt).await,
+            Target::CutOff(url) => source.connect_to(url).await,
+        }
+    }
+}
 
 /// The services of one connection.
 #[derive(Default)]
@@ -42,9 +65,47 @@ pub(crate) async fn run(node: &Node, source: &Arc<Source>, first: usize) {
         }
         nth += 1;
     }
+    tokio::join!(publish_at(node, source, Target::Main(nth)), serve_cut_off(node, source));
+}
+
+async fn publish_at(node: &Node, source: &Arc<Source>, target: Target<'_>) {
     let shards: Vec<Shard> = (0..CONNECTIONS).map(|_| Shard::default()).collect();
-    let publishing: Vec<_> = shards.iter().map(|shard| shard.run(node, source, nth)).collect();
+    let publishing: Vec<_> = shards.iter().map(|shard| shard.run(node, source, target)).collect();
     tokio::join!(follow(node, &shards), follow_blank(node, &shards), join_all(publishing));
+}
+
+/// Publishes at each server that is cut off. Its clients still call the instances of muster.
+async fn serve_cut_off(node: &Node, source: &Arc<Source>) {
+    let mut served = HashSet::new();
+    let mut publishing = FuturesUnordered::new();
+    loop {
+        for url in source.topology().cut_off {
+            if served.insert(url.clone()) {
+                publishing.push(publish_until_rejoined(node, source, url));
+            }
+        }
+        tokio::select! {
+            Some(url) = publishing.next() => { served.remove(&url); }
+            () = sleep(RECONNECT_EVERY) => {}
+        }
+    }
+}
+
+async fn publish_until_rejoined(node: &Node, source: &Arc<Source>, url: String) -> String {
+    let rejoined = async {
+        let mut cut_off_at = node.now();
+        while node.now() < cut_off_at + REJOINS_WITHIN {
+            sleep(ROLL_CALL_EVERY).await;
+            if source.topology().cut_off.contains(&url) {
+                cut_off_at = node.now();
+            }
+        }
+    };
+    tokio::select! {
+        () = rejoined => {}
+        () = publish_at(node, source, Target::CutOff(&url)) => {}
+    }
+    url
 }
 
 async fn follow(node: &Node, shards: &[Shard]) {
@@ -85,32 +146,50 @@ impl Shard {
         self.wanted.lock().keys().cloned().collect()
     }
 
-    async fn run(&self, node: &Node, source: &Arc<Source>, mut nth: usize) {
-        loop {
-            let error = self.connected(node, source, nth).await;
-            // The reader reports what is missing at Nacos.
-            tracing::debug!(%error, "a connection that publishes copies has ended");
-            sleep(if matches!(error, Error::Denied(_)) {
-                RETRY_EVERY * 6
-            } else {
-                RECONNECT_EVERY
-            })
-            .await;
-            nth += 1;
+    async fn run(&self, node: &Node, source: &Arc<Source>, target: Target<'_>) {
+        let mut predecessor = None;
+        for attempt in 0.. {
+            let publishing = async {
+                let nacos = target.connect(source, attempt).await?;
+                let mut session = Session::open(&nacos).await?;
+                tokio::select! {
+                    error = self.connected(node, source, &mut session, &mut predecessor) => Err(error),
+                    () = source.until_unfit(&nacos.url), if matches!(target, Target::Main(_)) => Ok(session),
+                }
+            };
+            match publishing.await {
+                Ok(session) => predecessor = Some(session),
+                Err(error) => {
+                    // The reader reports what is missing at Nacos.
+                    tracing::debug!(%error, "a connection that publishes copies has ended");
+                    let is_denied = matches!(error, Error::Denied(_));
+                    sleep(if is_denied { RETRY_EVERY * 6 } else { RECONNECT_EVERY }).await;
+                }
+            }
         }
     }
 
-    async fn connected(&self, node: &Node, source: &Arc<Source>, nth: usize) -> Error {
-        let opening = async { Session::open(&source.connect(nth).await?).await };
-        let session = match opening.await {
-            Ok(session) => session,
-            Err(error) => return error,
-        };
+    /// Publishes until the connection ends. Closes its `predecessor` when Nacos does not need that any more.
+    async fn connected(
+        &self,
+        node: &Node,
+        source: &Source,
+        session: &mut Session,
+        predecessor: &mut Option<Session>,
+    ) -> Error {
         let (caller, link) = (session.caller.clone(), source.record().id);
         for service in self.services() {
             self.changed.add(service, node.now());
         }
+        let added = node.now();
         let retrying = async {
+            if predecessor.is_some() {
+                while !self.changed.is_done(added) {
+                    sleep(CHANGES_EVERY).await;
+                }
+                sleep(SPREAD).await;
+                *predecessor = None;
+            }
             loop {
                 sleep(RETRY_EVERY).await;
                 let failed = std::mem::take(&mut *self.failed.lock());

@@ -5,6 +5,7 @@ use crate::edits::Edits;
 use crate::holds::{HOLD, Holds, Reason};
 use crate::merge::PendingWrites;
 use crate::nacos::clients::Accounts;
+use crate::nacos::instances::NacosInstance;
 use crate::nacos::{Caller, Nacos, Source};
 use crate::node::Node;
 use crate::queue::Queue;
@@ -31,7 +32,7 @@ const STOPS_WITHIN: Duration = Duration::from_secs(5);
 pub(crate) struct Outcome {
     pub(crate) state: Agreement,
     pub(crate) note: Option<String>,
-    is_undecided: bool,
+    pub(crate) is_undecided: bool,
     unequal_since: Option<Instant>,
     read_at: Option<Instant>,
 }
@@ -157,6 +158,8 @@ pub(crate) struct Config {
     pub(crate) is_beta_watched: bool,
     /// Nacos does not push the end of a beta release to the link.
     pub(crate) has_beta: bool,
+    /// The gray releases that Nacos's history shows, with the beta release.
+    pub(crate) grays: usize,
 }
 
 #[derive(Default)]
@@ -165,6 +168,8 @@ pub(crate) struct Health {
     pub(crate) nacos: Option<Nacos>,
     /// Since when Nacos has not been read, and why.
     pub(crate) failure: Option<(Instant, Option<Error>)>,
+    /// Since when the configurations have not been read, and why. Instances need no database, and are still copied.
+    pub(crate) configs_failure: Option<(Instant, Error)>,
     /// Whether the names of all services, and of all configurations, are known.
     pub(crate) has_listed: [bool; 2],
     /// Whether each service was compared once since the link has connected.
@@ -177,10 +182,19 @@ pub(crate) struct Health {
 #[derive(Clone)]
 pub(crate) struct Clients {
     pub(crate) known: Vec<MigrationClient>,
-    /// The number of servers that have not named theirs.
-    pub(crate) unknown: usize,
+    /// A sentence for each server that has not named its clients.
     pub(crate) reasons: Vec<String>,
+    /// How many of those servers are down.
+    pub(crate) dead: usize,
     pub(crate) may_run: bool,
+}
+
+/// The clients that wait at Nacos for changes of configurations.
+#[derive(Clone, Default)]
+pub(crate) struct Listeners {
+    pub(crate) hosts: BTreeSet<String>,
+    /// The number of configurations whose listeners are unknown.
+    pub(crate) unchecked: usize,
 }
 
 pub(crate) struct Reader {
@@ -199,6 +213,10 @@ pub(crate) struct Reader {
     pub(crate) accounts: Mutex<Option<Arc<Accounts>>>,
     /// The namespaces with services on either side.
     pub(crate) namespaces: Mutex<BTreeSet<String>>,
+    /// The instances whose clients use servers that are cut off.
+    pub(crate) stranded: Mutex<HashMap<ServiceKey, Vec<NacosInstance>>>,
+    /// As of the last time that everything was read again.
+    pub(crate) listeners: Mutex<Listeners>,
     /// Asks to read everything again.
     pub(crate) recheck: Notify,
     /// When that was last begun and ended.
@@ -252,6 +270,8 @@ impl Reader {
             clients: None.into(),
             accounts: None.into(),
             namespaces: Mutex::default(),
+            stranded: Mutex::default(),
+            listeners: Mutex::default(),
             recheck: Notify::new(),
             rechecked: watch::Sender::new(None),
             was_safe: false.into(),
@@ -295,6 +315,17 @@ impl Reader {
                 ..Service::default()
             };
         }
+        self.forget_configs();
+        let mut health = self.health.lock();
+        *health = Health {
+            nacos: Some(nacos.clone()),
+            configs_failure: health.configs_failure.take(),
+            ..Health::default()
+        };
+    }
+
+    /// Has all configurations read again. Nacos's database may have been replaced since it has last answered.
+    pub(crate) fn forget_configs(&self) {
         for config in self.configs.lock().values_mut() {
             *config = Config {
                 pending: std::mem::take(&mut config.pending).reconnected(),
@@ -303,10 +334,20 @@ impl Reader {
             };
         }
         self.rechecked.send_replace(None);
-        *self.health.lock() = Health {
-            nacos: Some(nacos.clone()),
-            ..Health::default()
-        };
+        self.health.lock().has_listed[CONFIGS] = false;
+    }
+
+    pub(crate) fn lost_configs(&self, error: Error) {
+        let now = self.node.now();
+        let known = self.health.lock().configs_failure.as_ref().map(|(since, _)| *since);
+        if known.is_none() {
+            tracing::warn!(%error, "cannot read the configurations of Nacos");
+        }
+        let since = known.unwrap_or(now);
+        if !error.is_absence() && now > since + STOPS_WITHIN {
+            *self.was_safe.lock() = false;
+        }
+        self.health.lock().configs_failure = Some((since, error));
     }
 
     /// Returns the server that is read.
@@ -339,7 +380,13 @@ impl Reader {
     /// How long the oldest change has waited.
     pub(crate) fn delay(&self) -> Duration {
         let failed = self.health.lock().failure.as_ref().map(|(since, _)| *since);
-        let times = [failed, self.due_services.oldest(), self.due_configs.oldest()];
+        let configs_failed = self.health.lock().configs_failure.as_ref().map(|(since, _)| *since);
+        let times = [
+            failed,
+            configs_failed,
+            self.due_services.oldest(),
+            self.due_configs.oldest(),
+        ];
         times
             .into_iter()
             .flatten()

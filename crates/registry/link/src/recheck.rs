@@ -3,7 +3,7 @@
 
 use crate::peers::Purpose;
 use crate::reader::{Connection, Reader};
-use crate::{Error, accounts, lists};
+use crate::{Error, accounts, listeners, lists};
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
@@ -30,7 +30,10 @@ pub(crate) async fn ask(reader: &Reader, purpose: Purpose) -> bool {
     if !counts(*passes.borrow(), asked, purpose) {
         reader.recheck.notify_one();
     }
-    let can_end = || reader.nacos().is_ok() && reader.health.lock().accounts_failure.is_none();
+    let can_end = || {
+        let health = reader.health.lock();
+        health.failure.is_none() && health.configs_failure.is_none() && health.accounts_failure.is_none()
+    };
     let waiting = async {
         while !counts(*passes.borrow(), asked, purpose) && can_end() {
             sleep(LOOK_EVERY).await;
@@ -55,12 +58,12 @@ pub(crate) async fn run(link: Connection<'_>) -> Result<Infallible, Error> {
         namespaces.extend(nacos.namespaces().await?.into_iter().map(|(id, _)| id));
         lists::services(link, &namespaces).await?;
         lists::configs(link).await?;
+        // It also has each configuration compared.
+        let listeners = listeners::search(link).await?;
+        *reader.listeners.lock() = listeners;
         let listed = node.now();
         for key in reader.services.lock().keys() {
             reader.due_services.add(key.clone(), listed);
-        }
-        for key in reader.configs.lock().keys() {
-            reader.due_configs.add(key.clone(), listed);
         }
         let added = node.now();
         while !(reader.due_services.is_done(added) && reader.due_configs.is_done(added)) {

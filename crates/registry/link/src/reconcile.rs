@@ -2,15 +2,21 @@
 //!
 //! Nacos pushes changes of the services and configurations that the link knows. It is asked for new ones every second, and for
 //! everything at longer intervals, in case a push was lost.
+//!
+//! Nacos keeps instances in memory, and configurations, namespaces and accounts in its database. Nothing that copies instances waits for
+//! the database.
 
 use crate::lists::note_service;
 use crate::merge::{self, StoredBase};
+use crate::nacos::members::in_time;
 use crate::nacos::{Catalog, Message, Nacos, Session};
 use crate::node::is_own;
 use crate::publisher::CHANGES_EVERY;
 use crate::queue::Queue;
 use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
-use crate::{Error, accounts, beats, betas, blank, configs, lists, metrics, recheck, restores, services, stored};
+use crate::{
+    Error, accounts, beats, betas, blank, configs, lists, metrics, recheck, restores, services, stored, stranded,
+};
 use muster_admin_model::migration::Agreement;
 use muster_model::{ConfigKey, Kind, NamespaceId, ServiceKey};
 use muster_persistent::{KeysChanged, config_name};
@@ -44,7 +50,7 @@ pub(crate) async fn run(reader: &Reader) {
             sleep(pause).await;
         }
     };
-    tokio::join!(reading, keep(reader));
+    tokio::join!(reading, keep(reader), stranded::follow(reader), count_problems(reader));
 }
 
 /// Ends holds, repeats comparisons that have not succeeded, and sets the metrics.
@@ -81,6 +87,30 @@ async fn keep(reader: &Reader) {
     }
 }
 
+/// Sets the metrics from which `doctor` learns that a person is needed.
+async fn count_problems(reader: &Reader) {
+    loop {
+        let services = reader
+            .services
+            .lock()
+            .values()
+            .filter(|it| it.outcome.is_undecided)
+            .count();
+        let configs = reader
+            .configs
+            .lock()
+            .values()
+            .filter(|it| it.outcome.is_undecided)
+            .count();
+        let read = reader.accounts.lock().clone().filter(|_| reader.source.has_login());
+        let accounts = read.map_or(0, |it| accounts::undecided(&reader.node, &it).len());
+        metrics::UNDECIDED.set((services + configs + accounts) as i64);
+        let topology = reader.source.topology();
+        metrics::FAULTY_SERVERS.set((topology.silent + topology.cut_off.len()) as i64);
+        sleep(ROUND).await;
+    }
+}
+
 async fn connected(reader: &Reader, nth: usize) -> Result<Infallible, Error> {
     let nacos = reader.source.connect(nth).await?;
     let session = if nacos.has_grpc() {
@@ -89,8 +119,9 @@ async fn connected(reader: &Reader, nth: usize) -> Result<Infallible, Error> {
         None
     };
     // A server that lists its members can still be starting, or refuse this user.
-    nacos.count_configs().await?;
-    nacos.names().await?;
+    if nacos.names().await?.is_none() {
+        nacos.count_services("public").await?;
+    }
     let grpc = session.as_ref().map(|session| session.caller.clone());
     let link = Connection {
         reader,
@@ -101,21 +132,56 @@ async fn connected(reader: &Reader, nth: usize) -> Result<Infallible, Error> {
     reader.found(&nacos);
     let listening = async {
         match session {
-            Some(session) => session.listen(|message| pushed(reader, message)).await,
+            Some(mut session) => session.listen(|message| pushed(reader, message)).await,
             None => std::future::pending().await,
         }
     };
     tokio::select! {
         error = listening => Err(error),
+        () = reader.source.until_unfit(&nacos.url) => {
+            Err(Error::Unreachable(format!("{} is silent or cut off, so another server is read", nacos.url)))
+        }
         ended = watch_services(link) => ended,
-        ended = watch_configs(link) => ended,
         ended = watch_own_services(link) => ended,
-        ended = watch_own_configs(link) => ended,
         ended = send_beats(link) => ended,
-        ended = look_rarely(link) => ended,
-        ended = recheck::run(link) => ended,
         ended = reader.due_services.work(|service| services::compare(link, service)) => ended,
-        ended = reader.due_configs.work(|key| configs::compare(link, key)) => ended,
+        ended = look_rarely(link) => ended,
+        ended = outlast_database(link) => ended,
+    }
+}
+
+/// Copies configurations whenever Nacos's database answers. Ends only if another server does better.
+async fn outlast_database(link: Connection<'_>) -> Result<Infallible, Error> {
+    let Connection { reader, nacos, .. } = link;
+    loop {
+        let Err(error) = copy_configs(link).await;
+        let is_denied = matches!(error, Error::Denied(_));
+        reader.lost_configs(error.clone());
+        sleep(if is_denied { DENIED_PAUSE } else { ROUND }).await;
+        let mut others = reader.source.servers();
+        others.retain(|url| **url != *nacos.url);
+        for url in others {
+            // In this order, because the database may have come back for all.
+            if has_database(reader, &url).await && !has_database(reader, &nacos.url).await {
+                return Err(error);
+            }
+        }
+    }
+}
+
+async fn has_database(reader: &Reader, url: &str) -> bool {
+    let counting = async { reader.source.connect_to(url).await?.count_configs().await };
+    in_time(url, counting).await.is_ok()
+}
+
+async fn copy_configs(link: Connection<'_>) -> Result<Infallible, Error> {
+    link.nacos.count_configs().await?;
+    link.reader.forget_configs();
+    tokio::select! {
+        ended = watch_configs(link) => ended,
+        ended = watch_own_configs(link) => ended,
+        ended = recheck::run(link) => ended,
+        ended = link.reader.due_configs.work(|key| configs::compare(link, key)) => ended,
     }
 }
 
@@ -144,9 +210,7 @@ async fn watch_services(link: Connection<'_>) -> Result<Infallible, Error> {
     let mut round = 0;
     loop {
         let begun = node.now();
-        if round % LIST_ROUNDS == 0 {
-            catalog.namespaces.extend(copy_namespaces(link).await?);
-        }
+        catalog.namespaces.extend(reader.namespaces.lock().iter().cloned());
         let names = nacos.names().await?;
         match &names {
             Some(names) => catalog.namespaces = names.keys().cloned().collect(),
@@ -241,12 +305,17 @@ async fn watch_configs(link: Connection<'_>) -> Result<Infallible, Error> {
     let (mut round, mut last) = (0, None);
     loop {
         let begun = node.now();
+        if round % LIST_ROUNDS == 0 {
+            let namespaces = copy_namespaces(link).await?;
+            reader.namespaces.lock().extend(namespaces);
+        }
         // A removal and a new configuration in the same second leave the number at Nacos equal, but not the one here.
         let counts = (nacos.count_configs().await?, reader.configs.lock().len());
         if last.replace(counts) != Some(counts) || round % LIST_ROUNDS == 0 || !nacos.has_grpc() {
             lists::configs(link).await?;
         }
         reader.health.lock().has_listed[CONFIGS] = true;
+        reader.health.lock().configs_failure = None;
         // Nacos pushes a beta release only to its clients.
         read_again(&reader.configs.lock(), &reader.due_configs, round, node.now());
         round += 1;

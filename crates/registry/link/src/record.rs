@@ -6,14 +6,15 @@ use muster_auth::Auth;
 use muster_outbound::{context_path, server_url};
 use muster_persistent::Persistent;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-pub(crate) const KEY: &str = "link/nacos";
+pub(crate) const KEY: &str = muster_auth::LINK_KEY;
 /// The format in which a password is plain text. Only version 0.2.0 stores one so.
 const PLAIN: u32 = 1;
 /// The format in which a password is encrypted for the purpose [`KEY`].
 const ENCRYPTED: u32 = 2;
-const SERVERS_MAX: usize = 16;
+pub(crate) const SERVERS_MAX: usize = 16;
 const TEXT_BYTES_MAX: usize = 512;
 const KEEP_MINUTES: u32 = 60;
 
@@ -23,12 +24,19 @@ pub(crate) struct Record {
     format: u32,
     /// Tells the copies of this link from those of other clusters.
     pub(crate) id: String,
-    /// URLs without a path.
+    /// The addresses that the operator has named: URLs without a path.
     pub(crate) servers: Vec<String>,
     pub(crate) prefix: String,
     /// Name and password.
     login: Option<(String, String)>,
     keep_minutes: u32,
+    /// The URL at which each member of Nacos answered at the start, by its name. The named addresses can lead elsewhere later. Version
+    /// 0.4.0 ignores this field and the next one.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) members: BTreeMap<String, String>,
+    /// Whether Nacos has HTTPS, and gRPC without TLS. Only `start` finds that out, so that a later failure cannot switch TLS off.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_plain_grpc: bool,
 }
 
 impl Record {
@@ -61,6 +69,8 @@ impl Record {
             prefix: prefix.to_owned(),
             login: source.user.zip(source.password),
             keep_minutes: source.keep_minutes.unwrap_or(KEEP_MINUTES),
+            members: BTreeMap::new(),
+            has_plain_grpc: false,
         })
     }
 
@@ -73,7 +83,17 @@ impl Record {
             prefix: Some(self.prefix),
             keep_minutes: Some(self.keep_minutes),
         };
-        Self::parse(source).map(|record| Self { id: self.id, ..record })
+        Self::parse(source).map(|record| Self {
+            id: self.id,
+            members: self.members,
+            has_plain_grpc: self.has_plain_grpc,
+            ..record
+        })
+    }
+
+    /// Whether both reach Nacos in the same way.
+    pub(crate) fn has_addresses_of(&self, other: &Self) -> bool {
+        self.servers == other.servers && self.members == other.members
     }
 
     /// Returns it as it is stored.
@@ -158,6 +178,11 @@ mod tests {
         assert_eq!(Record::decode(first.as_bytes()).unwrap().encode(), first.as_bytes());
         let second = first.replace(":1,", ":2,");
         assert_eq!(Record::decode(second.as_bytes()).unwrap().encode(), second.as_bytes());
+        let with_members = second.replace('}', r#","members":{"b:1":"https://b:1"},"has_plain_grpc":true}"#);
+        assert_eq!(
+            Record::decode(with_members.as_bytes()).unwrap().encode(),
+            with_members.as_bytes()
+        );
         assert!(Record::decode(first.replace(":1,", ":3,").as_bytes()).is_none());
     }
 }

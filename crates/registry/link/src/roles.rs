@@ -50,14 +50,8 @@ impl Roles {
             node.parts.naming.set_linked(record.is_some());
             match record.map(|record| node.source(record)) {
                 Some(Ok(source)) => {
-                    let mut copying = Copying {
-                        roles: self,
-                        source: &source,
-                        mirror: Mirror::default(),
-                    };
                     tokio::select! {
-                        () = self.follow(&source, &mut keys) => {}
-                        () = node.members().follow(&mut copying) => {}
+                        () = self.copy(&source, &mut keys) => {}
                         () = self.publish(&source) => {}
                     }
                 }
@@ -74,15 +68,36 @@ impl Roles {
         }
     }
 
-    /// Applies a new login without closing a connection. Returns when the link is removed, or has other servers.
-    async fn follow(&self, source: &Source, keys: &mut Receiver<KeysChanged>) {
+    /// Gets the copies of Nacos's instances until the link is removed. With other addresses, it begins again. The publisher does not,
+    /// because its copies would leave Nacos.
+    async fn copy(&self, source: &Arc<Source>, keys: &mut Receiver<KeysChanged>) {
+        loop {
+            let mut copying = Copying {
+                roles: self,
+                source,
+                mirror: Mirror::default(),
+            };
+            let next = tokio::select! {
+                next = self.follow(source, keys) => next,
+                () = self.node.members().follow(&mut copying) => None,
+                () = Box::pin(source.follow_members()) => None,
+            };
+            let Some(record) = next else { return };
+            source.update(record);
+        }
+    }
+
+    /// Applies a new login without closing a connection. Returns the link when it has other addresses, or `None` when it is removed.
+    async fn follow(&self, source: &Source, keys: &mut Receiver<KeysChanged>) -> Option<Record> {
         loop {
             changed(keys).await;
             let old = source.record();
-            match Record::stored(&self.node.parts.persistent) {
-                Some((new, _)) if new == old => {}
-                Some((new, _)) if (&new.id, &new.servers) == (&old.id, &old.servers) => source.update(new).await,
-                _ => return,
+            let (new, _) = Record::stored(&self.node.parts.persistent).filter(|(new, _)| new.id == old.id)?;
+            if !new.has_addresses_of(&old) {
+                return Some(new);
+            }
+            if new != old {
+                source.update(new);
             }
         }
     }
@@ -154,5 +169,7 @@ impl Drop for Reading<'_> {
         *self.0.reader.lock() = None;
         metrics::DELAY.set(0.0);
         metrics::DIFFERENCES.set(0);
+        metrics::UNDECIDED.set(0);
+        metrics::FAULTY_SERVERS.set(0);
     }
 }

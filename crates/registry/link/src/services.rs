@@ -65,6 +65,8 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
     }
     let read = nacos.service(service).await?;
     let mut listed = blank::originals(link, service).await?;
+    // Of several at one address the last one counts, and only the main servers know the latest edits.
+    listed.extend(reader.stranded.lock().get(service).into_iter().flatten().cloned());
     let exists = read.is_some() || !listed.is_empty() || blank::is_named(link, service);
     listed.extend(read.iter().flat_map(|read| read.instances.iter().cloned()));
     let sorted = sort(link, service, &listed);

@@ -1,7 +1,7 @@
 //! Reports how far the migration is.
 
-use crate::nacos::Source;
 use crate::nacos::ai::left_behind;
+use crate::nacos::members::{RollCall, in_time};
 use crate::peers::Purpose;
 use crate::reader::{CONFIGS, Clients, Config, Reader, SERVICES};
 use crate::{Error, accounts, betas, configs, conflicts, decisions, peers, recheck, stored};
@@ -9,59 +9,51 @@ use futures_util::future::join_all;
 use muster_admin_model::migration::{
     Agreement, Conflict, LinkedConfig, LinkedService, MigrationClient, MigrationReport, Missing, MissingKind, NacosLink,
 };
+use muster_auth::NacosKey;
 use muster_model::Kind;
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
 
 const CLIENTS_KEPT: Duration = Duration::from_secs(1);
 const CLIENTS_WITHIN: Duration = Duration::from_secs(5);
 const UNREAD_AWAITED_MAX: usize = 100;
+/// The most configurations that one sentence names.
+const NAMED_MAX: usize = 20;
+pub(crate) const UNLISTED_GRAYS: &str = "Nacos has no API that lists gray releases by tag, and the link does not copy them; look for rows \
+    in its table config_info_tag, or config_info_gray from Nacos 2.5 on";
 
-/// Asks all servers of Nacos for their clients.
-pub(crate) async fn clients_at_nacos(source: &Arc<Source>) -> Clients {
-    let servers = source.record().servers;
-    let ask = |nth| async move {
-        let nacos = source.connect(nth).await?;
-        let mut clients = nacos.connections().await?;
-        clients.extend(nacos.http_clients().await?);
-        Ok::<_, Error>((clients, nacos.members))
+/// Asks the members of Nacos for their clients.
+pub(crate) async fn clients_at_nacos(call: &RollCall) -> Clients {
+    let mut asking = Vec::new();
+    for nacos in call.present.values() {
+        asking.push(in_time(&nacos.url, async move {
+            Ok((nacos.connections().await?, nacos.http_clients().await?))
+        }));
+    }
+    let mut clients = Clients {
+        known: Vec::new(),
+        reasons: call.absences(),
+        dead: call.dead(),
+        may_run: !call.present.is_empty() || !call.failures.values().all(Error::is_absence),
     };
-    let asking: Vec<_> = (0..servers.len())
-        .map(|nth| timeout(CLIENTS_WITHIN, ask(nth)))
-        .collect();
-    let (mut known, mut reasons, mut members) = (Vec::new(), Vec::new(), Arc::<[String]>::default());
-    let answers = join_all(asking).await;
-    let may_run = !answers
-        .iter()
-        .all(|answer| matches!(answer, Ok(Err(error)) if error.is_absence()));
-    for (url, answer) in servers.iter().zip(answers) {
+    let mut seen = HashSet::new();
+    for (name, answer) in call.present.keys().zip(join_all(asking).await) {
         match answer {
-            Ok(Ok((clients, named))) => {
-                known.extend(clients);
-                members = std::cmp::max_by_key(members, named, |members| members.len());
+            // A load balancer can pass this request to another member than the question for the name.
+            Ok((connections, _)) if connections.ids.iter().any(|id| seen.contains(id)) => clients.reasons.push(format!(
+                "two addresses lead to the same server, one of them that for {name}; add the address of each server to --from"
+            )),
+            Ok((connections, over_http)) => {
+                seen.extend(connections.ids);
+                clients.known.extend(connections.clients.into_iter().chain(over_http));
             }
-            Ok(Err(error)) if error.to_string().contains(url) => reasons.push(error.to_string()),
-            Ok(Err(error)) => reasons.push(format!("{url}: {error}")),
-            Err(_) => reasons.push(format!("{url} does not answer within {CLIENTS_WITHIN:?}")),
+            Err(error) => clients.reasons.push(format!("the Nacos server {name} does not list its clients: {error}")),
         }
     }
-    let unknown = reasons.len() + members.len().saturating_sub(servers.len());
-    if members.len() > servers.len() {
-        let (count, named) = (servers.len(), members.join(", "));
-        reasons.push(format!(
-            "Nacos has the servers {named}, and the link knows {count}; name all with `muster migrate start`"
-        ));
-    }
-    known.sort_by(|a, b| a.id.cmp(&b.id));
-    known.dedup();
-    Clients {
-        known,
-        unknown,
-        reasons,
-        may_run,
-    }
+    clients.known.sort_by(|a, b| a.id.cmp(&b.id));
+    clients.known.dedup();
+    clients
 }
 
 pub(crate) async fn status(reader: &Reader, purpose: Purpose) -> MigrationReport {
@@ -81,7 +73,7 @@ pub(crate) async fn status(reader: &Reader, purpose: Purpose) -> MigrationReport
 async fn checked_report(reader: &Reader, purpose: Purpose) -> MigrationReport {
     let node = &reader.node;
     let mut kept = reader.clients.lock().await;
-    let at_nacos = match kept
+    let mut at_nacos = match kept
         .as_ref()
         .filter(|(at, _)| purpose == Purpose::Page && node.now() < *at + CLIENTS_KEPT)
     {
@@ -89,7 +81,8 @@ async fn checked_report(reader: &Reader, purpose: Purpose) -> MigrationReport {
         None => {
             // After a failure, the accounts that were read last count.
             let accounts = timeout(CLIENTS_WITHIN, async { accounts::read(reader, &reader.nacos()?).await });
-            let (clients, _) = tokio::join!(clients_at_nacos(&reader.source), accounts);
+            let clients = async { clients_at_nacos(&reader.source.roll_call().await).await };
+            let (clients, _) = tokio::join!(clients, accounts);
             kept.insert((node.now(), clients)).1.clone()
         }
     };
@@ -103,7 +96,52 @@ async fn checked_report(reader: &Reader, purpose: Purpose) -> MigrationReport {
         return known;
     }
     let is_rechecked = recheck::ask(reader, purpose).await;
-    report(reader, at_nacos, at_muster, is_rechecked)
+    if !is_rechecked {
+        return report(reader, at_nacos, at_muster, false);
+    }
+    let listeners = reader.listeners.lock().clone();
+    let client = |host: String| MigrationClient {
+        id: host.clone(),
+        host,
+        ..MigrationClient::default()
+    };
+    at_nacos.known.extend(listeners.hosts.into_iter().map(client));
+    let mut report = report(reader, at_nacos, at_muster, true);
+    if listeners.unchecked > 0 {
+        report.left_behind.push(format!(
+            "HTTP clients may still listen to configurations whose listeners Nacos has not named: {}",
+            listeners.unchecked
+        ));
+    }
+    report.notes.push(UNLISTED_GRAYS.to_owned());
+    report
+}
+
+/// Names the configurations that have gray releases other than a beta release, as far as Nacos's history shows.
+fn grays_left_behind(reader: &Reader) -> Option<String> {
+    let configs = reader.configs.lock();
+    let with_grays = configs.iter().filter(|(_, it)| it.grays > usize::from(it.has_beta));
+    let mut names: Vec<_> = with_grays.map(|(key, _)| key.to_string()).collect();
+    let count = names.len();
+    names.sort();
+    names.truncate(NAMED_MAX);
+    (count > 0).then(|| {
+        format!(
+            "gray releases by tag stay behind at Nacos, in configurations: {count} ({})",
+            names.join(", ")
+        )
+    })
+}
+
+/// Returns a row for each server that is cut off. Its lists cannot be compared with those of the others.
+fn cut_off_servers(reader: &Reader) -> Vec<LinkedService> {
+    let row = |url| LinkedService {
+        name: format!("all services at {url}"),
+        state: Agreement::Differs,
+        note: Some("this server is cut off from other servers of Nacos, so lists can be incomplete".to_owned()),
+        ..LinkedService::default()
+    };
+    reader.source.topology().cut_off.into_iter().map(row).collect()
 }
 
 fn report(
@@ -137,6 +175,13 @@ fn report(
     if let Some(nacos) = nacos {
         report.left_behind = left_behind(&nacos, reader.configs.lock().keys());
     }
+    report.left_behind.extend(grays_left_behind(reader));
+    let key = reader
+        .source
+        .last_token()
+        .map(|token| node.parts.auth.key_of_nacos(&token));
+    report.has_unsafe_key = key == Some(NacosKey::Unsafe);
+    report.dead_servers = at_nacos.dead;
     let is_reachable = reader.health.lock().failure.is_none();
     let ((services, lacking), mut configs) = (services(reader, is_reachable), configs(reader, &report.conflicts));
     let lacks = |config: &&Config| config.lack.counts(is_reachable);
@@ -151,6 +196,13 @@ fn report(
         note: Some(format!("they cannot be read: {error}")),
         lost_version: None,
     }));
+    let configs_failure = health.configs_failure.as_ref().filter(|_| is_reachable);
+    configs.extend(configs_failure.map(|(_, error)| LinkedConfig {
+        name: "all configurations".to_owned(),
+        state: Agreement::Differs,
+        note: Some(format!("they cannot be read; check Nacos's database: {error}")),
+        lost_version: None,
+    }));
     let states = || {
         services
             .iter()
@@ -158,8 +210,9 @@ fn report(
             .chain(configs.iter().map(|it| it.state))
     };
     let has_accounts = accounts.is_some() && accounts_failure.is_none();
+    let has_lists = health.has_listed == [true; 2] && configs_failure.is_none();
     // What a restore changes in accounts, settings and beta releases is known only at its end.
-    let is_read = is_read && !node.is_restoring() && has_accounts && health.has_listed == [true; 2];
+    let is_read = is_read && !node.is_restoring() && has_accounts && has_lists;
     let error = health.failure.as_ref().and_then(|(_, error)| error.as_ref());
     let counts = [
         (MissingKind::Unreachable, usize::from(error.is_some())),
@@ -175,7 +228,7 @@ fn report(
             services.iter().map(|service| service.at_nacos).sum(),
         ),
         (MissingKind::Clients, at_nacos.known.len()),
-        (MissingKind::UnknownClients, at_nacos.unknown),
+        (MissingKind::UnknownClients, at_nacos.reasons.len()),
         (MissingKind::Services, lacking.max(undecided_services.len())),
         (MissingKind::Configs, lacking_configs + report.accounts()),
     ];
@@ -210,6 +263,7 @@ fn services(reader: &Reader, is_reachable: bool) -> (Vec<LinkedService>, usize) 
         ..LinkedService::default()
     });
     let mut rows: Vec<_> = refused.collect();
+    rows.extend(cut_off_servers(reader));
     let mut lacking = rows.len();
     for (key, service) in reader.services.lock().iter() {
         let own = |kind| service.own.iter().filter(|it| it.kind == kind && !it.is_copy()).count();

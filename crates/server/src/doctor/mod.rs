@@ -8,6 +8,7 @@ mod diagnosis;
 mod disabled;
 mod folder;
 mod ldap;
+mod migration;
 mod nodes;
 mod pods;
 mod restores;

@@ -45,6 +45,9 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let mut found = problems(&nodes, now_ms / 1_000);
     found.extend(key_problems);
     found.extend(uneven);
+    found.extend(super::migration::problems(|name| {
+        reports.iter().map(|told| told.metric(name)).fold(0.0, f64::max)
+    }));
     if !is_member {
         found.push(format!(
             "node {local}, which you have asked, is not a member of the cluster: add it, or ask a member"

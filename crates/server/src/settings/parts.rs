@@ -4,7 +4,7 @@ use super::issuers::IssuerSettings;
 use super::member_list::GRPC_PORT_OFFSET;
 use super::tree::{AccessMode, RaftSync, Settings};
 use anyhow::Context;
-use muster_auth::{Mode, TokenSecret};
+use muster_auth::{Mode, TokenSecret, UnsafeTokenSecret};
 use muster_model::{Member, MemberId, Networks, PEER_PORT_OFFSET};
 use muster_naming::{NamePattern, ProbeTargets};
 use muster_net::tls::Tls;
@@ -166,6 +166,7 @@ impl Settings {
             mode: self.access_mode(),
             token_ttl: Duration::from_secs(given.token_seconds),
             token_secrets,
+            unsafe_token_secret: self.unsafe_token_secret()?,
             issuer: given.issuer.clone(),
             password_grant: given.password_grant,
             jwt_type: match given.plain_jwt_type {
@@ -206,6 +207,15 @@ impl Settings {
         };
         let lines = muster_text::read_lines(path).context("access.token_secret_file")?;
         TokenSecret::parse_lines(&lines).with_context(|| format!("access.token_secret_file = {}", path.display()))
+    }
+
+    pub(crate) fn unsafe_token_secret(&self) -> anyhow::Result<Option<UnsafeTokenSecret>> {
+        let Some(path) = &self.access.unsafe_token_secret_file else {
+            return Ok(None);
+        };
+        let text = muster_text::read_lines(path).context("access.unsafe_token_secret_file")?;
+        let secret = UnsafeTokenSecret::parse(&text).map(Some);
+        secret.with_context(|| format!("access.unsafe_token_secret_file = {}", path.display()))
     }
 
     pub(crate) fn eureka_login(&self) -> anyhow::Result<Option<String>> {

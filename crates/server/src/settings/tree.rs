@@ -208,9 +208,13 @@ section! {
         /// The time that a login lasts. Nacos: `nacos.core.auth.plugin.nacos.token.expire.seconds`.
         token_seconds: u64 = muster_auth::Config::default().token_ttl.as_secs(),
         /// A file with the key of Nacos servers that serve the same clients, so that both accept the tokens of the other: the value
-        /// of `nacos.core.auth.plugin.nacos.token.secret.key`. Tokens of keys on further lines are accepted, too. Without it, muster
+        /// of Nacos's setting that ends in `token.secret.key`. Tokens of keys on further lines are accepted, too. Without it, muster
         /// creates and replicates a key.
         token_secret_file: Option<PathBuf> = None,
+        /// A file with the token key of a Nacos that still has its default key, or another one that strangers know. Its tokens count only
+        /// for the requests of applications, from `muster migrate start` until the link has ended and they have expired. Meanwhile,
+        /// whoever knows the key can read and change services and configurations. muster never signs with it.
+        unsafe_token_secret_file: Option<PathBuf> = None,
         /// The URL of this cluster for OAuth2 clients, such as `https://registry.example`. It is in all tokens, and other servers check
         /// it. Clients that sign with a private key need it, too. Default: the URL that a client has used.
         issuer: Option<String> = None,

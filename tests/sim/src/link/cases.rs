@@ -41,6 +41,11 @@ impl Stage {
             "beta-stopped" => self.stop_beta_among_many().await,
             "empty-namespace" => self.register_without_namespace().await,
             "route-fails" => self.start_without_history().await,
+            "no-database" => self.lose_database().await,
+            "other-address" => self.change_address().await,
+            "pending-edit" => self.plan_with_pending_edit().await,
+            "too-large" => self.plan_with_large_content().await,
+            "members" => self.lose_members().await,
             _ => bail!("there is no such episode"),
         }
     }

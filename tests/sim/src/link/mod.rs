@@ -13,6 +13,8 @@ mod cluster;
 mod episodes;
 mod items;
 mod ledger;
+mod member_cases;
+mod members;
 mod stage;
 mod wire;
 
@@ -90,6 +92,7 @@ async fn set_up(version: &str, mut random: Random) -> Stage {
         remote: Arc::new(Remote {
             nacos: nacos.into(),
             weather: Weather::Calm.into(),
+            members: Default::default(),
             ledger: Default::default(),
             random: random.into(),
         }),

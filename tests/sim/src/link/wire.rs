@@ -1,6 +1,7 @@
 //! The way from the link to the fake Nacos. It delays, refuses and loses requests.
 
 use super::ledger::Ledger;
+use super::members::Members;
 use crate::random::Random;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -29,6 +30,8 @@ pub(super) enum Weather {
     Silent,
     /// Connections are refused.
     Off,
+    /// HTTP requests that need the database get no answer.
+    NoDatabase,
     /// HTTP requests with this in their path or parameters get 503.
     FailingWith(&'static str),
     /// HTTP requests with this in their parameters get 404, with a text that could be one of Nacos.
@@ -48,6 +51,7 @@ pub(super) fn source() -> NacosSource {
 pub(super) struct Remote {
     pub(super) nacos: Mutex<FakeNacos>,
     pub(super) weather: Mutex<Weather>,
+    pub(super) members: Mutex<Members>,
     pub(super) ledger: Mutex<Ledger>,
     pub(super) random: Mutex<Random>,
 }
@@ -103,6 +107,16 @@ impl Network for Wire {
                 .iter()
                 .map(|(name, value)| (name.as_str(), text(value.as_bytes())))
                 .collect();
+            let address = head.uri.authority().expect("it names a server").as_str();
+            let member = self.0.members.lock().at(address, || self.0.random.lock().draw());
+            let member = member.ok_or("connection refused")?;
+            let needs_database = ["/cs/", "/namespace", "/auth/role"]
+                .iter()
+                .any(|part| path.contains(part));
+            if needs_database && *self.0.weather.lock() == Weather::NoDatabase {
+                sleep(HTTP_TIMEOUT).await;
+                return Err("no answer within 15s".to_owned());
+            }
             let act = || {
                 if matches!(*self.0.weather.lock(), Weather::FailingWith(part) if path.contains(part) || query.contains(part))
                 {
@@ -112,10 +126,12 @@ impl Network for Wire {
                     return (404, "not found".to_owned());
                 }
                 self.0.ledger.lock().passed(path, query, head.method == Method::GET);
+                let shared =
+                    |nacos: &mut FakeNacos| nacos.http(head.method.as_str(), &format!("{path}?{query}"), &headers);
                 self.0
-                    .nacos
+                    .members
                     .lock()
-                    .http(head.method.as_str(), &format!("{path}?{query}"), &headers)
+                    .answer(member, path, &mut self.0.nacos.lock(), shared)
             };
             let reason = match *self.0.weather.lock() {
                 Weather::Off => "connection refused",
@@ -126,8 +142,10 @@ impl Network for Wire {
         })
     }
 
-    fn open<'a>(&'a self, _url: &'a str, app: &'a str) -> BoxFuture<'a, Result<Box<dyn Channel>, Error>> {
+    fn open<'a>(&'a self, url: &'a str, app: &'a str) -> BoxFuture<'a, Result<Box<dyn Channel>, Error>> {
         Box::pin(async move {
+            // Its gRPC port has no TLS.
+            url.strip_prefix("http://").ok_or_else(broken)?;
             let answer = self.0.pass(GRPC_TIMEOUT, || (200, String::new())).await;
             answer.filter(|answer| answer.0 == 200).ok_or_else(broken)?;
             let (remote, id) = (self.0.clone(), self.0.nacos.lock().connect("127.9.0.1", app));

@@ -20,6 +20,9 @@ pub enum MigrateCommand {
         /// Also list the services and configurations that are equal
         #[arg(long)]
         all: bool,
+        /// Exit with 1 unless it is safe to switch Nacos off, without exceptions
+        #[arg(long)]
+        check: bool,
     },
     /// Show the time, the author and the difference of what waits for a decision, and of conflicts
     Diff {
@@ -56,7 +59,13 @@ pub enum MigrateCommand {
         force: bool,
     },
     /// Make gRPC clients of muster connect again, after their address leads to Nacos
-    Back(ClientArgs),
+    Back {
+        #[command(flatten)]
+        clients: ClientArgs,
+        /// Move them although Nacos refuses the tokens of muster
+        #[arg(long)]
+        force: bool,
+    },
     /// Remove the link, and the copies on both sides
     Finish {
         /// Do so although clients still use Nacos, or the sides differ
@@ -74,7 +83,7 @@ pub enum KeptSide {
 /// The Nacos cluster.
 #[derive(Clone, Debug, Args)]
 pub struct SourceArgs {
-    /// All servers of Nacos, separated by commas: host, host:port or a URL. These addresses must not lead to muster later
+    /// A server of Nacos, or several with commas: host, host:port or a URL. The link finds the other members of a cluster
     #[arg(long, value_name = "ADDRESS")]
     pub from: String,
     /// An administrator of Nacos, if it has logins. The command asks for the password, or reads it from standard input

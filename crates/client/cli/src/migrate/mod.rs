@@ -16,9 +16,11 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
     match command {
         MigrateCommand::Plan(source) => start::plan(source, client, output).await,
         MigrateCommand::Start { source, keep_minutes } => start::start(source, keep_minutes, client, output).await,
-        MigrateCommand::Status { all } => {
+        MigrateCommand::Status { all, check } => {
             let report = client.migration_report().await?;
-            output.show(&report, |report, output| print::status(report, all, output))
+            output.show(&report, |report, output| print::status(report, all, output))?;
+            anyhow::ensure!(!check || print::is_safe(&report), "it is not safe to switch Nacos off");
+            Ok(())
         }
         MigrateCommand::Diff { names, masking } => resolve::diff(&names, masking, client, output).await,
         MigrateCommand::Resolve {
@@ -34,7 +36,7 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
             output.done("the link uses the new login")
         }
         MigrateCommand::Move { clients, force } => moves::run(Side::Muster, &clients, force, client, output).await,
-        MigrateCommand::Back(clients) => moves::run(Side::Nacos, &clients, false, client, output).await,
+        MigrateCommand::Back { clients, force } => moves::run(Side::Nacos, &clients, force, client, output).await,
         MigrateCommand::Finish { force } => {
             // Nothing names these any more after the end of the link.
             let report = client.migration_report().await.unwrap_or_default();

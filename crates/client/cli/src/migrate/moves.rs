@@ -5,7 +5,7 @@ use super::print;
 use crate::output::{Output, note};
 use anyhow::{Context, ensure};
 use muster_sdk::Client;
-use muster_sdk::migration::{MOVED_MAX, MigrationClient, MissingKind, MovedClients, Side};
+use muster_sdk::migration::{MOVED_MAX, MigrationClient, MigrationReport, MissingKind, MovedClients, Side};
 
 /// The ids of the connections that register the service with the name of `--app`, and that of `--service`.
 #[derive(Default)]
@@ -69,12 +69,9 @@ pub(super) async fn run(
         Side::Muster => (&link.clients_at_nacos, Side::Nacos, "Nacos", "muster"),
         Side::Nacos => (&link.clients_at_muster, Side::Muster, "muster", "Nacos"),
     };
-    let lacking = report.reasons(|kind| matches!(kind, MissingKind::Configs | MissingKind::Unread));
-    ensure!(
-        lacking.is_empty() || force || to == Side::Nacos,
-        "{}; see `muster migrate status`, or use --force",
-        lacking.join("; ")
-    );
+    if !force {
+        check_target(to, &report)?;
+    }
     let chosen = chosen(clients, args, &registering(side, clients, args, client).await?);
     if chosen.is_empty() && (args.app.is_some() || args.service.is_some() || args.host.is_some()) {
         // It is no mistake to name clients that have moved already, or that use HTTP.
@@ -127,7 +124,39 @@ pub(super) async fn run(
         all.ignored.is_empty() && all.returned.is_empty(),
         "some clients have not moved"
     );
-    let unknown = report.reasons(|kind| kind == MissingKind::UnknownClients && to == Side::Muster);
+    match to {
+        Side::Muster => name_silent_servers(&report),
+        Side::Nacos => Ok(()),
+    }
+}
+
+/// Refuses a side at which clients could fail.
+fn check_target(to: Side, report: &MigrationReport) -> anyhow::Result<()> {
+    match to {
+        Side::Muster => {
+            let lacking = report.reasons(|kind| matches!(kind, MissingKind::Configs | MissingKind::Unread));
+            ensure!(
+                lacking.is_empty(),
+                "{}; see `muster migrate status`, or use --force",
+                lacking.join("; ")
+            );
+        }
+        Side::Nacos => ensure!(
+            !report.has_unsafe_key,
+            "Nacos refuses the tokens of muster, so clients that have logged in at muster can lose their instances; restart the \
+             clients instead, or use --force"
+        ),
+    }
+    Ok(())
+}
+
+/// Fails if a server of Nacos may have clients that were not asked. One that is down has none.
+fn name_silent_servers(report: &MigrationReport) -> anyhow::Result<()> {
+    if report.dead_servers > 0 && report.dead_servers == report.unknown_servers.len() {
+        report.unknown_servers.iter().for_each(note);
+        return Ok(());
+    }
+    let unknown = report.reasons(|kind| kind == MissingKind::UnknownClients);
     ensure!(
         unknown.is_empty(),
         "some clients may not have moved; {}",

@@ -206,6 +206,9 @@ pub(super) fn status(report: &MigrationReport, all: bool, output: &mut Output) -
         output.line("Clients at Nacos:")?;
         clients(&link.clients_at_nacos, output)?;
     }
+    for note in &report.notes {
+        output.line(&format!("note: {note}"))?;
+    }
     let locked_out = (report.ldap_users > 0).then(|| {
         format!(
             "people who log in through LDAP cannot log in to muster without the setting ldap.url: {}; `muster migrate plan` names them",
@@ -225,6 +228,12 @@ pub(super) fn status(report: &MigrationReport, all: bool, output: &mut Output) -
         output.line(&format!("- {reason}"))?;
     }
     Ok(())
+}
+
+/// Whether [`status`] says "safe" without an exception. Without a link, nothing is known about Nacos.
+pub(super) fn is_safe(report: &MigrationReport) -> bool {
+    let is_unneeded = report.status.nacos.as_ref().is_some_and(|link| link.missing.is_empty());
+    is_unneeded && report.ldap_users == 0 && report.left_behind.is_empty()
 }
 
 fn eureka(peers: &[EurekaPeer], output: &mut Output) -> anyhow::Result<()> {

@@ -45,7 +45,7 @@ impl Member {
             .enter_person(ANN, &others, owned(roles), source(), self.deadline());
         let password_set_ms = Some(entered.await.unwrap()?);
         keyring.ensure(now_ms, self.deadline()).await.unwrap();
-        Some(keyring.signer(now_ms).unwrap().sign(&Claims {
+        Some(keyring.signer(now_ms, None).unwrap().sign(&Claims {
             sub: ANN.to_owned(),
             exp: u64::from(u32::MAX),
             password_set_ms,

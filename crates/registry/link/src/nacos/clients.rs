@@ -8,7 +8,7 @@ use muster_admin_model::migration::MigrationClient;
 use muster_auth::{Grant, ImportedUser};
 use muster_model::{Host, InstanceKey, ServiceKey};
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The end of the id of an HTTP client with ephemeral instances or subscriptions.
 const HTTP_CLIENT: &str = "#true";
@@ -27,43 +27,44 @@ pub(crate) fn app_name(app: &str) -> String {
     if ["-", "unknown"].contains(&app) { "" } else { app }.to_owned()
 }
 
-impl Nacos {
-    /// Returns the gRPC connections to this server, except those of links.
-    pub(crate) async fn connections(&self) -> Result<Vec<MigrationClient>, Error> {
-        Ok(self
-            .connections_and_tls()
-            .await?
-            .into_iter()
-            .map(|(it, _)| it)
-            .collect())
-    }
+/// The gRPC connections to one server.
+#[derive(Default)]
+pub(crate) struct Connections {
+    /// Without those of links and of other members.
+    pub(crate) clients: Vec<MigrationClient>,
+    /// The ids of the clients of which Nacos or the client reports that they use TLS.
+    pub(crate) with_tls: BTreeSet<String>,
+    /// The ids of all. No two servers have one in common.
+    pub(crate) ids: BTreeSet<String>,
+}
 
-    /// As [`Nacos::connections`]. Each says whether Nacos or the client reports that it uses TLS.
-    pub(crate) async fn connections_and_tls(&self) -> Result<Vec<(MigrationClient, bool)>, Error> {
+impl Nacos {
+    pub(crate) async fn connections(&self) -> Result<Connections, Error> {
+        let mut connections = Connections::default();
         if !self.has_grpc() {
-            return Ok(Vec::new());
+            return Ok(connections);
         }
         let path = self.path("/v2/core/loader/current", "/v3/admin/core/loader/current");
-        let all: BTreeMap<String, Value> = self.get(path, &[]).await?;
-        let client = |(id, connection): (String, Value)| {
+        for (id, connection) in self.get::<BTreeMap<String, Value>>(path, &[]).await? {
             let meta = &connection["metaInfo"];
             let names = [&meta["appName"], &meta["labels"]["AppName"]].map(|name| app_name(text(name)));
             let app = names.into_iter().find(|name| !name.is_empty()).unwrap_or_default();
-            let has_tls = meta["tlsProtected"] == true || meta["labels"]["tls.enable"] == "true";
-            (meta["labels"]["source"] != "cluster" && app != APP).then(|| {
-                (
-                    MigrationClient {
-                        id,
-                        host: text(&meta["clientIp"]).to_owned(),
-                        app,
-                        library: text(&meta["version"]).to_owned(),
-                        is_connection: true,
-                    },
-                    has_tls,
-                )
-            })
-        };
-        Ok(all.into_iter().filter_map(client).collect())
+            connections.ids.insert(id.clone());
+            if meta["labels"]["source"] == "cluster" || app == APP {
+                continue;
+            }
+            if meta["tlsProtected"] == true || meta["labels"]["tls.enable"] == "true" {
+                connections.with_tls.insert(id.clone());
+            }
+            connections.clients.push(MigrationClient {
+                id,
+                host: text(&meta["clientIp"]).to_owned(),
+                app,
+                library: text(&meta["version"]).to_owned(),
+                is_connection: true,
+            });
+        }
+        Ok(connections)
     }
 
     /// Whether it lists the clients of the naming service, and what they have registered.

@@ -11,6 +11,7 @@ use muster_config::Entry;
 use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// Before Nacos 3, a page has the contents.
 const PAGE_ROWS: usize = 500;
@@ -35,21 +36,37 @@ pub(crate) struct Row {
     #[serde(alias = "namespaceId")]
     tenant: Option<String>,
     #[serde(alias = "groupName")]
-    pub(crate) group: String,
+    group: Option<String>,
     data_id: String,
     pub(crate) md5: Option<String>,
     #[serde(rename = "content")]
     text: Option<String>,
-    /// 0 from Nacos 3 on, whose list has no contents.
+    /// `None` from Nacos 3 on, whose list has no contents.
     #[serde(skip)]
-    pub(crate) bytes: usize,
+    pub(crate) bytes: Option<usize>,
 }
 
 impl Row {
     /// The error says why it is not copied.
     pub(crate) fn key(&self) -> Result<ConfigKey, String> {
-        let key = ConfigKey::parse(self.namespace(), &self.group, &self.data_id);
+        if self.group().is_empty() {
+            return Err(
+                "its row in the database has no group, so no client can read it; correct or delete the row".to_owned(),
+            );
+        }
+        let key = ConfigKey::parse(self.namespace(), self.group(), &self.data_id);
         key.map_err(|error| format!("muster refuses the name: {error}"))
+    }
+
+    /// The column can be `NULL`.
+    fn group(&self) -> &str {
+        self.group.as_deref().unwrap_or_default()
+    }
+
+    /// Takes the size and the MD5 from the content. An edit with SQL leaves the stored MD5 as it was.
+    pub(crate) fn measure(&mut self, content: &str) {
+        self.md5 = Some(md5(content));
+        self.bytes = Some(content.len());
     }
 
     pub(crate) fn namespace(&self) -> &str {
@@ -57,7 +74,23 @@ impl Row {
     }
 
     pub(crate) fn name(&self) -> String {
-        format!("{}/{}/{}", self.namespace(), self.group, self.data_id)
+        format!("{}/{}/{}", self.namespace(), self.group(), self.data_id)
+    }
+}
+
+/// What the database notes beside a content.
+pub(crate) struct Stamp {
+    pub(crate) modified_ms: Option<u64>,
+    /// What the condition of a publication is compared with. After an edit with SQL, it is not the MD5 of the content.
+    pub(crate) md5: Option<String>,
+}
+
+impl Stamp {
+    fn of(json: &Value) -> Self {
+        Self {
+            modified_ms: json["modifyTime"].as_u64(),
+            md5: json["md5"].as_str().filter(|md5| !md5.is_empty()).map(str::to_owned),
+        }
     }
 }
 
@@ -167,7 +200,7 @@ impl Nacos {
             let page = self.config_page(number, PAGE_ROWS).await?;
             for mut row in page.page_items {
                 if let Some(content) = row.text.take() {
-                    (row.md5, row.bytes) = (Some(md5(&content)), content.len());
+                    row.measure(&content);
                 }
                 rows.push(row);
             }
@@ -178,23 +211,20 @@ impl Nacos {
         Ok(rows)
     }
 
-    /// Reads a configuration from Nacos's database. Returns it with the time of its last write. An encrypted one is returned as clients get it.
+    /// Reads a configuration from Nacos's database. An encrypted one is returned as clients get it.
     pub(crate) async fn config(
         &self,
         tenant: &str,
         key: &ConfigKey,
         grpc: Option<&Caller>,
-    ) -> Result<Option<(ConfigDraft, Option<u64>)>, Error> {
+    ) -> Result<Option<(ConfigDraft, Stamp)>, Error> {
         let mut form = self.config_key(tenant, key);
         form.push(("show", "all".to_owned()));
         let path = self.path("/v1/cs/configs", "/v3/admin/cs/config");
         let json = found(self.get::<Value>(path, &borrowed(&form)).await)?;
         // A server that takes `public` for the empty tenant answers with that one.
         let is_asked = |json: &Value| json.is_object() && (self.is_v3() || text(&json["tenant"]) == tenant);
-        let Some((mut draft, at_ms)) = json
-            .filter(is_asked)
-            .map(|json| (draft(&json), json["modifyTime"].as_u64()))
-        else {
+        let Some((mut draft, stamp)) = json.filter(is_asked).map(|json| (draft(&json), Stamp::of(&json))) else {
             return Ok(None);
         };
         if let Some(grpc) = grpc.filter(|_| key.id.as_str().starts_with(ENCRYPTED)) {
@@ -203,7 +233,7 @@ impl Nacos {
             draft.content = text(&json["content"]).to_owned();
             draft.data_key = Some(text(&json["encryptedDataKey"]).to_owned());
         }
-        Ok(Some((draft, at_ms)))
+        Ok(Some((draft, stamp)))
     }
 
     /// Returns the beta release of a configuration, with the addresses of its clients.
@@ -219,7 +249,24 @@ impl Nacos {
         }))
     }
 
-    /// Publishes a configuration. Over gRPC, only if its content has the MD5 `replaced`. Nacos can report a success without writing.
+    /// Returns the hosts that have a content of a configuration, and listen for the next one at this server. It takes Nacos 200 ms.
+    pub(crate) async fn listeners(&self, tenant: &str, key: &ConfigKey) -> Result<Vec<String>, Error> {
+        #[derive(Deserialize)]
+        struct Listeners {
+            #[serde(rename = "listenersStatus", alias = "lisentersGroupkeyStatus")]
+            md5s: BTreeMap<String, Value>,
+        }
+        let mut form = self.config_key(tenant, key);
+        form.push(("aggregation", "false".to_owned()));
+        // `/v1/cs/configs/listener` asks each member for this, and does not tell if one fails.
+        let path = self.path("/v1/cs/communication/configWatchers", "/v3/admin/cs/config/listener");
+        let Listeners { mut md5s } = self.get(path, &borrowed(&form)).await?;
+        // Links listen without a content.
+        md5s.retain(|_, md5| !text(md5).is_empty());
+        Ok(md5s.into_keys().collect())
+    }
+
+    /// Publishes a configuration. Over gRPC, only if its row has the MD5 `replaced`. Nacos can report a success without writing.
     pub(crate) async fn publish_config(
         &self,
         tenant: &str,

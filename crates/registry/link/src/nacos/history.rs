@@ -17,6 +17,8 @@ pub(crate) struct History {
     /// By their ids, each with `I`, `U` or `D`. Later rows have higher ids.
     rows: BTreeMap<u64, char>,
     has_more: bool,
+    /// The gray releases that have begun in the newest rows, and have not ended. Nacos records them from 2.5 on.
+    pub(crate) grays: usize,
     /// The time of each row by Nacos's clock, and its author.
     writes: BTreeMap<u64, (Option<u64>, String)>,
 }
@@ -54,6 +56,16 @@ impl History {
     }
 }
 
+/// `rows` begin with the newest one. In Nacos 3 they do not name their release, so they can only be counted.
+fn running_grays(rows: &[Value]) -> usize {
+    let grays = rows.iter().rev().filter(|row| row["publishType"] == "gray");
+    grays.fold(0, |running, row| match text(&row["opType"]).trim() {
+        "I" => running + 1,
+        "D" => running.saturating_sub(1),
+        _ => running.max(1),
+    })
+}
+
 impl Nacos {
     pub(crate) async fn history(&self, key: &ConfigKey) -> Result<History, Error> {
         let path = self.path("/v1/cs/history", "/v3/admin/cs/history/list");
@@ -74,6 +86,7 @@ impl Nacos {
                     history.writes.insert(id, (at_ms, author.trim().to_owned()));
                 }
             }
+            history.grays += running_grays(&page.page_items);
             history.has_more |= page.total_count > ROWS;
         }
         Ok(history)
@@ -83,6 +96,15 @@ impl Nacos {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_gray_release_runs_until_the_history_has_its_end() {
+        for (operations, running) in [("", 0), ("IU", 1), ("IID", 1), ("IUD", 0), ("DI", 1), ("U", 1)] {
+            let row = |operation| serde_json::json!({"publishType": "gray", "opType": format!("{operation:<10}")});
+            let rows: Vec<_> = operations.chars().rev().map(row).collect();
+            assert_eq!(running_grays(&rows), running, "{operations}");
+        }
+    }
 
     #[test]
     fn only_rows_that_follow_the_known_one_explain_a_change() {
@@ -120,6 +142,7 @@ mod tests {
         let history = History {
             rows: rows.iter().copied().collect(),
             has_more: false,
+            grays: 0,
             writes: rows.iter().map(|(id, _)| (*id, (Some(*id), String::new()))).collect(),
         };
         history.explains(

@@ -18,7 +18,7 @@ const METADATA_CHARS_MAX: usize = 1_024;
 const UNKNOWN_INSTANCE: u32 = 20_404;
 
 /// An instance in Nacos's JSON.
-#[derive(Clone, Debug, Deserialize, Serialize)]
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct NacosInstance {
     pub(crate) instance_id: Option<String>,

@@ -6,6 +6,7 @@ pub(crate) mod clients;
 pub(crate) mod configs;
 pub(crate) mod history;
 pub(crate) mod instances;
+pub(crate) mod members;
 pub(crate) mod network;
 mod server;
 pub(crate) mod services;

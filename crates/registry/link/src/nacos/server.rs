@@ -14,10 +14,15 @@ use muster_wire::AccessToken;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::timeout;
 
 /// Longer answers are parsed on another thread.
 const INLINE_BYTES_MAX: usize = 256 << 10;
+/// How long a request waits for the login of another one. That may have gone to a server that hangs.
+const OTHER_LOGIN_WAIT: Duration = Duration::from_secs(2);
 
 pub(super) type Form<'a> = [(&'a str, &'a str)];
 
@@ -29,9 +34,33 @@ pub(crate) struct Source {
     record: parking_lot::Mutex<Record>,
     pub(super) network: Arc<dyn Network>,
     auth: Auth,
+    token: parking_lot::Mutex<Option<AccessToken>>,
     /// Locked during a login, so that requests at the same time cause one.
-    token: tokio::sync::Mutex<Option<AccessToken>>,
+    login: tokio::sync::Mutex<()>,
+    pub(super) topology: parking_lot::Mutex<Topology>,
     clock: Clock,
+}
+
+/// What the last roll call has found.
+#[derive(Clone, Default)]
+pub(crate) struct Topology {
+    /// The URL at which each member has answered last, by its name.
+    pub(crate) urls: BTreeMap<String, String>,
+    /// The URLs of the members to read and write at. Empty if none has answered.
+    pub(crate) main: Vec<String>,
+    /// The URLs of the members that answer, but are cut off from the main ones.
+    pub(crate) cut_off: Vec<String>,
+    /// The number of members that do not answer.
+    pub(crate) silent: usize,
+}
+
+impl Topology {
+    fn of(record: &Record) -> Self {
+        Self {
+            urls: record.members.clone(),
+            ..Self::default()
+        }
+    }
 }
 
 /// One server of Nacos. Cheap to clone.
@@ -40,8 +69,8 @@ pub(crate) struct Nacos {
     pub(super) source: Arc<Source>,
     pub(crate) url: Arc<str>,
     pub(crate) version: Arc<str>,
-    /// The addresses of the servers in its cluster, as they name themselves.
-    pub(crate) members: Arc<[String]>,
+    /// The addresses of the servers in its cluster, as they name themselves, and whether this server reaches each.
+    pub(super) members: Arc<BTreeMap<String, bool>>,
     release: [u32; 3],
 }
 
@@ -59,6 +88,8 @@ impl Source {
         clock: Clock,
     ) -> Result<Arc<Self>, Error> {
         Ok(Arc::new(Self {
+            topology: Topology::of(&record).into(),
+            login: ().into(),
             record: record.into(),
             network: network.map_or_else(network::sockets, Ok)?,
             auth,
@@ -76,17 +107,44 @@ impl Source {
     }
 
     /// Uses another login or other settings from now on.
-    pub(crate) async fn update(&self, record: Record) {
+    pub(crate) fn update(&self, record: Record) {
+        if !record.has_addresses_of(&self.record()) {
+            *self.topology.lock() = Topology::of(&record);
+        }
         *self.record.lock() = record;
-        *self.token.lock().await = None;
+        *self.token.lock() = None;
     }
 
-    /// Connects to a server. `nth` can be larger than their number.
+    pub(crate) fn topology(&self) -> Topology {
+        self.topology.lock().clone()
+    }
+
+    /// Returns the URLs of the members as far as they are known, or else the named ones. There is at least one.
+    pub(super) fn known_urls(&self) -> Vec<String> {
+        let urls: BTreeSet<_> = self.topology().urls.into_values().collect();
+        if urls.is_empty() {
+            self.record().servers
+        } else {
+            urls.into_iter().collect()
+        }
+    }
+
+    /// Returns the URLs of the servers to use now. There is at least one.
+    pub(crate) fn servers(&self) -> Vec<String> {
+        let main = self.topology().main;
+        if main.is_empty() { self.known_urls() } else { main }
+    }
+
+    /// Connects to one of the [servers](Self::servers). `nth` can be larger than their number.
     pub(crate) async fn connect(self: &Arc<Self>, nth: usize) -> Result<Nacos, Error> {
-        let servers = self.record().servers;
+        let servers = self.servers();
+        self.connect_to(&servers[nth % servers.len()]).await
+    }
+
+    pub(crate) async fn connect_to(self: &Arc<Self>, url: &str) -> Result<Nacos, Error> {
         let mut nacos = Nacos {
             source: self.clone(),
-            url: servers[nth % servers.len()].as_str().into(),
+            url: url.into(),
             version: "".into(),
             members: Arc::default(),
             release: [0; 3],
@@ -116,14 +174,21 @@ impl Source {
             )),
         })?;
         (nacos.release, nacos.version) = (release, version.into());
-        nacos.members = members.iter().map(|it| text(&it["address"]).to_owned()).collect();
+        // One missed report makes a member `SUSPICIOUS`, and a few make it `DOWN`.
+        let is_reached = |member: &Value| !matches!(text(&member["state"]), "DOWN" | "SUSPICIOUS" | "ISOLATION");
+        nacos.members = Arc::new(
+            members
+                .iter()
+                .map(|it| (text(&it["address"]).to_owned(), is_reached(it)))
+                .collect(),
+        );
         Ok(nacos)
     }
 
     /// Connects to the first server that answers.
     pub(crate) async fn connect_any(self: &Arc<Self>) -> Result<Nacos, Error> {
         let mut connected = self.connect(0).await;
-        for nth in 1..self.record().servers.len() {
+        for nth in 1..self.servers().len() {
             if matches!(connected, Err(Error::Unreachable(_))) {
                 connected = self.connect(nth).await;
             }
@@ -136,10 +201,12 @@ impl Source {
         if !self.has_login() {
             return Ok(None);
         }
-        let mut token = self.token.lock().await;
-        let is_fresh = |token: &&AccessToken| token.is_fresh(self.clock.now(), refused);
-        if let Some(token) = token.as_ref().filter(is_fresh) {
-            return Ok(Some(token.text()));
+        if let Some(token) = self.fresh_token(refused) {
+            return Ok(Some(token));
+        }
+        let _turn = timeout(OTHER_LOGIN_WAIT, self.login.lock()).await;
+        if let Some(token) = self.fresh_token(refused) {
+            return Ok(Some(token));
         }
         let Some((user, password)) = self.record().login(&self.auth)? else {
             return Ok(None);
@@ -157,7 +224,20 @@ impl Source {
         let Some(issued) = AccessToken::parse(&answer.1, self.clock.now()) else {
             return Err(login_error(url, [&user, &password], answer.0, &reason(&answer.1)));
         };
-        Ok(Some(token.insert(issued).text()))
+        Ok(Some(self.token.lock().insert(issued).text()))
+    }
+
+    fn fresh_token(&self, refused: Option<&str>) -> Option<Arc<str>> {
+        let token = self.token.lock();
+        token
+            .as_ref()
+            .filter(|it| it.is_fresh(self.clock.now(), refused))
+            .map(AccessToken::text)
+    }
+
+    /// Returns the token of the last login.
+    pub(crate) fn last_token(&self) -> Option<Arc<str>> {
+        self.token.lock().as_ref().map(AccessToken::text)
     }
 
     async fn send(

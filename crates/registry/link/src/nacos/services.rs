@@ -141,11 +141,21 @@ impl Nacos {
         }
     }
 
+    async fn detail(&self, service: &ServiceKey) -> Result<Option<Value>, Error> {
+        let path = self.path("/v1/ns/catalog/service", "/v3/admin/ns/service");
+        found(self.get(path, &borrowed(&self.named(service))).await)
+    }
+
+    /// The lists of services do not show it.
+    pub(crate) async fn has_label_selector(&self, service: &ServiceKey) -> Result<bool, Error> {
+        let detail = self.detail(service).await?.unwrap_or_default();
+        Ok(detail.get("service").unwrap_or(&detail)["selector"]["type"] == "label")
+    }
+
     /// Returns `None` if the service does not exist.
     pub(crate) async fn service(&self, service: &ServiceKey) -> Result<Option<Service>, Error> {
         let named = self.named(service);
-        let path = self.path("/v1/ns/catalog/service", "/v3/admin/ns/service");
-        let Some(detail) = found(self.get::<Value>(path, &borrowed(&named)).await)? else {
+        let Some(detail) = self.detail(service).await? else {
             return Ok(None);
         };
         let clusters: Vec<(&str, &Value)> = match (&detail["clusterMap"], &detail["clusters"]) {

@@ -49,7 +49,11 @@ pub(super) struct GroupedName {
 
 impl Session {
     pub(crate) async fn open(nacos: &Nacos) -> Result<Self, Error> {
-        let raw = nacos.source.network.open(&nacos.url, APP).await?;
+        let url = match nacos.source.record().has_plain_grpc {
+            true => nacos.url.replacen("https:", "http:", 1),
+            false => nacos.url.to_string(),
+        };
+        let raw = nacos.source.network.open(&url, APP).await?;
         let caller = Caller {
             raw: raw.requests(),
             nacos: nacos.clone(),
@@ -67,7 +71,7 @@ impl Session {
     /// Acknowledges the messages of the server and passes them on, until the connection ends. Returns the reason.
     ///
     /// A request to connect again is acknowledged and not followed, because the copies would leave.
-    pub(crate) async fn listen(mut self, received: impl Fn(&Message)) -> Error {
+    pub(crate) async fn listen(&mut self, received: impl Fn(&Message)) -> Error {
         let raw = self.caller.raw.clone();
         let checking = async {
             let mut failed = 0;

@@ -1,0 +1,61 @@
+//! The problems of a migration from Nacos. They come from metrics, because the status of a link can take minutes.
+
+/// Changes usually arrive within a second.
+const DELAY_SECONDS_MAX: f64 = 10.0;
+
+/// Returns a sentence for each problem. `metric` returns the highest value that a member has.
+pub(super) fn problems(metric: impl Fn(&str) -> f64) -> Vec<String> {
+    let delay = metric("muster_link_delay_seconds");
+    let undecided = metric("muster_link_undecided");
+    let faulty = metric("muster_link_faulty_servers");
+    let mut of_link = Vec::new();
+    if delay > DELAY_SECONDS_MAX {
+        of_link.push(format!("has stalled for {delay:.0} s"));
+    }
+    if undecided > 0.0 {
+        of_link.push(format!(
+            "waits for a decision about {}",
+            muster_cli::counted(undecided, "difference")
+        ));
+    }
+    // What waits for a decision differs, too.
+    if metric("muster_link_differences") > undecided {
+        of_link.push("cannot copy some services or configurations".to_owned());
+    }
+    if faulty > 0.0 {
+        of_link.push(format!(
+            "finds {} silent or cut off",
+            muster_cli::counted(faulty, "Nacos server")
+        ));
+    }
+    let sentence = |what| format!("the link with Nacos {what}: see `muster migrate status`");
+    let mut problems: Vec<_> = of_link.into_iter().map(sentence).collect();
+    if metric("muster_auth_unsafe_key_accepted") > 0.0 {
+        problems.push(
+            "whoever knows the key in access.unsafe_token_secret_file can read and change services and configurations: finish the \
+             migration. The key stops working when the last token of Nacos has expired"
+                .to_owned(),
+        );
+    }
+    problems
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn each_problem_of_a_migration_has_one_sentence() {
+        for (raised, words) in [
+            ("muster_link_delay_seconds", "stalled for 20 s"),
+            (
+                "muster_link_undecided muster_link_differences",
+                "decision about 20 differences",
+            ),
+            ("muster_link_differences", "cannot copy"),
+            ("muster_link_faulty_servers", "20 Nacos servers"),
+            ("muster_auth_unsafe_key_accepted", "unsafe_token_secret_file"),
+        ] {
+            let found = super::problems(|name| if raised.contains(name) { 20.0 } else { 0.0 });
+            assert!(matches!(&found[..], [one] if one.contains(words)), "{found:?}");
+        }
+    }
+}
