@@ -184,6 +184,13 @@ part_migration-faults() {
   step migration-faults tests/compat/migration/run.py "$muster" --bad-day
 }
 
+part_rehearsal() {
+  build
+  step languages install_java_and_go
+  step servers apt_install mariadb-server-core mariadb-client-core nginx libnginx-mod-stream
+  step rehearsal tests/compat/migration/rehearsal.py "$muster"
+}
+
 part_packages() {
   build
   step debian install_debian

@@ -116,7 +116,7 @@ install_zipkin_java() {
 }
 
 # What lies in a folder of its own and says itself how it is installed.
-for own in collector dubbo eureka hoxton java2 nacos spring yaml; do
+for own in collector dubbo eureka hoxton java2 migration nacos spring yaml; do
   # shellcheck source=/dev/null
   if [ -f "$own/install.sh" ]; then . "$own/install.sh"; fi
 done
@@ -134,6 +134,7 @@ install_one() {
     rust) install_rust ;;
     java2) install_java2 ;;
     spring) install_spring ;;
+    spring-shop) install_spring_shop ;;
     hoxton) install_hoxton ;;
     yaml) install_yaml ;;
     dubbo) install_dubbo 3.3 ;;

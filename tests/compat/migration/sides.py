@@ -31,15 +31,16 @@ GRPC_OFFSET = 1000
 class Side:
     """Nacos's HTTP API at one port."""
 
-    def __init__(self, port: int, is_v3: bool = False) -> None:
+    def __init__(self, port: int, is_v3: bool = False, ip: str = "127.0.0.1") -> None:
+        self.ip = ip
         self.port, self.is_v3, self.token = port, is_v3, ""
 
     def send(self, method: str, path: str, /, **form: Any) -> Answer:
         text = urlencode({name: json.dumps(value) if isinstance(value, dict | bool) else value for name, value in form.items()})
         headers = {"Content-Type": "application/x-www-form-urlencoded"} | ({"Authorization": f"Bearer {self.token}"} if self.token else {})
         if method in ("GET", "DELETE"):
-            return send(self.port, method, f"/nacos{path}?{text}", headers)
-        return send(self.port, method, f"/nacos{path}", headers, text)
+            return send(self.port, method, f"/nacos{path}?{text}", headers, ip=self.ip)
+        return send(self.port, method, f"/nacos{path}", headers, text, ip=self.ip)
 
     def call(self, method: str, path: str, /, **form: Any) -> str:
         answer = self.send(method, path, **form)

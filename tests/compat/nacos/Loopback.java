@@ -1,5 +1,6 @@
 import java.lang.reflect.Field;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 
 /** Keeps all sockets of this process on loopback. Nacos has no setting for the address of its Raft server and its UDP socket. */
 final class Loopback {
@@ -12,6 +13,8 @@ final class Loopback {
         Object addresses = implementation.get(null);
         Field wildcard = addresses.getClass().getDeclaredField("anyLocalAddress");
         wildcard.setAccessible(true);
-        wildcard.set(addresses, InetAddress.getLoopbackAddress());
+        // The members of a cluster have the same ports, each at its own address of loopback.
+        String own = System.getProperty("nacos.inetutils.ip-address", "127.0.0.1");
+        wildcard.set(addresses, new InetSocketAddress(own, 0).getAddress());
     }
 }
