@@ -204,7 +204,7 @@ class Deployment:
         """Starts or restarts all nodes, with these further settings."""
         settings = ["access.mode=enforced", "access.first_admin_password_file=../password", *more]
         # Unoptimised nodes share the machine with six JVMs, and would keep electing leaders.
-        settings += ["raft.heartbeat_ms=500", "raft.election_min_ms=3000", "raft.election_max_ms=5000"]
+        settings += ["raft.heartbeat_ms=400", "raft.election_min_ms=1800", "raft.election_max_ms=2500"]
         members = [f"{ip}:{PORT}" for ip in MUSTER]
         for ip in MUSTER:
             if ip in self.processes:
