@@ -169,7 +169,6 @@ impl Clusters {
             balancer: None,
             // The drains with such callers name a time.
             caller_cache: Duration::ZERO,
-            console_label: Default::default(),
         }));
         if core.consensus.founding_level().is_none() {
             operations.lost_clients.note_restart(self.clock.now());
