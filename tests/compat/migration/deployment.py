@@ -52,6 +52,14 @@ def wait_for_login(side: Side, user: str, password: str) -> None:
     eventually(f"{user} logs in", lambda: side.send("POST", "/v1/auth/login", username=user, password=password).status == 200, 120, 2)
 
 
+def wait_for_access(ip: str) -> None:
+    """Waits until a Nacos server knows the applications' user and role. With the administrator's token, every login would succeed."""
+    application = Side(PORT, ip=ip)
+    wait_for_login(application, USER, PASSWORD)
+    application.token = application.log_in(USER, PASSWORD)
+    eventually(f"{USER} may read", lambda: application.send("GET", "/v1/cs/configs", dataId="shop.properties", group="G").status == 200, 120, 2)
+
+
 class Deployment:
     def __init__(self, program: Path, folder: Path, stack: contextlib.ExitStack) -> None:
         self.program, self.folder, self.stack = program, folder, stack
@@ -118,8 +126,8 @@ class Deployment:
         first.call("POST", "/v1/auth/users", username=USER, password=PASSWORD)
         self.sql(f"INSERT INTO roles VALUES ('{USER}', 'apps'); INSERT INTO permissions VALUES ('apps', '*:*:*', 'rw');")
         first.publish("shop.properties", "colour=red")
-        for server in self.nacos:
-            wait_for_login(server, USER, PASSWORD)
+        for ip in NACOS:
+            wait_for_access(ip)
         self.lead_to(*NACOS)
 
     def set_members(self, *members: str) -> None:
