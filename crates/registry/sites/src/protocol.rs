@@ -87,6 +87,9 @@ pub(crate) struct Instances {
     pub(crate) may_read: bool,
     pub(crate) page: Page<ServiceList>,
     pub(crate) drains: Vec<(u64, Drain)>,
+    /// Whether the home shows the note of a confirmed drain, as from version 0.5.0 on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) names_pollers: bool,
 }
 
 /// Namespace, group and name of a service.

@@ -135,6 +135,7 @@ impl Feed {
             page,
             drains,
             may_read: visible.shows(Resource::Anything),
+            names_pollers: true,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::site::Site;
 use crate::Parts;
-use crate::protocol::{DRAINS_MAX, Drain};
+use crate::protocol::{DRAINS_MAX, Drain, Listing};
 use futures_util::future::join_all;
 use muster_admin_model::drains::{Kind, Overrides, Verdict};
 use muster_admin_model::sites::SiteDrain;
@@ -16,6 +16,43 @@ use std::time::Duration;
 pub(super) struct Answers {
     pub(super) results: Vec<(u64, SiteDrain)>,
     pub(super) notes: Vec<(u64, String)>,
+    /// The drains that all have confirmed except clients that have stopped polling. Their result depends on the [`HomeVersion`].
+    pub(super) left_by_pollers: Vec<u64>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum HomeVersion {
+    V0_3,
+    V0_4,
+    Later,
+    Unknown,
+}
+
+impl HomeVersion {
+    /// The feed names no version, but only 0.3.0 lists configurations without their removals.
+    pub(super) fn of_listing(listing: Option<&Listing>) -> Self {
+        match listing {
+            Some(Listing { removals: None, .. }) => Self::V0_3,
+            Some(_) => Self::V0_4,
+            None => Self::Unknown,
+        }
+    }
+
+    /// Version 0.3.0 has never counted pollers, and fails a drain for `Unconfirmed`. Version 0.4.0 names them only with that result.
+    pub(super) fn result_for_pollers(self) -> SiteDrain {
+        match self {
+            Self::V0_3 | Self::Later => SiteDrain::Confirmed,
+            Self::V0_4 | Self::Unknown => SiteDrain::Unconfirmed,
+        }
+    }
+}
+
+#[derive(Debug, PartialEq)]
+enum Progress {
+    Waiting,
+    Confirmed,
+    PollersLeft,
+    OthersLeft,
 }
 
 pub(super) async fn answer(parts: &Parts, site: &Site, operations: &Operations, asked: &[(u64, Drain)]) -> Answers {
@@ -26,13 +63,17 @@ pub(super) async fn answer(parts: &Parts, site: &Site, operations: &Operations, 
     let (verdicts, mut answers) = (join_all(looks.collect::<Vec<_>>()).await, Answers::default());
     for ((id, _), verdict) in asked.iter().zip(verdicts) {
         let Some(verdict) = verdict else { continue };
-        let result = result_of(&verdict);
+        match progress_of(&verdict) {
+            Progress::Waiting => {}
+            Progress::Confirmed => answers.results.push((*id, SiteDrain::Confirmed)),
+            Progress::PollersLeft => answers.left_by_pollers.push(*id),
+            Progress::OthersLeft => answers.results.push((*id, SiteDrain::Unconfirmed)),
+        }
         let rows = if verdict.safe_to_stop {
             verdict.unconfirmed
         } else {
             verdict.blockers
         };
-        answers.results.extend(result.map(|result| (*id, result)));
         answers.notes.extend(rows.first().map(|first| match rows.len() - 1 {
             0 => (*id, first.message.clone()),
             more => (*id, format!("{}, and {more} more", first.message)),
@@ -41,20 +82,16 @@ pub(super) async fn answer(parts: &Parts, site: &Site, operations: &Operations, 
     answers
 }
 
-/// `None` while the drain waits.
-///
-/// A home with version 0.3.0 fails a drain for `Unconfirmed`. So that result keeps the meaning that it had there: a subscriber has left.
-/// Clients that have stopped polling are only named in the note.
-fn result_of(verdict: &Verdict) -> Option<SiteDrain> {
+fn progress_of(verdict: &Verdict) -> Progress {
     if !verdict.safe_to_stop {
-        return None;
+        return Progress::Waiting;
     }
-    let has_only_pollers = verdict.omitted == 0 && verdict.unconfirmed.iter().all(|it| it.kind == Kind::Poller);
-    Some(if has_only_pollers {
-        SiteDrain::Confirmed
-    } else {
-        SiteDrain::Unconfirmed
-    })
+    // The rows are sorted by kind before they are cut, and pollers are the last kind that a reader has.
+    match verdict.unconfirmed.first().map(|it| it.kind) {
+        None => Progress::Confirmed,
+        Some(Kind::Poller) => Progress::PollersLeft,
+        Some(_) => Progress::OthersLeft,
+    }
 }
 
 /// `None` while this node has copies of the instances.
@@ -82,16 +119,30 @@ mod tests {
     use muster_admin_model::drains::{Blocker, Reason};
 
     #[test]
-    fn a_script_that_has_stopped_listing_does_not_fail_the_drain_of_an_older_home() {
-        let script = || Blocker::new(Kind::Poller, Reason::NotAsked, "a", "a".to_owned());
+    fn any_number_of_scripts_is_told_from_a_subscriber_that_has_left() {
+        let script = |number: u32| Blocker::new(Kind::Poller, Reason::NotAsked, "a", number.to_string());
+        let scripts = || Vec::from_iter((0..2_000).map(script));
         let subscriber = Blocker::new(Kind::Subscriber, Reason::Left, "b", "b".to_owned());
+        assert!(Verdict::new(0, vec![], scripts()).omitted > 0);
         for (blockers, unconfirmed, expected) in [
-            (vec![], vec![], Some(SiteDrain::Confirmed)),
-            (vec![script()], vec![], None),
-            (vec![], vec![script()], Some(SiteDrain::Confirmed)),
-            (vec![], vec![script(), subscriber], Some(SiteDrain::Unconfirmed)),
+            (vec![], vec![], Progress::Confirmed),
+            (scripts(), vec![], Progress::Waiting),
+            (vec![], scripts(), Progress::PollersLeft),
+            (vec![], [scripts(), vec![subscriber]].concat(), Progress::OthersLeft),
         ] {
-            assert_eq!(result_of(&Verdict::new(0, blockers, unconfirmed)), expected);
+            assert_eq!(progress_of(&Verdict::new(0, blockers, unconfirmed)), expected);
+        }
+    }
+
+    #[test]
+    fn pollers_fail_no_drain_of_version_0_3_0_and_are_named_by_0_4_0() {
+        let start = r#"{"position":{"index":1,"count":0,"scope":3},"heads":[],"is_last":true,"overlaps":false"#;
+        for (end, expected) in [
+            ("}", SiteDrain::Confirmed),
+            (r#","removals":[]}"#, SiteDrain::Unconfirmed),
+        ] {
+            let listing: Listing = serde_json::from_str(&format!("{start}{end}")).unwrap();
+            assert_eq!(HomeVersion::of_listing(Some(&listing)).result_for_pollers(), expected);
         }
     }
 }
