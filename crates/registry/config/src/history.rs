@@ -77,8 +77,7 @@ impl Store {
     /// The most bytes that an import or a restore can replace now, so that the history keeps all of them.
     pub fn history_room(&self) -> u64 {
         self.persistent()
-            .table()
-            .history_room(self.limits().history_bytes_max as u64)
+            .config_history_room(self.limits().history_bytes_max as u64)
     }
 
     /// Whether writes keep a history. They do from feature level 3 on.

@@ -118,6 +118,10 @@ impl Store {
 
     /// The id of the cluster. Each cluster has one from feature level 5 on.
     pub fn cluster_id(&self) -> Option<String> {
+        // A site has its id earlier. An import that knows the id writes notes, which must not raise the level.
+        if !self.persistent().keeps_config_notes() {
+            return None;
+        }
         let table = self.persistent().table();
         String::from_utf8(table.get(muster_persistent::CLUSTER_ID_KEY)?.value.to_vec()).ok()
     }

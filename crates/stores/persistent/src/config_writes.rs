@@ -47,6 +47,20 @@ impl Persistent {
         self.certain_level() >= Level::THIRD
     }
 
+    /// How many bytes of different configurations can be replaced now, so that a history with this budget keeps them all.
+    pub fn config_history_room(&self, budget: u64) -> u64 {
+        // Below level 6, the history reserves nothing for small versions.
+        if self.certain_level() < Level::SIXTH {
+            return budget;
+        }
+        self.table().history_room(budget)
+    }
+
+    /// Whether a write can have a note without raising the feature level.
+    pub fn keeps_config_notes(&self) -> bool {
+        self.certain_level() >= Level::FOURTH
+    }
+
     /// Applies all changes of `write`, or none. Returns whether anything has changed. It raises the feature level to 3 only for
     /// a configuration that the second release cannot serve, and to 4 only for a note. Below level 4 it drops other annotations.
     ///

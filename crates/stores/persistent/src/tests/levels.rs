@@ -292,3 +292,31 @@ fn the_stored_bytes_of_level_6_have_the_id_and_the_hash_covers_it() {
     assert_eq!(InstanceRecord::from(&read).encode_to_vec(), bytes);
     assert_ne!(of_instance(&read), of_instance(&read.clone().with_own_id("db-2")));
 }
+
+#[tokio::test]
+async fn the_history_reserves_room_only_from_level_6_on() {
+    let (_dir, persistent, _group) = upgrading(&[6, 6, 6]);
+    persistent.require(Level::THIRD, in_seconds(5)).await.unwrap();
+    let budget = 1 << 20;
+    for md5 in ["one", "two"] {
+        let put = crate::ConfigPut {
+            md5: md5.to_owned(),
+            ..Default::default()
+        };
+        let change = crate::ConfigChange {
+            name: "n/g/a".to_owned(),
+            put: Some(put),
+            ..Default::default()
+        };
+        let write = crate::ConfigWrite {
+            changes: vec![change],
+            history_bytes_max: budget,
+            ..Default::default()
+        };
+        persistent.configure(write, in_seconds(5)).await.unwrap();
+    }
+    assert_eq!(persistent.config_history_room(budget), budget);
+    assert!(!persistent.keeps_config_notes());
+    persistent.finish_upgrade(in_seconds(5)).await.unwrap();
+    assert!(persistent.config_history_room(budget) < budget && persistent.keeps_config_notes());
+}
