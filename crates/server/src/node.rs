@@ -225,7 +225,7 @@ impl Node {
         };
         let core = Core::start(settings, world).await?;
         core.auth
-            .keep_audit(folder.disk.clone(), settings.data_dir.join("audit"), &tasks)
+            .keep_audit(folder.disk.clone(), settings.data_dir.join("audit.segments"), &tasks)
             .await;
         let reporting = encryption::report(folder, settings.storage.key_file.clone(), core.storage.clone());
         tasks.spawn_until_shutdown("storage keys", TaskKind::Contained, reporting);

@@ -15,7 +15,7 @@ const OWN_NAMES: [&str; 11] = [
     "state.lock",
     "state.damaged",
     "warm",
-    "audit",
+    "audit.segments",
     "traces",
     "bootstrap-token",
     "recovery-token",
