@@ -32,6 +32,10 @@ impl Endpoint {
         servers.iter().map(|server| Self::new(server, prefix)).collect()
     }
 
+    pub(crate) fn has_server_of(&self, other: &Self) -> bool {
+        without_scheme(&self.server) == without_scheme(&other.server)
+    }
+
     /// Parses what `Display` writes.
     pub(crate) fn parse(text: &str) -> Self {
         let address = without_scheme(text);
@@ -48,7 +52,7 @@ impl Endpoint {
 /// A server is the same with and without its scheme.
 impl PartialEq for Endpoint {
     fn eq(&self, other: &Self) -> bool {
-        without_scheme(&self.server) == without_scheme(&other.server) && self.prefix == other.prefix
+        self.has_server_of(other) && self.prefix == other.prefix
     }
 }
 

@@ -1,12 +1,12 @@
 //! Decides the cluster, the login and the namespace of a command (G17). Pure.
 //!
 //! - What is typed beats a variable, and a variable beats the current context.
-//! - The settings of a context or of a URL have the rank of the option that names it. Within a rank, the single option wins.
+//! - Flags and variables override single settings of a context, except variables that were set for another cluster.
 //! - The login of a context goes only to the cluster of that context.
 //! - If the person may have meant another target, the choice has a doubt, and a command that writes refuses.
 
 use crate::address::{Addresses, DEFAULT_PREFIX, DEFAULT_SERVER, Endpoint, listed};
-use crate::connection::{Connection, Origin, Source, Sources};
+use crate::connection::{Connection, Origin, Rank, Source, Sources};
 use crate::context_file::{Context, Contexts};
 use crate::options::Options;
 use crate::tokens::Logins;
@@ -39,8 +39,8 @@ struct Cluster<'c> {
     source: Source,
     /// The context whose settings count.
     context: Option<NamedContext<'c>>,
-    /// Whether `MUSTER_SERVER` names another cluster, for which the other variables were probably set, too.
-    has_foreign_variables: bool,
+    /// The context of `MUSTER_CONTEXT`, if `--server` has beaten it. That server can still be a member which the context does not list.
+    beaten_context: Option<NamedContext<'c>>,
     doubt: Option<String>,
 }
 
@@ -50,30 +50,26 @@ pub(crate) fn needs_contexts(options: &Options) -> bool {
 }
 
 pub(crate) fn choose(options: &Options, contexts: &Contexts, logins: &Logins) -> anyhow::Result<Choice> {
-    let cluster = cluster(options, named_context(options, contexts)?)?;
+    let context = named_context(options, contexts)?;
+    let cluster = cluster(options, context)?;
+    let has_foreign_variables = context.is_some_and(|it| has_foreign_variables(options, it, contexts));
     let prefix = prefix(options, &cluster.addresses, cluster.context);
     let endpoints = Endpoint::all(&cluster.addresses.servers, prefix);
-    let (token, login_source) = token(options, &cluster, &endpoints, logins).unzip();
-    let (namespace, namespace_doubt) = namespace(options, &cluster);
+    let (token, login_source) = token(options, has_foreign_variables, &cluster, &endpoints, logins).unzip();
+    let (namespace, namespace_doubt) = namespace(options, has_foreign_variables, &cluster);
     let (namespace, namespace_source) = namespace.unzip();
 
-    let ca_source = Source::of_option(options.variables.ca, "--ca", "MUSTER_CA");
-    let ca = strongest([
-        offer(options.ca.clone(), ca_source),
-        cluster.setting(|it| it.ca.clone()),
-    ]);
-    let identity_source = Source::of_option(
-        options.variables.client_certificate,
-        "--client-certificate",
-        "MUSTER_CLIENT_CERTIFICATE",
+    let settings = context.map(|it| it.settings);
+    let ca = tls_files(
+        options.ca.clone(),
+        options.variables.ca && has_foreign_variables,
+        settings.and_then(|it| it.ca.clone()),
     );
-    let identity = strongest([
-        offer(
-            options.client_certificate.clone().zip(options.client_key.clone()),
-            identity_source,
-        ),
-        cluster.setting(|it| it.client_certificate.clone().zip(it.client_key.clone())),
-    ]);
+    let identity = tls_files(
+        options.client_certificate.clone().zip(options.client_key.clone()),
+        options.variables.client_certificate && has_foreign_variables,
+        settings.and_then(|it| it.client_certificate.clone().zip(it.client_key.clone())),
+    );
     ensure!(identity.is_none() || ca.is_some(), "--client-certificate needs --ca");
 
     let context_source = cluster.context.map(|it| it.source);
@@ -86,8 +82,8 @@ pub(crate) fn choose(options: &Options, contexts: &Contexts, logins: &Logins) ->
             login: login_source,
             namespace: namespace_source.unwrap_or(Source::DEFAULT),
         },
-        ca: ca.map(|(file, _)| file),
-        identity: identity.map(|(files, _)| files),
+        ca,
+        identity,
         token,
         namespace: NamespaceId::public(),
         is_namespace_from_context: namespace_source.is_none() || namespace_source == context_source,
@@ -100,6 +96,15 @@ pub(crate) fn choose(options: &Options, contexts: &Contexts, logins: &Logins) ->
         cluster_doubt: cluster.doubt,
         namespace_doubt,
     })
+}
+
+/// Unlike a token, these files give no secret away. So those of another cluster are still better than none.
+fn tls_files<T>(given: Option<T>, is_foreign: bool, of_context: Option<T>) -> Option<T> {
+    if is_foreign {
+        of_context.or(given)
+    } else {
+        given.or(of_context)
+    }
 }
 
 fn offer<T>(value: Option<T>, source: Source) -> Offer<T> {
@@ -132,63 +137,102 @@ fn prefix<'a>(options: &'a Options, addresses: &'a Addresses, context: Option<Na
     named.unwrap_or(context.map_or(DEFAULT_PREFIX, |it| it.settings.prefix()))
 }
 
-fn cluster<'c>(options: &Options, context: Option<NamedContext<'c>>) -> anyhow::Result<Cluster<'c>> {
-    let has_servers = !options.server.is_empty();
-    let servers = Addresses::parse(&options.server.join(","));
-    let source = Source::of_option(options.variables.server, "--server", "MUSTER_SERVER");
-    let Some(context) = context else {
-        return Ok(match has_servers {
-            true => Cluster::alone(servers?, Origin::Named, source),
-            false => Cluster::alone(Addresses::parse(DEFAULT_SERVER)?, Origin::Default, Source::DEFAULT),
-        });
-    };
-    let endpoints = |it: &Addresses| Endpoint::all(&it.servers, prefix(options, it, Some(context)));
-    let is_of_context = |it: &Addresses| context.settings.has(&endpoints(it));
+/// Where these addresses lead together with the prefix of the context.
+fn endpoints_in(context: NamedContext<'_>, addresses: &Addresses, options: &Options) -> Vec<Endpoint> {
+    Endpoint::all(&addresses.servers, prefix(options, addresses, Some(context)))
+}
 
-    let uses_servers = has_servers && source.rank >= context.source.rank;
-    let has_foreign_variables = has_servers && !uses_servers && !servers.as_ref().is_ok_and(is_of_context);
-    // `rival` is the option that can lead away from the cluster of the context.
-    let (addresses, rival) = match uses_servers {
-        true => (servers?, source),
-        false => (Addresses::parse(&context.settings.servers.join(","))?, Source::PREFIX),
+/// Whether `--context` leads away from the cluster that the environment names. The other variables were probably set for that cluster.
+fn has_foreign_variables(options: &Options, context: NamedContext<'_>, contexts: &Contexts) -> bool {
+    if context.source.rank != Rank::Typed {
+        return false;
+    }
+    if options.variables.server {
+        let addresses = Addresses::parse(&options.server.join(","));
+        return !addresses.is_ok_and(|it| context.settings.has(&endpoints_in(context, &it, options)));
+    }
+    let Some(name) = &options.variables.overridden_context else {
+        return false;
     };
-    let (origin, source, doubt) = if is_of_context(&addresses) {
-        let source = if uses_servers { source } else { context.source };
-        (Origin::Context(context.name.to_owned()), source, None)
-    } else if uses_servers && rival.rank > context.source.rank {
-        return Ok(Cluster::alone(addresses, Origin::Named, rival));
-    } else {
-        let doubt = format!(
-            "{} ({}) replaces the servers and the login of the context {} ({}); name only one cluster",
-            rival.name,
-            listed(&endpoints(&addresses)),
-            context.name,
-            listed(&context.settings.endpoints()),
-        );
-        (
-            Origin::Named,
-            rival,
-            (rival.rank == context.source.rank).then_some(doubt),
-        )
-    };
-    Ok(Cluster {
-        addresses,
-        origin,
-        source,
-        context: Some(context),
-        has_foreign_variables,
-        doubt,
+    let overridden = contexts.all.get(name).map(Context::endpoints).unwrap_or_default();
+    !context.settings.endpoints().iter().any(|it| overridden.contains(it))
+}
+
+fn cluster<'c>(options: &Options, context: Option<NamedContext<'c>>) -> anyhow::Result<Cluster<'c>> {
+    let server_option = Source::of_option(options.variables.server, "--server", "MUSTER_SERVER");
+    let uses_server_option =
+        !options.server.is_empty() && context.is_none_or(|it| server_option.rank >= it.source.rank);
+    let servers = || Addresses::parse(&options.server.join(","));
+    Ok(match (context, uses_server_option) {
+        (None, false) => Cluster::alone(Addresses::parse(DEFAULT_SERVER)?, Origin::Default, Source::DEFAULT),
+        (None, true) => Cluster::alone(servers()?, Origin::Named, server_option),
+        (Some(context), false) => {
+            let addresses = Addresses::parse(&context.settings.servers.join(","))?;
+            if context.settings.has(&endpoints_in(context, &addresses, options)) {
+                Cluster::of_context(context, addresses, context.source)
+            } else {
+                Cluster::redirected(context, addresses, Source::PREFIX, options)
+            }
+        }
+        (Some(context), true) => {
+            let addresses = servers()?;
+            if context.settings.has(&endpoints_in(context, &addresses, options)) {
+                Cluster::of_context(context, addresses, server_option)
+            } else if server_option.rank > context.source.rank {
+                Cluster::instead_of(context, addresses, server_option, options)
+            } else {
+                Cluster::redirected(context, addresses, server_option, options)
+            }
+        }
     })
 }
 
-impl Cluster<'_> {
+impl<'c> Cluster<'c> {
+    fn of_context(context: NamedContext<'c>, addresses: Addresses, source: Source) -> Self {
+        Self {
+            context: Some(context),
+            ..Self::alone(addresses, Origin::Context(context.name.to_owned()), source)
+        }
+    }
+
+    /// The option `source` leads away from the cluster of the context. Its settings count, but not its login.
+    fn redirected(context: NamedContext<'c>, addresses: Addresses, source: Source, options: &Options) -> Self {
+        let doubt = format!(
+            "{} ({}) replaces the servers and the login of the context {} ({}); name only one cluster",
+            source.name,
+            listed(&endpoints_in(context, &addresses, options)),
+            context.name,
+            listed(&context.settings.endpoints()),
+        );
+        Self {
+            context: Some(context),
+            doubt: (source.rank == context.source.rank).then_some(doubt),
+            ..Self::alone(addresses, Origin::Named, source)
+        }
+    }
+
+    /// `--server` beats `MUSTER_CONTEXT`.
+    fn instead_of(context: NamedContext<'c>, addresses: Addresses, source: Source, options: &Options) -> Self {
+        let with_context = prefix(options, &addresses, Some(context));
+        let loses_prefix = with_context != prefix(options, &addresses, None);
+        let doubt = format!(
+            "--server is not in the context {}, whose prefix is {with_context}; choose one with --server-prefix",
+            context.name
+        );
+        Self {
+            beaten_context: Some(context),
+            doubt: loses_prefix.then_some(doubt),
+            ..Self::alone(addresses, Origin::Named, source)
+        }
+    }
+
     fn alone(addresses: Addresses, origin: Origin, source: Source) -> Self {
         Self {
             addresses,
             origin,
             source,
             context: None,
-            has_foreign_variables: false,
+            beaten_context: None,
             doubt: None,
         }
     }
@@ -199,26 +243,27 @@ impl Cluster<'_> {
     }
 }
 
-fn token(options: &Options, cluster: &Cluster<'_>, endpoints: &[Endpoint], logins: &Logins) -> Offer<String> {
-    let is_foreign = options.variables.token && cluster.has_foreign_variables;
+fn token(
+    options: &Options,
+    has_foreign_variables: bool,
+    cluster: &Cluster<'_>,
+    endpoints: &[Endpoint],
+    logins: &Logins,
+) -> Offer<String> {
+    let is_foreign = options.variables.token && has_foreign_variables;
     let given = options.token.clone().filter(|_| !is_foreign);
     let find = |context| logins.find(context, endpoints).map(|login| login.token.clone());
     let stored = match &cluster.origin {
         Origin::Context(name) => cluster.setting(|_| find(Some(name.as_str()))),
         Origin::Default | Origin::Named => offer(find(None), Source::LAST_LOGIN),
     };
-    strongest([
-        offer(
-            given,
-            Source::of_option(options.variables.token, "--token", "MUSTER_TOKEN"),
-        ),
-        stored,
-    ])
+    let source = Source::of_option(options.variables.token, "--token", "MUSTER_TOKEN");
+    offer(given, source).or(stored)
 }
 
 /// Returns the namespace, and the doubt about it.
-fn namespace(options: &Options, cluster: &Cluster<'_>) -> (Offer<String>, Option<String>) {
-    let is_foreign = options.variables.namespace && cluster.has_foreign_variables;
+fn namespace(options: &Options, has_foreign_variables: bool, cluster: &Cluster<'_>) -> (Offer<String>, Option<String>) {
+    let is_foreign = options.variables.namespace && has_foreign_variables;
     let given = options.namespace.clone().filter(|_| !is_foreign);
     let chosen = strongest([
         offer(
@@ -226,8 +271,18 @@ fn namespace(options: &Options, cluster: &Cluster<'_>) -> (Offer<String>, Option
             Source::of_option(options.variables.namespace, "--namespace", "MUSTER_NAMESPACE"),
         ),
         offer(cluster.addresses.namespace.clone(), cluster.source),
-        cluster.setting(|it| it.namespace.clone()),
-    ]);
+    ])
+    .or_else(|| cluster.setting(|it| it.namespace.clone()));
+    if chosen.is_none()
+        && let Some(context) = cluster.beaten_context
+        && let Some(id) = context.settings.namespace.as_ref().filter(|id| *id != "public")
+    {
+        let doubt = format!(
+            "--server is not in the context {}, whose namespace is {id}; choose one with --namespace",
+            context.name
+        );
+        return (None, Some(doubt));
+    }
     // The variable has lost against an option that names a cluster. Its user may expect it to count, as it did in version 0.4.0.
     let (id, source) = chosen.clone().unwrap_or(("public".to_owned(), cluster.source));
     let variable = options
@@ -248,17 +303,20 @@ mod tests {
     use super::*;
 
     const CONTEXTS: &str = r#"{"current": "prod", "contexts": {
-        "prod": {"servers": ["https://p:1", "https://q:1"], "prefix": "/prod", "namespace": "shop"},
+        "prod": {"servers": ["https://p:1", "https://q:1"], "prefix": "/prod", "namespace": "shop", "ca": "own"},
+        "dev": {"servers": ["t:1"], "namespace": "dev"},
         "test": {"servers": ["t:1"]}}}"#;
-    const LOGINS: &str = "@login2 7 https://p:1/prod,https://q:1/prod prod of-prod\nx:1 of-x";
+    const LOGINS: &str = "@login2 7 https://p:1/prod,https://q:1/prod prod of-prod\n@login2 7 x:1 of-x";
 
-    /// A name in capitals stands for a variable. Returns cluster, token and namespace, and `?` for a doubt.
-    fn chosen(line: &str) -> String {
+    /// A name in capitals stands for a variable.
+    fn choice(line: &str) -> Choice {
         let mut options = Options::default();
         for (name, value) in line.split(' ').filter_map(|word| word.split_once('=')) {
             let given = (Some(value.to_owned()), name == name.to_uppercase());
             match &*name.to_lowercase() {
+                "context" if options.context.is_some() => options.variables.overridden_context = given.0,
                 "context" => (options.context, options.variables.context) = given,
+                "ca" => (options.ca, options.variables.ca) = (Some(value.into()), given.1),
                 "token" => (options.token, options.variables.token) = given,
                 "ns" => (options.namespace, options.variables.namespace) = given,
                 "prefix" => options.prefix = given.0,
@@ -266,7 +324,12 @@ mod tests {
             }
         }
         let contexts = serde_json::from_str(CONTEXTS).unwrap();
-        let choice = choose(&options, &contexts, &Logins::parse(LOGINS, &contexts)).unwrap();
+        choose(&options, &contexts, &Logins::parse(LOGINS, &contexts)).unwrap()
+    }
+
+    /// Returns cluster, token and namespace, and `?` for a doubt.
+    fn chosen(line: &str) -> String {
+        let choice = choice(line);
         let doubt = choice.cluster_doubt.or(choice.namespace_doubt).map_or("", |_| " ?");
         let [token, namespace] = [choice.connection.token(), choice.namespace].map(crate::output::or_dash);
         format!("{} {token} {namespace}{doubt}", choice.connection.endpoints()[0])
@@ -281,11 +344,11 @@ mod tests {
             ("CONTEXT=prod NS=a TOKEN=b", "https://p:1/prod b a"),
             ("SERVER=x:1", "x:1 of-x -"),
             ("server=x:1 NS=a TOKEN=b", "x:1 b a"),
-            ("server=x:1 CONTEXT=prod", "x:1 of-x -"),
+            ("server=x:1 CONTEXT=test", "x:1 of-x -"),
             ("context=test SERVER=x:1", "t:1 - -"),
             ("context=test SERVER=", "t:1 - -"),
             ("context=test NS=a TOKEN=b", "t:1 b a"),
-            ("context=prod TOKEN=b", "https://p:1/prod of-prod shop"),
+            ("context=prod TOKEN=b", "https://p:1/prod b shop"),
             ("context=prod ns=a token=b", "https://p:1/prod b a"),
         ] {
             assert_eq!(chosen(line), expected, "{line}");
@@ -309,11 +372,29 @@ mod tests {
             ("context=test SERVER=x:1 TOKEN=b", "t:1 - -"),
             ("context=test SERVER=t:1 TOKEN=b", "t:1 b -"),
             ("context=test SERVER=x:1 NS=a", "t:1 - - ?"),
-            ("context=prod NS=a", "https://p:1/prod of-prod shop ?"),
+            ("context=prod NS=a", "https://p:1/prod of-prod a"),
+            ("context=test CONTEXT=prod TOKEN=b", "t:1 - -"),
+            ("context=test CONTEXT=prod NS=a", "t:1 - - ?"),
+            ("context=test CONTEXT=dev TOKEN=b", "t:1 b -"),
+            ("server=x:1 CONTEXT=dev", "x:1 of-x - ?"),
+            ("server=x:1 CONTEXT=dev ns=a", "x:1 of-x a"),
+            ("server=x:1 CONTEXT=prod ns=a", "x:1 of-x a ?"),
+            ("server=x:1/nacos CONTEXT=prod ns=a", "x:1 of-x a"),
             ("context=prod NS=shop", "https://p:1/prod of-prod shop"),
             ("server=x:1?namespace=b NS=a", "x:1 of-x b ?"),
         ] {
             assert_eq!(chosen(line), expected, "{line}");
+        }
+    }
+
+    #[test]
+    fn only_a_variable_for_the_same_cluster_replaces_the_authority_of_a_context() {
+        for (line, file) in [
+            ("context=prod CA=a", "a"),
+            ("context=prod CONTEXT=test CA=a", "own"),
+            ("CONTEXT=prod server=x:1", "own"),
+        ] {
+            assert_eq!(choice(line).connection.ca, Some(file.into()), "{line}");
         }
     }
 }

@@ -152,6 +152,29 @@ impl Connection {
         }
     }
 
+    /// Binds the login of a release to the prefix of this command, if the servers there know its token.
+    pub(crate) async fn bind_released_login(&self, logins: &Logins) {
+        let endpoints = self.endpoints();
+        let in_use = logins
+            .find(None, &endpoints)
+            .filter(|it| Some(&it.token) == self.token.as_ref());
+        let Some(released) = in_use.filter(|it| !it.is_prefix_known) else {
+            return;
+        };
+        if tokio::time::timeout(MEMBERS_WAIT, self.is_token_accepted()).await == Ok(Some(true)) {
+            // With a home folder that cannot be written, the login works as in its release.
+            let _ = Logins::update(|logins| logins.bind(released, &endpoints));
+        }
+    }
+
+    /// `None` if no server answers, or one with a version before 0.4.0.
+    pub(crate) async fn is_token_accepted(&self) -> Option<bool> {
+        match self.client().ok()?.identity().await {
+            Ok(identity) => Some(identity.principal != "anonymous"),
+            Err(error) => error.is_denied().then_some(false),
+        }
+    }
+
     /// Extends a stored login to servers that have joined its cluster since. Asks the servers that have the token already, so that no
     /// other server gets it.
     pub(crate) async fn extend_login(&mut self, logins: Logins) {

@@ -54,6 +54,7 @@ async fn connect(options: Options, usage: Usage) -> anyhow::Result<Connection> {
     tell_doubt(choice.namespace_doubt, usage == Usage::Writes)?;
     let mut connection = choice.connection;
     if usage != Usage::LogsIn {
+        connection.bind_released_login(&logins).await;
         connection.extend_login(logins).await;
     }
     if let Some(namespace) = choice.namespace {

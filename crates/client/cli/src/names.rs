@@ -125,12 +125,9 @@ async fn choose(
         (false, None) => {}
     }
     for (parts, key) in split {
-        // This is the form that commands print. Nobody means it as the name of a service.
-        if *key.group() == GroupName::default_group() {
-            return Ok(key.clone());
-        }
+        let has_default_part = parts.namespace == Some("public") || *key.group() == GroupName::default_group();
         let in_group = client.services(key.namespace(), Some(key.group()), 1, 1);
-        let is_plausible = parts.namespace == Some("public") || or_absent(in_group.await.map(|page| page.total > 0))?;
+        let is_plausible = has_default_part || or_absent(in_group.await.map(|page| page.total > 0))?;
         if is_plausible {
             // Version 0.3.0 has created one of them, and 0.4.0 the other. Other commands find neither.
             ensure!(

@@ -79,7 +79,7 @@ impl Options {
 }
 
 /// Which of the [`Options`] have their value from an environment variable.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Variables {
     pub(crate) context: bool,
     pub(crate) server: bool,
@@ -87,6 +87,8 @@ pub(crate) struct Variables {
     pub(crate) client_certificate: bool,
     pub(crate) token: bool,
     pub(crate) namespace: bool,
+    /// The name in `MUSTER_CONTEXT`, if `--context` overrides it.
+    pub(crate) overridden_context: Option<String>,
 }
 
 impl FromArgMatches for Variables {
@@ -99,6 +101,7 @@ impl FromArgMatches for Variables {
             client_certificate: is_variable("client_certificate"),
             token: is_variable("token"),
             namespace: is_variable("namespace"),
+            overridden_context: context_in_environment().filter(|_| !is_variable("context")),
         })
     }
 
@@ -119,7 +122,7 @@ impl Args for Variables {
     }
 }
 
-/// The name in `MUSTER_CONTEXT`, for the commands that manage contexts.
+/// The name in `MUSTER_CONTEXT`.
 pub(crate) fn context_in_environment() -> Option<String> {
     let name = std::env::var_os("MUSTER_CONTEXT").filter(|name| !name.is_empty())?;
     Some(name.to_string_lossy().into_owned())

@@ -28,6 +28,7 @@ pub(crate) async fn login(
         endpoints: connection.endpoints(),
         context: None,
         token: login.token,
+        is_prefix_known: true,
         ends_ms: Clock::system()
             .wall_ms()
             .saturating_add(login.ttl_seconds.saturating_mul(1_000)),
@@ -157,11 +158,22 @@ pub(crate) async fn logout(connection: &Connection, client: &Client, output: &mu
     if let Some(login) = copies.first()
         && !copies.iter().any(|it| it.is_for(&connection.endpoints()))
     {
-        let is_known_here = client.identity().await.is_ok_and(|it| it.principal != "anonymous");
+        let is_known_here = connection.is_token_accepted().await == Some(true);
         ensure!(
             is_known_here,
             "this token is a login at {}: log out there",
             listed(&login.endpoints)
+        );
+    }
+    let is_unexpired = Claims::of(&token).is_some_and(|it| it.ends_ms() > Clock::system().wall_ms());
+    if is_unexpired
+        && copies
+            .iter()
+            .any(|it| !it.is_prefix_known && it.is_for(&connection.endpoints()))
+    {
+        ensure!(
+            connection.is_token_accepted().await != Some(false),
+            "{servers} does not know the stored login; if it is from another prefix at this address, log out there"
         );
     }
     let ended = client.logout(&token).await;

@@ -1,6 +1,7 @@
 //! The logins that `muster login` stores for later commands, with and without a context.
 //!
-//! Invariant: a token is found only for an endpoint of the cluster that has issued it.
+//! Invariant: a token is found only for an endpoint of the cluster that has issued it. Versions up to 0.4.0 have stored no prefix, so
+//! their tokens are found for every prefix at an address, until one has accepted them.
 //!
 //! | a line of the file | has |
 //! | --- | --- |
@@ -31,11 +32,18 @@ pub(crate) struct Login {
     pub(crate) token: String,
     /// 0 if it is unknown.
     pub(crate) ends_ms: u64,
+    /// False for the login of a release. Its endpoints then have the default prefix.
+    pub(crate) is_prefix_known: bool,
 }
 
 impl Login {
     pub(crate) fn is_for(&self, endpoints: &[Endpoint]) -> bool {
-        endpoints.iter().any(|it| self.endpoints.contains(it))
+        endpoints.iter().any(|it| self.covers(it))
+    }
+
+    fn covers(&self, endpoint: &Endpoint) -> bool {
+        let mut at_server = self.endpoints.iter().filter(|it| it.has_server_of(endpoint));
+        at_server.any(|it| !self.is_prefix_known || it.prefix == endpoint.prefix)
     }
 
     pub(crate) fn user(&self) -> Option<String> {
@@ -46,6 +54,7 @@ impl Login {
         Self {
             endpoints,
             context: Some(name.to_owned()),
+            is_prefix_known: true,
             ..self.clone()
         }
     }
@@ -56,12 +65,14 @@ impl Login {
             context: context.map(str::to_owned),
             token: token.to_owned(),
             ends_ms: ends_ms.parse().unwrap_or(0),
+            is_prefix_known: true,
         }
     }
 
     fn lines(&self) -> Vec<String> {
         let token = &self.token;
-        let start = format!("@login2 {} {}", self.ends_ms, listed(&self.endpoints));
+        let kind = if self.is_prefix_known { "@login2" } else { "@login" };
+        let start = format!("{kind} {} {}", self.ends_ms, listed(&self.endpoints));
         if let Some(context) = &self.context {
             return vec![format!("{start} {context} {token}")];
         }
@@ -119,18 +130,38 @@ impl Logins {
     /// be that of another user.
     pub(crate) fn find(&self, context: Option<&str>, endpoints: &[Endpoint]) -> Option<&Login> {
         let candidates = || self.all.iter().filter(|login| login.context.as_deref() == context);
-        endpoints
-            .iter()
-            .find_map(|it| candidates().find(|login| login.endpoints.contains(it)))
+        let best_at = |endpoint| {
+            candidates()
+                .filter(|it| it.covers(endpoint))
+                .max_by_key(|it| it.is_prefix_known)
+        };
+        endpoints.iter().find_map(best_at)
+    }
+
+    /// Records that these endpoints have accepted the login of a release. Other prefixes at their addresses no longer get its token.
+    pub(crate) fn bind(&mut self, released: &Login, accepted: &[Endpoint]) {
+        let is_sibling =
+            |endpoint: &Endpoint| !accepted.contains(endpoint) && accepted.iter().any(|it| it.has_server_of(endpoint));
+        for held in self.all.iter_mut().filter(|held| held.token == released.token) {
+            held.endpoints.retain(|it| !is_sibling(it));
+        }
+        self.put(Login {
+            endpoints: accepted.iter().filter(|it| released.covers(it)).cloned().collect(),
+            is_prefix_known: true,
+            ..released.clone()
+        });
     }
 
     /// Replaces the login of the same context, or else those at the same endpoints.
     pub(crate) fn put(&mut self, mut login: Login) {
-        for held in self.all.iter_mut().filter(|held| held.context == login.context) {
-            held.endpoints
-                .retain(|it| login.context.is_none() && !login.endpoints.contains(it));
-            if held.token == login.token {
-                login.endpoints.append(&mut held.endpoints);
+        if let Some(name) = &login.context {
+            self.remove_of_context(name);
+        } else {
+            for held in self.all.iter_mut().filter(|held| held.context.is_none()) {
+                held.endpoints.retain(|it| !login.endpoints.contains(it));
+                if held.token == login.token && held.is_prefix_known == login.is_prefix_known {
+                    login.endpoints.append(&mut held.endpoints);
+                }
             }
         }
         self.all.push(login);
@@ -187,6 +218,7 @@ impl Logins {
                 context: Some(name.clone()),
                 token: token.clone(),
                 ends_ms: 0,
+                is_prefix_known: true,
             });
         }
     }
@@ -197,7 +229,7 @@ impl Logins {
     }
 }
 
-/// Releases have stored no prefix with a token. A context with the same token tells it, and otherwise it counts as the default one.
+/// Releases have stored no prefix with a token. A context with the same token tells it.
 fn released_login(address: &str, token: &str, details: &[Login], contexts: &Contexts) -> Login {
     let detail = details.iter().find(|it| it.token == token);
     let mut known = detail.iter().flat_map(|it| &it.endpoints);
@@ -209,6 +241,7 @@ fn released_login(address: &str, token: &str, details: &[Login], contexts: &Cont
         context: None,
         token: token.to_owned(),
         ends_ms: detail.map_or(0, |it| it.ends_ms),
+        is_prefix_known: prefix.is_some(),
     }
 }
 
@@ -299,10 +332,10 @@ mod tests {
             "two": {"servers": ["q:1"], "prefix": "/two", "token": "copied"}}}"#;
         let text = "a:1 plain\np:1 of-prod\nn:1 of-prod\n@login 7 p:1,http://n:1 of-prod\nq:1 copied\n";
         let read = Logins::parse(text, &serde_json::from_str(contexts).unwrap());
-        assert_eq!(Logins::parse(&read.text(), &Contexts::default()), read);
+        let rewritten = Logins::parse(&read.text(), &Contexts::default());
         for (context, at, expected) in [
             (None, "a:1", Some("plain")),
-            (None, "a:1/dev/nacos", None),
+            (None, "a:1/dev/nacos", Some("plain")),
             (None, "p:1/prod/nacos", Some("of-prod")),
             (None, "p:1/dev/nacos", None),
             (None, "p:1", None),
@@ -312,6 +345,18 @@ mod tests {
             (None, "q:1/two", None),
         ] {
             assert_eq!(token(&read, context, at), expected, "{context:?} {at}");
+            assert_eq!(token(&rewritten, context, at), expected, "{context:?} {at}");
+        }
+    }
+
+    #[test]
+    fn the_login_of_a_release_is_bound_for_each_address_on_its_own() {
+        for (accepted, sibling) in [("p:1/prod", "p:1"), ("p:1", "p:1/prod")] {
+            let mut logins = Logins::parse("p:1 t\nn:1 t\n", &Contexts::default());
+            logins.bind(&logins.all[0].clone(), &[Endpoint::parse(accepted)]);
+            let logins = Logins::parse(&logins.text(), &Contexts::default());
+            let found = [accepted, sibling, "n:1/other"].map(|at| token(&logins, None, at));
+            assert_eq!(found, [Some("t"), None, Some("t")]);
         }
     }
 }

@@ -203,7 +203,15 @@ fn a_typed_context_beats_the_variables_and_two_clusters_stop_a_write() {
             "MUSTER_CONTEXT is set",
         ),
         ("context set -n shop", true, "the context prod", ""),
+        (
+            &format!("config delete a --server {}", test.http),
+            false,
+            "",
+            "whose namespace is shop",
+        ),
     ]);
+    user.variables.push(("MUSTER_TOKEN", "of-prod".to_owned()));
+    user.expect(&[("whoami --context test", true, "login: -;", "")]);
 }
 
 #[test]
@@ -233,6 +241,27 @@ fn a_login_stays_at_its_path_of_a_proxy() {
             "/registry/nacos",
             "same login",
         ),
+    ]);
+}
+
+#[test]
+fn the_login_of_a_release_stays_at_the_first_path_that_accepts_it() {
+    let node = Process::start(&["--set=access.mode=enforced".to_owned()]);
+    let prod = proxy(vec![node.http.clone()]);
+    let dev = prod.replace("/registry", "");
+    let user = User::at(&prod);
+    user.expect(&[
+        (&format!("user first-admin --server {}", node.http), true, "created", ""),
+        ("login nacos", true, "logged in", ""),
+    ]);
+    let file = user.home.path().join(".muster/tokens");
+    let stored = std::fs::read_to_string(&file).unwrap();
+    let (address, token) = (prod.split('/').nth(2).unwrap(), stored.rsplit(' ').next().unwrap());
+    std::fs::write(file, format!("{address} {token}")).unwrap();
+    user.expect(&[
+        ("whoami", true, "user:nacos", ""),
+        (&format!("whoami --server {dev}"), false, "", "log in"),
+        ("logout", true, "logged out", ""),
     ]);
 }
 
@@ -269,7 +298,10 @@ fn the_audit_outlasts_restarts_and_follows_the_key_of_the_data_folder() {
     let arguments = [
         format!("--set=data_dir={}", data.display()),
         format!("--set=storage.key_file={}", key_file.display()),
+        // The obvious name stays free for the operator's own file.
+        format!("--set=access.audit_file={}", data.join("audit").display()),
     ];
+    std::fs::create_dir(&data).unwrap();
     let [old, new] = [(); 2].map(|()| User::new().run("key new").out);
     let mut user = User::new();
     for keys in ["none", &old, &format!("{new}{old}"), &new] {
@@ -284,7 +316,7 @@ fn the_audit_outlasts_restarts_and_follows_the_key_of_the_data_folder() {
         }
         user.expect(&[("login nacos", true, "logged in", ""), ("audit", true, "merger", "")]);
         node.stop();
-        let files = std::fs::read_dir(data.join("audit")).unwrap();
+        let files = std::fs::read_dir(data.join("audit.segments")).unwrap();
         let stored: Vec<u8> = files
             .flat_map(|file| std::fs::read(file.unwrap().path()).unwrap())
             .collect();
@@ -419,6 +451,12 @@ fn every_form_of_a_name_leads_to_the_same_service_or_configuration() {
             false,
             "",
             "public/DEFAULT_GROUP@@public/api/v1",
+        ),
+        (
+            "instance register DEFAULT_GROUP/new 127.0.0.1:2 --persistent",
+            false,
+            "",
+            "write public/DEFAULT_GROUP@@new",
         ),
         (
             "instance register dev/PAY/new 127.0.0.1:2 --persistent",
