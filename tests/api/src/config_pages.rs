@@ -332,3 +332,12 @@ async fn an_undo_deletes_only_if_it_is_asked_to() {
     let served = get(&rig, "/nacos/v3/admin/muster/config?dataId=a", "").await;
     assert!(served.body.contains("before-deletion"), "{}", served.body);
 }
+
+#[tokio::test]
+async fn a_copy_of_stored_stars_gets_a_warning_and_can_be_confirmed() {
+    let rig = Rig::open().await;
+    let publish = "/v1/cs/configs?dataId=a&group=DEFAULT_GROUP&content=password:+******";
+    rig.call("POST", publish).await;
+    let review = post(&rig, "clone-configs", OWN, "into=dev").await.body;
+    assert!(review.contains("Line 1 has the mask") && review.contains("name=\"seen\""));
+}

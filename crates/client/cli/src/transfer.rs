@@ -7,7 +7,7 @@ use crate::output::{Output, counted, note};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use futures_util::stream::{self, StreamExt};
-use muster_config_files::Skipped;
+use muster_config_files::{Skipped, check_masks};
 use muster_model::{NamespaceId, ServiceKey};
 use muster_sdk::answers::ServiceDetail;
 use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportStep};
@@ -112,6 +112,16 @@ async fn import_configs(
             true => format!("would replace {}", step.key),
             false => format!("replaced {}", step.key),
         });
+    }
+    let changed = items
+        .iter()
+        .zip(&report.steps)
+        .filter(|(_, step)| step.effect != ImportEffect::Unchanged);
+    for (item, step) in changed {
+        // Not refused, because the exported cluster can really store these stars.
+        if let Err(mask) = check_masks("", &item.value.content) {
+            note(format!("{}: {mask}", step.key));
+        }
     }
     note_imported_grays(&report.grays, options.end_gray, !dry_run);
     Ok(report.steps)

@@ -2,7 +2,7 @@
 //!
 //! Invariant: only [`ChangedSide::NotCluster`] lets an import write, and then the folder has had the version that is replaced.
 //!
-//! The file has no times and no version numbers, so a line changes only together with its configuration.
+//! A line of the file changes only when its configuration is written.
 
 use crate::bundle::{Error, Limits};
 use md5::{Digest, Md5};
@@ -13,6 +13,7 @@ use std::path::Path;
 
 /// Hidden, so that older releases do not take it for a configuration.
 pub const BASELINE_FILE: &str = ".baseline";
+const FOLDER_ID_BYTES_MAX: usize = 32;
 const HEADER: &str = "# Written by `muster config export` and `import`. Commit it with the other files.\nformat 1\n";
 
 /// A hash of a content and of the details that a folder has.
@@ -50,6 +51,16 @@ impl Fingerprint {
 struct Agreed {
     file: Fingerprint,
     stored: Fingerprint,
+    /// That of the stored version.
+    revision: u64,
+}
+
+/// The last version that a copy of the folder has imported, if it is newer than the baseline. A pipeline leaves such versions, because it
+/// throws the updated baseline away with its checkout.
+#[derive(Clone, Copy, Debug)]
+pub struct LaterImport {
+    pub stored: Fingerprint,
+    pub is_of_same_user: bool,
 }
 
 /// Where a configuration has changed since the baseline.
@@ -58,25 +69,39 @@ pub enum ChangedSide {
     NotCluster,
     OnlyCluster,
     Both,
+    /// The file can be older or newer than what another user has imported from a copy of the folder.
+    Unclear,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Baseline {
-    /// The id of the cluster. For any other cluster, the baseline means nothing.
-    pub cluster: String,
+    /// The id of the cluster. For any other cluster, the baseline means nothing. `None` if the server was too old to tell it.
+    pub cluster: Option<String>,
+    /// A random id, which later exports keep and all copies of the folder share.
+    pub folder: String,
     configs: BTreeMap<ConfigKey, Agreed>,
 }
 
 impl Baseline {
-    pub fn new(cluster: String) -> Self {
+    pub fn new(cluster: Option<String>, folder: String) -> Self {
         Self {
             cluster,
+            folder,
             configs: BTreeMap::new(),
         }
     }
 
-    pub fn record(&mut self, key: ConfigKey, file: Fingerprint, stored: Fingerprint) {
-        self.configs.insert(key, Agreed { file, stored });
+    pub fn record(&mut self, key: ConfigKey, file: Fingerprint, stored: Fingerprint, revision: u64) {
+        self.configs.insert(key, Agreed { file, stored, revision });
+    }
+
+    /// The revision and the fingerprint of the version that the cluster had.
+    pub fn version_of(&self, key: &ConfigKey) -> Option<(u64, Fingerprint)> {
+        self.configs.get(key).map(|agreed| (agreed.revision, agreed.stored))
+    }
+
+    pub fn keys(&self) -> impl Iterator<Item = &ConfigKey> {
+        self.configs.keys()
     }
 
     pub fn namespaces(&self) -> BTreeSet<NamespaceId> {
@@ -87,11 +112,23 @@ impl Baseline {
         self.configs.get(key).is_some_and(|agreed| agreed.file == file)
     }
 
-    /// `stored` is `None` if the cluster does not have the configuration.
-    pub fn changed_side(&self, key: &ConfigKey, file: Fingerprint, stored: Option<Fingerprint>) -> ChangedSide {
-        if stored == self.configs.get(key).map(|agreed| agreed.stored) {
+    /// Compares both sides with the version that the folder has last exported or imported. `stored` is `None` if the cluster does not have
+    /// the configuration.
+    pub fn changed_side(
+        &self,
+        key: &ConfigKey,
+        file: Fingerprint,
+        stored: Option<Fingerprint>,
+        later: Option<LaterImport>,
+    ) -> ChangedSide {
+        let (last_file, last_stored) = match later {
+            Some(later) if later.is_of_same_user || later.stored == file => (Some(later.stored), Some(later.stored)),
+            Some(_) => return ChangedSide::Unclear,
+            None => self.configs.get(key).map(|agreed| (agreed.file, agreed.stored)).unzip(),
+        };
+        if stored == last_stored {
             ChangedSide::NotCluster
-        } else if self.is_unedited(key, file) {
+        } else if Some(file) == last_file {
             ChangedSide::OnlyCluster
         } else {
             ChangedSide::Both
@@ -114,7 +151,7 @@ impl Baseline {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        let (mut cluster, mut configs) = (None, BTreeMap::new());
+        let (mut cluster, mut folder, mut configs) = (None, None, BTreeMap::new());
         for (number, line) in (1..).zip(text.lines().map(str::trim)) {
             if line.is_empty() || line.starts_with('#') {
                 continue;
@@ -125,25 +162,36 @@ impl Baseline {
                 ("format", "1") => {}
                 ("format", _) => return Err("its format needs a newer release of muster".to_owned()),
                 ("cluster", id) => cluster = Some(id.to_owned()),
-                (fingerprints, name) => {
+                ("folder", id) if id.len() <= FOLDER_ID_BYTES_MAX => folder = Some(id.to_owned()),
+                (version, name) => {
+                    let (fingerprints, revision) = version.split_once('@').ok_or_else(damaged)?;
+                    let revision = revision.parse().ok().ok_or_else(damaged)?;
                     let (file, stored) = fingerprints.split_once(':').unwrap_or((fingerprints, fingerprints));
                     let file = Fingerprint::parse(file).ok_or_else(damaged)?;
                     let stored = Fingerprint::parse(stored).ok_or_else(damaged)?;
-                    configs.insert(ConfigKey::from_name(name).ok_or_else(damaged)?, Agreed { file, stored });
+                    configs.insert(
+                        ConfigKey::from_name(name).ok_or_else(damaged)?,
+                        Agreed { file, stored, revision },
+                    );
                 }
             }
         }
-        let cluster = cluster.ok_or("it names no cluster")?;
-        Ok(Self { cluster, configs })
+        let folder = folder.ok_or("it has no id of the folder")?;
+        Ok(Self {
+            cluster,
+            folder,
+            configs,
+        })
     }
 
     fn text(&self) -> String {
-        let mut text = format!("{HEADER}cluster {}\n", self.cluster);
+        let mut text = format!("{HEADER}folder {}\n", self.folder);
+        text.extend(self.cluster.iter().map(|id| format!("cluster {id}\n")));
         // The empty lines let git merge the changes of neighbours.
-        for (key, Agreed { file, stored }) in &self.configs {
+        for (key, Agreed { file, stored, revision }) in &self.configs {
             text += &match file == stored {
-                true => format!("\n{:032x} {key}\n", file.0),
-                false => format!("\n{:032x}:{:032x} {key}\n", file.0, stored.0),
+                true => format!("\n{:032x}@{revision} {key}\n", file.0),
+                false => format!("\n{:032x}:{:032x}@{revision} {key}\n", file.0, stored.0),
             };
         }
         text
@@ -173,8 +221,8 @@ mod tests {
 
     #[test]
     fn the_baseline_shows_which_side_has_changed() {
-        let mut baseline = Baseline::new("7".to_owned());
-        baseline.record(key("exported"), Fingerprint(1), Fingerprint(1));
+        let mut baseline = Baseline::new(None, "f".to_owned());
+        baseline.record(key("exported"), Fingerprint(1), Fingerprint(1), 5);
         for (id, file, stored, side) in [
             ("exported", 2, Some(1), ChangedSide::NotCluster),
             ("exported", 1, Some(2), ChangedSide::OnlyCluster),
@@ -185,7 +233,7 @@ mod tests {
             ("new", 1, Some(2), ChangedSide::Both),
         ] {
             assert_eq!(
-                baseline.changed_side(&key(id), Fingerprint(file), stored.map(Fingerprint)),
+                baseline.changed_side(&key(id), Fingerprint(file), stored.map(Fingerprint), None),
                 side
             );
         }
@@ -193,8 +241,7 @@ mod tests {
 
     #[test]
     fn format_1_is_read_and_a_damaged_file_is_refused() {
-        let text =
-            "format 1\r\ncluster 7\r\n\r\n1af3ecfe716a8b8d53640ea84dd10a7b public/G/a\r\n\r\n01:02 public/G/b\r\n";
+        let text = "format 1\r\nfolder f\r\ncluster 7\r\n\r\n1af3ecfe716a8b8d53640ea84dd10a7b@5 public/G/a\r\n\r\n01:02@6 public/G/b\r\n";
         let baseline = Baseline::parse(text).unwrap();
         let draft = ConfigDraft {
             content: "a: 1".to_owned(),
@@ -203,8 +250,31 @@ mod tests {
         };
         assert!(baseline.is_unedited(&key("a"), Fingerprint::of(&draft)));
         assert_eq!(Baseline::parse(&baseline.text()), Ok(baseline));
-        for damaged in ["", "format 2\ncluster 7", &format!("{text}<<<<<<< HEAD")] {
+        for damaged in ["", "format 2\nfolder f", &format!("{text}<<<<<<< HEAD")] {
             assert!(Baseline::parse(damaged).is_err(), "{damaged}");
+        }
+    }
+
+    #[test]
+    fn a_later_import_takes_the_place_of_the_export() {
+        let mut baseline = Baseline::new(None, "f".to_owned());
+        baseline.record(key("a"), Fingerprint(1), Fingerprint(1), 5);
+        for (is_of_same_user, file, stored, side) in [
+            (true, 3, 2, ChangedSide::NotCluster),
+            (true, 1, 2, ChangedSide::NotCluster),
+            (true, 2, 1, ChangedSide::OnlyCluster),
+            (true, 3, 1, ChangedSide::Both),
+            (true, 1, 3, ChangedSide::Both),
+            (false, 1, 2, ChangedSide::Unclear),
+            (false, 3, 2, ChangedSide::Unclear),
+            (false, 2, 1, ChangedSide::OnlyCluster),
+        ] {
+            let later = LaterImport {
+                stored: Fingerprint(2),
+                is_of_same_user,
+            };
+            let found = baseline.changed_side(&key("a"), Fingerprint(file), Some(Fingerprint(stored)), Some(later));
+            assert_eq!(found, side, "{is_of_same_user} {file} {stored}");
         }
     }
 }

@@ -3,7 +3,7 @@
 //! The files are `GROUP/id`, as in an unpacked export. If `.metadata.yml` lists namespaces, they are `NAMESPACE/GROUP/id`. In a folder
 //! without subfolders, the files belong to the default group. Hidden files count only if the metadata lists them.
 
-use crate::bundle::{Bundle, CONTENT_BYTES_MAX, Collector, Error, Item, Limits, text_of};
+use crate::bundle::{Bundle, CONTENT_BYTES_MAX, Collector, Error, Limits, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
 use crate::paths::{decoded, in_folder, plain_in_folder};
 use muster_model::GroupName;
@@ -101,11 +101,6 @@ fn listed_files(metadata: &Metadata) -> impl Iterator<Item = String> {
     complete.map(|path| in_folder(path))
 }
 
-/// Returns the path that an export gives the file of a configuration.
-pub fn path_in_folder(item: &Item, with_namespace: bool) -> String {
-    in_folder(&item.path(with_namespace))
-}
-
 /// Returns the same text for all paths of one file. The usual file systems of Windows and macOS ignore case.
 fn file_of(path: &str) -> String {
     if cfg!(any(windows, target_os = "macos")) {
@@ -200,6 +195,7 @@ pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::bundle::Item;
     use muster_model::{ConfigDraft, ConfigKey};
 
     fn folder_with(files: &[&str]) -> tempfile::TempDir {

@@ -24,10 +24,10 @@ mod stamp;
 mod syntax;
 
 pub use archive::{ZipFormat, read_zip, write_zip};
-pub use baseline::{BASELINE_FILE, Baseline, ChangedSide, Fingerprint};
+pub use baseline::{BASELINE_FILE, Baseline, ChangedSide, Fingerprint, LaterImport};
 pub use bundle::{Bundle, CONTENT_BYTES_MAX, Error, Item, Limits, Namespace, Skipped};
 pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
-pub use folder::{ReplacedFile, path_in_folder, read_folder, replaced_files, write_folder};
+pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
 pub use merge::{MergeError, merge, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;
 pub use muster_text::tables::Dialect;

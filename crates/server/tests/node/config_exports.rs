@@ -1,9 +1,8 @@
 //! Exports of configurations that are edited, imported and replaced while the cluster changes.
 
-use crate::configs::{expect, run};
+use crate::configs::{expect, run, without_route};
 use crate::process::{Process, muster};
 use std::fs;
-use std::process::Command;
 
 const IMPORT: &str = "config import git --policy overwrite";
 
@@ -13,6 +12,13 @@ fn set(node: &Process, id: &str, content: &str) {
 
 fn edit(node: &Process, id: &str, content: &str) {
     fs::write(node.data_dir().join("git/DEFAULT_GROUP").join(id), content).unwrap();
+}
+
+/// Returns a function that puts the baseline back, as a new checkout does.
+fn commit_baseline(node: &Process) -> impl Fn() {
+    let file = node.data_dir().join("git/.baseline");
+    let committed = fs::read(&file).unwrap();
+    move || fs::write(&file, &committed).unwrap()
 }
 
 fn exported() -> Process {
@@ -25,11 +31,21 @@ fn exported() -> Process {
 
 #[test]
 fn an_import_replaces_only_versions_that_its_folder_has_had() {
+    for keeps_baseline in [true, false] {
+        edit_both_sides_at_random(keeps_baseline);
+    }
+}
+
+fn edit_both_sides_at_random(keeps_baseline: bool) {
     let (node, ids) = (exported(), ["orders", "pay"]);
+    let check_out = commit_baseline(&node);
     let mut agreed = ["exported"; 2].map(String::from);
     let (mut files, mut stored) = (agreed.clone(), agreed.clone());
     let (mut random, mut conflicts) = (1_u64, 0);
     for round in 0..12 {
+        if !keeps_baseline {
+            check_out();
+        }
         for (place, id) in ids.into_iter().enumerate() {
             random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             if (random >> 40).is_multiple_of(2) {
@@ -72,18 +88,21 @@ fn an_unedited_file_undoes_no_deletion_and_no_change_of_details() {
             ("config set orders --content exported --type html", true, ""),
             (IMPORT, true, "0 created, 0 updated, 0 unchanged, 2 skipped"),
             (IMPORT, true, "pay: deleted in the cluster"),
+            (
+                "config import git --policy skip --dry-run",
+                true,
+                "its file creates it again",
+            ),
             (&format!("{IMPORT} --revert"), true, "1 created, 1 updated"),
         ],
     );
 }
 
 #[test]
-fn an_export_of_the_same_contents_is_equal_and_overwrites_in_other_clusters_and_namespaces() {
+fn an_export_of_the_same_versions_is_equal_and_overwrites_in_other_clusters_and_namespaces() {
     let (node, other) = (exported(), exported());
     let folder = node.data_dir().join("git");
     let before = fs::read(folder.join(".baseline")).unwrap();
-    set(&node, "pay", "changed");
-    run(&node, "config rollback pay", true);
     run(&node, "config export git", true);
     for (node, namespace) in [(&other, "public"), (&node, "test")] {
         set(node, &format!("{namespace}/DEFAULT_GROUP/pay"), "own");
@@ -94,31 +113,80 @@ fn an_export_of_the_same_contents_is_equal_and_overwrites_in_other_clusters_and_
 }
 
 #[test]
-#[ignore = "tools: needs git"]
 fn a_pipeline_imports_each_commit_from_a_new_checkout_and_undoes_no_rollback() {
     let node = exported();
-    let git = |command: &str| {
-        let mut git = Command::new("git");
-        git.args(["-c", "user.name=test", "-c", "user.email=test@example.com"])
-            .args(command.split(' '));
-        let output = git.current_dir(node.data_dir().join("git")).output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-    };
-    ["init", "add .", "commit -m export"].into_iter().for_each(git);
-    for content in ["first", "second", "exported"] {
+    let check_out = commit_baseline(&node);
+    let import = |content, succeeds, part| {
+        check_out();
         edit(&node, "orders", content);
-        git("commit -am edit");
-        expect(&node, &[(IMPORT, true, "1 updated")]);
-        git("checkout .");
+        expect(&node, &[(IMPORT, succeeds, part)]);
+    };
+    for content in ["first", "second", "exported", "bad"] {
+        import(content, true, "1 updated");
     }
+    expect(&node, &[("config rollback orders", true, "+exported")]);
+    import("bad", true, "1 skipped");
+    import("worse", false, "conflict");
+    set(&node, "orders", "rotated");
+    import("exported", false, "conflict");
+    run(&node, "config export git", true);
+    edit(&node, "orders", "merged");
+    expect(&node, &[(IMPORT, true, "1 updated")]);
+}
+
+#[test]
+fn an_unedited_file_undoes_neither_a_rollback_nor_the_import_of_another_folder() {
+    let node = exported();
+    edit(&node, "pay", "bad");
+    run(&node, IMPORT, true);
+    run(&node, "config export git", true);
+    run(&node, "config export other", true);
+    fs::write(node.data_dir().join("other/DEFAULT_GROUP/orders"), "rotated").unwrap();
     expect(
         &node,
-        &[("config rollback orders", true, "+second"), (IMPORT, true, "1 skipped")],
+        &[
+            ("config import other --policy overwrite", true, "1 updated"),
+            ("config rollback pay", true, "+exported"),
+            (IMPORT, true, "2 skipped"),
+        ],
     );
 }
 
 #[test]
+fn an_export_through_an_older_node_leaves_no_outdated_baseline() {
+    let mut node = exported();
+    set(&node, "pay", "changed");
+    let upgraded = node.http.clone();
+    node.http = without_route(&node, "configs/limits");
+    run(&node, "config export git", true);
+    node.http = upgraded;
+    edit(&node, "pay", "edited");
+    expect(
+        &node,
+        &[
+            (IMPORT, true, "an export of an older server"),
+            ("config get pay", true, "edited"),
+        ],
+    );
+}
+
+#[test]
+fn an_older_node_holds_files_back_only_if_it_has_an_exported_version() {
+    let (own, other) = (exported(), Process::start(&[]));
+    let import = format!(
+        "config import {} --policy overwrite",
+        own.data_dir().join("git").display()
+    );
+    for (node, part) in &mut [(own, "1 skipped"), (other, "1 created, 1 updated")] {
+        set(node, "pay", "changed");
+        node.http = without_route(node, "configs/limits");
+        expect(node, &[(&import, true, part)]);
+    }
+}
+
+#[test]
 fn the_namespace_of_a_context_moves_only_files_that_name_none() {
+    const UNCLEAR: &str = "git is an export of the namespace public";
     let node = exported();
     run(&node, "config export all -A", true);
     fs::write(node.data_dir().join("all/public/DEFAULT_GROUP/pay"), "edited").unwrap();
@@ -133,7 +201,9 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
             "config import all -n shop --dry-run",
             "create    shop/DEFAULT_GROUP/pay",
         ),
-        ("config import git", "create    shop/DEFAULT_GROUP/pay"),
+        ("config import git", UNCLEAR),
+        ("config import git -n shop", "create    shop/DEFAULT_GROUP/pay"),
+        ("config import git/DEFAULT_GROUP", "2 unchanged"),
     ] {
         let mut muster = muster();
         muster.args(command.split(' ')).current_dir(node.data_dir());
@@ -142,8 +212,9 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
             .env("XDG_CONFIG_HOME", node.data_dir())
             .output()
             .unwrap();
+        let printed = [&output.stdout[..], &output.stderr].concat();
         assert!(
-            output.status.success() && String::from_utf8_lossy(&output.stdout).contains(part),
+            output.status.success() == (part != UNCLEAR) && String::from_utf8_lossy(&printed).contains(part),
             "{command}: {output:?}"
         );
     }
@@ -153,7 +224,9 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
 fn an_unedited_export_is_replaced_although_the_history_has_dropped_its_contents() {
     let node = exported();
     run(&node, "config export nightly.zip", true);
-    // Earlier releases wrote no comment.
+    // Earlier releases wrote no baseline and no comment.
+    run(&node, "config export old", true);
+    fs::remove_file(node.data_dir().join("old/.baseline")).unwrap();
     let zip = fs::read(node.data_dir().join("nightly.zip")).unwrap();
     fs::write(
         node.data_dir().join("old.zip"),
@@ -181,6 +254,12 @@ fn an_unedited_export_is_replaced_although_the_history_has_dropped_its_contents(
             ("config export git", true, "exported 2"),
         ],
     );
+    let printed = run(&node, "config export old", true);
+    let kept = printed
+        .split_whitespace()
+        .find(|word| word.contains(".replaced-"))
+        .unwrap();
+    assert_eq!(fs::read_to_string(node.data_dir().join(kept)).unwrap(), "exported");
 }
 
 #[test]
@@ -205,4 +284,22 @@ fn a_mask_replaces_a_secret_only_on_request() {
             ("config set pay --content password=******", true, "published"),
         ],
     );
+}
+
+#[test]
+fn a_copy_of_stored_stars_is_imported_with_a_warning() {
+    let node = exported();
+    set(&node, "pay", "password=****** --allow-mask");
+    run(&node, "config export copy.zip", true);
+    fs::write(node.data_dir().join("copy.jsonl"), run(&node, "export", true)).unwrap();
+    for import in ["config import copy.zip --policy overwrite", "import copy.jsonl"] {
+        set(&node, "pay", "password=real");
+        expect(
+            &node,
+            &[
+                (import, true, "line 1 has the mask"),
+                ("config get pay", true, "******"),
+            ],
+        );
+    }
 }

@@ -467,8 +467,8 @@ fn neither_a_restore_nor_muster_import_replaces_more_than_the_history_keeps_unas
     );
 }
 
-/// Forwards connections to `node`, which then lacks the route `config/undo` as the releases before 0.4.0 do. Returns its address.
-fn without_undo(node: &Process) -> String {
+/// Forwards connections to `node`, which then lacks a route as older releases do. Returns its address.
+pub(crate) fn without_route(node: &Process, route: &'static str) -> String {
     use std::io::{Read, Write};
     use std::net::{TcpListener, TcpStream};
     let (listener, target) = (TcpListener::bind("127.0.0.1:0").unwrap(), node.http.clone());
@@ -481,7 +481,7 @@ fn without_undo(node: &Process) -> String {
             std::thread::spawn(move || {
                 let mut bytes = [0; 8_192];
                 while let Ok(length @ 1..) = client.read(&mut bytes) {
-                    let request = String::from_utf8_lossy(&bytes[..length]).replace("config/undo", "config/none");
+                    let request = String::from_utf8_lossy(&bytes[..length]).replace(route, "config/none");
                     server.write_all(request.as_bytes()).unwrap();
                 }
             });
@@ -493,7 +493,7 @@ fn without_undo(node: &Process) -> String {
 #[test]
 fn a_rollback_at_a_server_without_its_route_writes_the_same_steps() {
     let mut node = Process::start(&[]);
-    node.http = without_undo(&node);
+    node.http = without_route(&node, "config/undo");
     expect(
         &node,
         &[

@@ -202,8 +202,7 @@ impl TransferParams {
         } else {
             Policy::Skip
         };
-        let mut plan = store.plan(context, &batch.items, policy).await?;
-        long_work(|| refuse_masks(frame(call).texts(), &batch, &mut plan));
+        let plan = store.plan(context, &batch.items, policy).await?;
         let digest = long_work(|| digest(&batch, &plan, self.overwrite));
         let exceeds_history = plan.history_bytes > store.history_room();
         let lacks_consent = exceeds_history && !self.options.exceed_history;
@@ -333,6 +332,7 @@ impl TransferParams {
                 } }
             }
             @if left_out > 0 { p.centre.dim { (texts.left_out(&grouped(left_out))) } }
+            (mask_warnings(texts, batch, plan))
             (self.options.gray_warning(texts, &grays))
             (self.options.cipher_warning(texts, plan.steps.iter().any(|step| step.replaces_cipher_text)))
             div.acts.first.wraps {
@@ -346,15 +346,15 @@ impl TransferParams {
     }
 }
 
-/// Makes each update invalid that would replace a secret by its mask.
-fn refuse_masks(texts: Texts, batch: &Batch, plan: &mut Plan) {
-    for (step, (_, draft)) in plan.steps.iter_mut().zip(&batch.items) {
+/// Names the contents with a mask in place of a secret. They are not refused, because a cluster can really store these stars.
+fn mask_warnings(texts: Texts, batch: &Batch, plan: &Plan) -> Markup {
+    let written = plan.steps.iter().zip(&batch.items).filter(|(step, _)| writes(step));
+    let masked = written.filter_map(|(step, (key, draft))| {
         let old = step.before.as_ref().map_or("", |before| before.content.as_str());
-        if step.effect == Effect::Update
-            && let Err(mask) = check_masks(old, &draft.content)
-        {
-            step.effect = Effect::Invalid(texts.pasted_mask(mask.line));
-        }
+        Some((key.to_string(), check_masks(old, &draft.content).err()?))
+    });
+    html! {
+        @for (name, mask) in masked.take(ROWS_MAX) { p.note.warn.long role="alert" { b { (name) } " " (texts.pasted_mask(mask.line)) } }
     }
 }
 

@@ -17,6 +17,7 @@ use muster_runtime::files::{self, Existing, Readers};
 use muster_sdk::Client;
 use muster_sdk::configs::ConfigValue;
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, RandomState};
 use std::io::ErrorKind;
 use std::path::Path;
 
@@ -39,6 +40,7 @@ pub(super) async fn run(
     }
     let mut ids: Vec<_> = bundle.namespaces.iter().map(|it| &it.id).collect();
     ids.extend(&scope);
+    let mut revisions = Vec::new();
     for namespace in ids {
         for it in all_of(namespace, &filter, client).await? {
             let key = ConfigKey::parse(namespace.as_str(), &it.group, &it.id)?;
@@ -47,6 +49,7 @@ pub(super) async fn run(
                     "a zip has no place for the key with which {key} is encrypted; a folder has"
                 ));
             }
+            revisions.push(it.revision);
             bundle.items.push(Item::new(key, it.value.into()));
         }
     }
@@ -54,6 +57,7 @@ pub(super) async fn run(
     let export = Export {
         target,
         bundle,
+        revisions,
         namespace: own,
         cluster: cluster_id(client).await?,
         overwrite,
@@ -70,6 +74,8 @@ pub(super) async fn run(
 struct Export<'a> {
     target: &'a Path,
     bundle: Bundle,
+    /// One for each item.
+    revisions: Vec<u64>,
     /// That of the files whose path has none.
     namespace: &'a NamespaceId,
     /// `None` at an older server.
@@ -130,17 +136,20 @@ impl Export<'_> {
 
     async fn write_folder(&self) -> anyhow::Result<()> {
         let replaced = replaced_files(self.target, &self.bundle)?;
+        // Without a readable baseline, the history decides for each file.
+        let earlier = Baseline::read(self.target).ok().flatten();
         if !self.overwrite {
-            let lost = self.lost_files(&replaced).await?;
+            let Losses { lost, doubtful } = self.losses(&replaced, earlier.as_ref()).await?;
             ensure!(
                 lost.is_empty(),
                 "nothing is exported, because the cluster does not have the contents of these files: {}; --overwrite replaces or removes them",
                 lost.join(", ")
             );
+            doubtful.into_iter().try_for_each(|file| self.keep_aside(file))?;
         }
         write_folder(self.target, &self.bundle)?;
         // Last, because an old file beside a new baseline would count as an edit.
-        self.write_baseline()?;
+        self.write_baseline(earlier)?;
         for file in replaced {
             let verb = if file.is_removed { "removed" } else { "replaced" };
             note(format!("{verb} {}", file.name));
@@ -148,60 +157,76 @@ impl Export<'_> {
         Ok(())
     }
 
-    fn write_baseline(&self) -> anyhow::Result<()> {
-        let Some(cluster) = self.cluster.clone() else {
+    /// Copies a file to a hidden name, which imports ignore.
+    fn keep_aside(&self, file: &ReplacedFile) -> anyhow::Result<()> {
+        let path = self.target.join(format!(".replaced-{:x}", Md5::digest(&file.content)));
+        files::write(&path, &file.content, Existing::Replace, Readers::Owner)
+            .with_context(|| path.display().to_string())?;
+        note(format!(
+            "the history is too short to tell whether {} was edited; its old content is in {}",
+            file.name,
+            path.display()
+        ));
+        Ok(())
+    }
+
+    fn write_baseline(&self, earlier: Option<Baseline>) -> anyhow::Result<()> {
+        if self.cluster.is_none() {
             note(
                 "an import of this folder can revert newer changes; the check for that needs a server of version 0.5.0 and feature level 5",
             );
-            return Ok(());
-        };
-        let mut baseline = Baseline::new(cluster);
-        for item in &self.bundle.items {
+        }
+        let random_id = || format!("{:012x}", RandomState::new().hash_one(self.target) >> 16);
+        let folder = earlier.map_or_else(random_id, |earlier| earlier.folder);
+        let mut baseline = Baseline::new(self.cluster.clone(), folder);
+        for (item, revision) in self.bundle.items.iter().zip(&self.revisions) {
             let fingerprint = Fingerprint::of(&item.draft);
-            baseline.record(item.key(self.namespace), fingerprint, fingerprint);
+            baseline.record(item.key(self.namespace), fingerprint, fingerprint, *revision);
         }
         Ok(baseline.write(self.target)?)
     }
 
-    /// Returns the names of the files with edits that nobody could get back.
-    async fn lost_files<'f>(&self, replaced: &'f [ReplacedFile]) -> anyhow::Result<Vec<&'f str>> {
-        let (unedited, edited) = self.earlier_export();
-        let mut lost = Vec::new();
+    async fn losses<'f>(
+        &self,
+        replaced: &'f [ReplacedFile],
+        baseline: Option<&Baseline>,
+    ) -> anyhow::Result<Losses<'f>> {
+        // An older server tells no id, so its baseline can be from any cluster.
+        let baseline = baseline.filter(|it| it.cluster.is_some() && self.cluster.is_some());
+        let is_older_export = baseline.is_none() && self.target.join(METADATA_FILE).is_file();
+        let (unedited, edited) = self.earlier_export(baseline.filter(|it| it.cluster == self.cluster));
+        let (mut lost, mut doubtful) = (Vec::new(), Vec::new());
         for file in replaced {
             let in_namespace = || ConfigKey::from_name(&format!("{}/{}", self.namespace, file.name));
-            let may_go = match ConfigKey::from_name(&file.name).or_else(in_namespace) {
-                Some(key) if unedited.contains(&key) => true,
-                Some(key) => self.search_history(&key, &file.content).await? == InHistory::Found,
-                None => false,
+            let in_history = match ConfigKey::from_name(&file.name).or_else(in_namespace) {
+                Some(key) if unedited.contains(&key) => continue,
+                Some(key) => self.search_history(&key, &file.content).await?,
+                None => InHistory::Absent,
             };
-            if !may_go {
-                lost.push(&*file.name);
+            match in_history {
+                InHistory::Found => {}
+                InHistory::MaybeDropped if is_older_export => doubtful.push(file),
+                InHistory::MaybeDropped | InHistory::Absent => lost.push(&*file.name),
             }
         }
         if self.has_unknown_details(edited).await? {
             lost.push(METADATA_FILE);
         }
-        Ok(lost)
+        Ok(Losses { lost, doubtful })
     }
 
     /// Returns the configurations of the folder that are known to be unedited, and the others.
-    fn earlier_export(&self) -> (BTreeSet<ConfigKey>, Vec<Item>) {
+    fn earlier_export(&self, baseline: Option<&Baseline>) -> (BTreeSet<ConfigKey>, Vec<Item>) {
         let (mut unedited, mut others) = (BTreeSet::new(), Vec::new());
         if !self.target.join(METADATA_FILE).is_file() {
             return (unedited, others);
         }
-        // Without a readable baseline or folder, the history decides for each file.
-        let baseline = Baseline::read(self.target).ok().flatten();
-        let baseline = baseline.filter(|baseline| Some(&baseline.cluster) == self.cluster.as_ref());
         for item in read_folder(self.target, Limits::LOCAL)
             .into_iter()
             .flat_map(|it| it.items)
         {
             let key = item.key(self.namespace);
-            if baseline
-                .as_ref()
-                .is_some_and(|it| it.is_unedited(&key, Fingerprint::of(&item.draft)))
-            {
+            if baseline.is_some_and(|it| it.is_unedited(&key, Fingerprint::of(&item.draft))) {
                 unedited.insert(key);
             } else {
                 others.push(item);
@@ -241,7 +266,14 @@ impl Export<'_> {
     }
 }
 
-#[derive(PartialEq)]
+/// The files whose contents nobody could get back after an export.
+struct Losses<'f> {
+    /// The names of those that are edited, or from another cluster.
+    lost: Vec<&'f str>,
+    /// Those of which neither a baseline nor the history tells whether they are edited.
+    doubtful: Vec<&'f ReplacedFile>,
+}
+
 enum InHistory {
     Found,
     MaybeDropped,

@@ -1,27 +1,28 @@
 //! A folder that was exported from this cluster. Its import replaces only versions that the folder has had.
 
-use super::git::{self, Replaced};
+use super::import_mark::ImportMark;
 use super::lists::all_of;
-use super::rollback::row_of;
+use crate::connection::Connection;
 use crate::output::note;
+use crate::tokens::Claims;
 use anyhow::{Context, bail, ensure};
 use md5::{Digest, Md5};
-use muster_config_files::{
-    BASELINE_FILE, Baseline, ChangedSide, Fingerprint, Item, has_dropped_versions, path_in_folder,
-};
+use muster_config_files::{BASELINE_FILE, Baseline, ChangedSide, Fingerprint, Item, LaterImport};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_sdk::configs::ConfigVersion;
-use muster_sdk::{Client, ConfigFilter};
+use muster_sdk::{Client, ConfigFilter, Error};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+
+/// The most histories in which an older server is searched for an exported version.
+const HISTORIES_MAX: usize = 100;
 
 pub(super) struct ExportedFolder {
     path: PathBuf,
     baseline: Baseline,
     /// An import into another namespace is a copy, about which the baseline says nothing.
     namespaces: BTreeSet<NamespaceId>,
-    /// False at an older node, which does not tell the id of its cluster.
-    is_cluster_certain: bool,
+    mark: ImportMark,
     /// Whether the user goes back to the export on purpose.
     pub(super) reverts: bool,
 }
@@ -34,9 +35,31 @@ fn fingerprint_of(stored: &ConfigVersion) -> Fingerprint {
     Fingerprint::with_md5(&stored.md5, &stored.value.clone().into())
 }
 
+/// Recognizes the cluster of an export at a node that does not tell its id, as during an upgrade.
+async fn has_exported_version(baseline: &Baseline, client: &Client) -> anyhow::Result<bool> {
+    for key in baseline.keys().take(HISTORIES_MAX) {
+        let writes = match client.config_history(key).await {
+            Err(Error::Refused { status: 403 | 404, .. }) => continue,
+            history => history?.writes,
+        };
+        let mut versions = writes
+            .iter()
+            .map(|it| (it.written.revision, fingerprint_of(&it.written)));
+        if versions.any(|version| Some(version) == baseline.version_of(key)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 impl ExportedFolder {
     /// Returns `None` for any other source.
-    pub(super) async fn open(path: &Path, reverts: bool, client: &Client) -> anyhow::Result<Option<Self>> {
+    pub(super) async fn open(
+        path: &Path,
+        reverts: bool,
+        connection: &Connection,
+        client: &Client,
+    ) -> anyhow::Result<Option<Self>> {
         let baseline = match Baseline::read(path) {
             Ok(Some(baseline)) => baseline,
             Ok(None) => return Ok(None),
@@ -45,21 +68,61 @@ impl ExportedFolder {
                 "{error}; repair the file, or delete it to import without checking what has changed since the export"
             ),
         };
-        let cluster = cluster_id(client).await?;
-        if cluster.as_ref().is_some_and(|id| *id != baseline.cluster) {
+        let Some(exported_from) = &baseline.cluster else {
+            note(format!(
+                "{} is an export of an older server, so all its files count as edited",
+                path.display()
+            ));
+            return Ok(None);
+        };
+        let is_same_cluster = match cluster_id(client).await? {
+            Some(id) => id == *exported_from,
+            None => has_exported_version(&baseline, client).await?,
+        };
+        if !is_same_cluster {
             note(format!(
                 "{} is an export of another cluster, so all its files count as edited",
                 path.display()
             ));
             return Ok(None);
         }
+        let claims = connection.token.as_deref().and_then(Claims::of);
+        let user = claims.map(|claims| claims.sub).unwrap_or_default();
         Ok(Some(Self {
             path: path.to_owned(),
             namespaces: baseline.namespaces(),
+            mark: ImportMark::new(&baseline.folder, &user),
             baseline,
-            is_cluster_certain: cluster.is_some(),
             reverts,
         }))
+    }
+
+    /// For the export of one namespace, whose paths do not name it.
+    pub(super) fn refuse_move_by_context(&self, connection: &Connection) -> anyhow::Result<()> {
+        let (Some(context), Some(exported)) = (connection.context(), self.namespaces.first()) else {
+            return Ok(());
+        };
+        ensure!(
+            !connection.is_namespace_from_context || *exported == connection.namespace,
+            "nothing is imported: {} is an export of the namespace {exported}, but the context {context} leads to {}; \
+             choose one with --namespace",
+            self.path.display(),
+            connection.namespace
+        );
+        Ok(())
+    }
+
+    /// Returns the note for the imported versions.
+    pub(super) fn marked(&self, typed: &str) -> String {
+        let marked = self.mark.added_to(typed);
+        if !marked.starts_with(typed.trim()) {
+            note("the note is shortened to make room for the id of the folder");
+        }
+        marked
+    }
+
+    pub(super) fn has_exported(&self, key: &ConfigKey) -> bool {
+        self.baseline.version_of(key).is_some()
     }
 
     pub(super) fn covers(&self, key: &ConfigKey) -> bool {
@@ -95,43 +158,32 @@ impl ExportedFolder {
         client: &Client,
     ) -> anyhow::Result<ChangedSide> {
         let key = item.key(&NamespaceId::public());
+        let file = Fingerprint::of(&item.draft);
+        let later = self.later_import(&key, client).await?;
         let side = self
             .baseline
-            .changed_side(&key, Fingerprint::of(&item.draft), stored.map(fingerprint_of));
-        if side != ChangedSide::NotCluster
-            && let Some(stored) = stored
-            && self.is_ahead_in_git(item, stored, client).await?
-        {
-            return Ok(ChangedSide::NotCluster);
+            .changed_side(&key, file, stored.map(fingerprint_of), later);
+        // A reverted commit and an outdated checkout of the same user have the same bytes.
+        if side == ChangedSide::NotCluster && later.is_some() && self.baseline.is_unedited(&key, file) {
+            note(format!(
+                "the file of {key} is as exported, and undoes an import from another checkout of this folder"
+            ));
         }
-        // In the same cluster the file must be held back, and in another one it must be written.
-        ensure!(
-            side == ChangedSide::NotCluster || self.is_cluster_certain,
-            "nothing is imported: {key} differs from the export, and the server is too old to tell whether the export is from its cluster; \
-             --revert imports all files as they are"
-        );
         Ok(side)
     }
 
-    /// Whether the stored version is an earlier commit of the file. A pipeline imports from a new checkout each time, so its baseline
-    /// does not know of its own earlier imports.
-    async fn is_ahead_in_git(&self, item: &Item, stored: &ConfigVersion, client: &Client) -> anyhow::Result<bool> {
-        let has_same_details = Fingerprint::with_md5(&stored.md5, &item.draft) == fingerprint_of(stored);
-        if !has_same_details {
-            return Ok(false);
-        }
-        let has_namespaces = self.path.join(path_in_folder(item, true)).is_file();
-        let Some(replaced) = git::find_content(&self.path, &path_in_folder(item, has_namespaces), &stored.md5) else {
-            return Ok(false);
-        };
-        if matches!(replaced, Replaced::AtMs(at_ms) if at_ms > stored.modified_ms) {
-            return Ok(true);
-        }
-        // Somebody may have brought the old content back, for example by a rollback. That is a change of the cluster.
-        let writes = client.config_history(&item.key(&NamespaceId::public())).await?.writes;
-        let is_complete = !has_dropped_versions(&Vec::from_iter(writes.iter().map(row_of)));
-        let times_published = writes.iter().filter(|write| write.written.md5 == stored.md5).count();
-        Ok(is_complete && times_published == 1)
+    async fn later_import(&self, key: &ConfigKey, client: &Client) -> anyhow::Result<Option<LaterImport>> {
+        let known_revision = self.baseline.version_of(key).map_or(0, |(revision, _)| revision);
+        let history = client.annotated_config_history(key).await?;
+        let last = history
+            .writes
+            .iter()
+            .filter(|it| it.write.written.gray.is_none() && it.write.written.revision > known_revision)
+            .find(|it| self.mark.has_same_folder(&it.note));
+        Ok(last.map(|it| LaterImport {
+            stored: fingerprint_of(&it.write.written),
+            is_of_same_user: self.mark.has_same_user(&it.note),
+        }))
     }
 
     /// Records that the cluster has these items now, so that their next edit is no conflict. The import has succeeded also if this fails.
@@ -144,18 +196,18 @@ impl ExportedFolder {
     }
 
     async fn try_to_record(&mut self, items: &[&Item], client: &Client) -> anyhow::Result<()> {
-        ensure!(
-            self.is_cluster_certain,
-            "the server does not tell the id of its cluster"
-        );
         let stored = self.stored(items, client).await?;
         for item in items {
             let key = item.key(&NamespaceId::public());
             let md5 = format!("{:x}", Md5::digest(&item.draft.content));
             // Somebody else may have written since.
             if let Some(stored) = stored.get(&key).filter(|stored| stored.md5 == md5) {
-                self.baseline
-                    .record(key, Fingerprint::with_md5(&md5, &item.draft), fingerprint_of(stored));
+                self.baseline.record(
+                    key,
+                    Fingerprint::with_md5(&md5, &item.draft),
+                    fingerprint_of(stored),
+                    stored.revision,
+                );
             }
         }
         Ok(self.baseline.write(&self.path)?)

@@ -2,15 +2,16 @@
 
 use super::command::{ImportArgs, Policy};
 use super::delivery::note_grays;
+use super::exported_folder::ExportedFolder;
 use super::import_plan::{Plan, Safeguards, is_refused};
 use super::target::{check_options, content_of, show_diff};
 use crate::Format;
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
-use muster_config_files::{Bundle, CONTENT_BYTES_MAX, Item, Namespace, check_syntax};
+use muster_config_files::{Bundle, CONTENT_BYTES_MAX, Item, Namespace, Skipped, check_syntax};
 use muster_model::{ConfigKey, NamespaceId};
-use muster_sdk::Client;
 use muster_sdk::configs::{GrayRelease, ImportEffect, ImportPolicy, ImportReport, ImportStep};
+use muster_sdk::{Client, ConfigWriter};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -60,8 +61,12 @@ pub(super) async fn run(
     let namespaces = lacking(bundle.namespaces, client).await?;
     let mut writing = options.writing.options();
     writing.exceed_history = options.exceed_history;
-    let writer = client.config_writer(&writing);
     check_options(client, &writing).await?;
+    let folder = safeguards.folder.as_ref();
+    if let Some(folder) = folder.filter(|it| items.iter().any(|item| it.covers(&item.key(&NamespaceId::public())))) {
+        writing.note = folder.marked(&writing.note);
+    }
+    let writer = client.config_writer(&writing);
     let mut plan = Plan::new(&items, policy, &safeguards, &writer, client).await?;
     let fits = check_history(plan.report.history_bytes, options.exceed_history, client).await;
     let ends_grays = options.writing.end_gray && !plan.report.grays.is_empty();
@@ -72,61 +77,105 @@ pub(super) async fn run(
     let is_accepted = fits.is_ok() && elsewhere.is_empty() && !plan.report.steps.iter().any(is_refused);
     let is_written = is_accepted && !options.dry_run;
     if is_written {
-        for it in &namespaces {
-            let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
-            saved.with_context(|| format!("cannot create the namespace {}", it.id))?;
-        }
-        let steps = &plan.report.steps;
-        if count(steps, ImportEffect::Create) + count(steps, ImportEffect::Update) > 0 || ends_grays {
-            plan.write(&writer)
-                .await
-                .context("the import is incomplete; run it again to continue")?;
+        write(&namespaces, &mut plan, ends_grays, &writer, client).await?;
+        if let Some(folder) = safeguards.folder {
+            update_baseline(folder, &items, &plan.report.steps, client).await;
         }
     }
-    let ImportReport { steps, grays, .. } = plan.report;
-    if is_written && let Some(folder) = safeguards.folder {
-        let agreed = items
-            .iter()
-            .zip(&steps)
-            .filter(|(_, step)| step.effect != ImportEffect::Skip);
-        folder
-            .record(&Vec::from_iter(agreed.map(|(item, _)| item)), client)
-            .await;
-    }
-    note_imported_grays(&grays, ends_grays, is_written);
-    let namespaces: Vec<_> = namespaces.iter().map(|it| it.id.as_str()).collect();
-    if output.format == Format::Json {
-        let left_out = bundle
-            .skipped
-            .iter()
-            .map(|it| json!({ "name": it.name, "reason": it.reason }));
-        let left_out: Vec<_> = left_out.collect();
-        output
-            .json(&json!({ "written": is_written, "namespaces": namespaces, "steps": steps, "left_out": left_out, "grays": grays }))?;
-    } else {
-        namespaces
-            .iter()
-            .try_for_each(|id| output.line(&format!("create    namespace {id}")))?;
-        print_steps(&items, &steps, &options, client, output).await?;
-        output.line(&match bundle.skipped.len() {
-            0 => summary(&steps, is_written),
-            left_out => format!("{}, {left_out} left out", summary(&steps, is_written)),
-        })?;
-    }
+    note_imported_grays(&plan.report.grays, ends_grays, is_written);
+    let outcome = Outcome {
+        items: &items,
+        namespaces: &namespaces,
+        left_out: &bundle.skipped,
+        report: &plan.report,
+        is_written,
+    };
+    outcome.print(&options, client, output).await?;
     ensure!(
         elsewhere.is_empty(),
         "the source would also replace configurations in other namespaces: {}; add --all-namespaces to replace them",
         Vec::from_iter(elsewhere).join(", ")
     );
     fits?;
+    explain_refusals(&plan.report.steps, policy)
+}
+
+async fn write(
+    namespaces: &[Namespace],
+    plan: &mut Plan<'_>,
+    ends_grays: bool,
+    writer: &ConfigWriter<'_>,
+    client: &Client,
+) -> anyhow::Result<()> {
+    for it in namespaces {
+        let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
+        saved.with_context(|| format!("cannot create the namespace {}", it.id))?;
+    }
+    let steps = &plan.report.steps;
+    if count(steps, ImportEffect::Create) + count(steps, ImportEffect::Update) == 0 && !ends_grays {
+        return Ok(());
+    }
+    plan.write(writer)
+        .await
+        .context("the import is incomplete; run it again to continue")
+}
+
+async fn update_baseline(folder: ExportedFolder, items: &[Item], steps: &[ImportStep], client: &Client) {
+    let agreed = items
+        .iter()
+        .zip(steps)
+        .filter(|(_, step)| step.effect != ImportEffect::Skip);
+    let agreed: Vec<_> = agreed.map(|(item, _)| item).collect();
+    folder.record(&agreed, client).await;
+}
+
+/// What an import has done, or would do.
+struct Outcome<'a> {
+    items: &'a [Item],
+    /// Only the new ones.
+    namespaces: &'a [Namespace],
+    left_out: &'a [Skipped],
+    report: &'a ImportReport,
+    is_written: bool,
+}
+
+impl Outcome<'_> {
+    async fn print(&self, options: &ImportArgs, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+        let ImportReport { steps, grays, .. } = self.report;
+        let namespaces: Vec<_> = self.namespaces.iter().map(|it| it.id.as_str()).collect();
+        if output.format == Format::Json {
+            let left_out: Vec<_> = self
+                .left_out
+                .iter()
+                .map(|it| json!({ "name": it.name, "reason": it.reason }))
+                .collect();
+            output.json(&json!({
+                "written": self.is_written, "namespaces": namespaces, "steps": steps, "left_out": left_out, "grays": grays,
+            }))?;
+            return Ok(());
+        }
+        for id in namespaces {
+            output.line(&format!("create    namespace {id}"))?;
+        }
+        print_steps(self.items, steps, options, client, output).await?;
+        let summary = summary(steps, self.is_written);
+        output.line(&match self.left_out.len() {
+            0 => summary,
+            left_out => format!("{summary}, {left_out} left out"),
+        })?;
+        Ok(())
+    }
+}
+
+fn explain_refusals(steps: &[ImportStep], policy: ImportPolicy) -> anyhow::Result<()> {
     match (
-        count(&steps, ImportEffect::Invalid),
-        count(&steps, ImportEffect::Conflict),
+        count(steps, ImportEffect::Invalid),
+        count(steps, ImportEffect::Conflict),
     ) {
         (0, 0) => Ok(()),
         (0, conflicts) if policy == ImportPolicy::Overwrite => bail!(
             "configurations that have changed on both sides: {conflicts}; --dry-run shows the differences; merge them into each file, \
-             publish it with `muster config set NAME FILE`, and import again"
+             publish it with `muster config set NAME FILE`, import again, and commit .baseline (--revert publishes all files as they are)"
         ),
         (0, conflicts) => {
             bail!("configurations that exist and differ: {conflicts}; choose --policy overwrite or --policy skip")

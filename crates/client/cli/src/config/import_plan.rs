@@ -2,6 +2,7 @@
 
 use super::exported_folder::ExportedFolder;
 use super::target::content_of;
+use crate::output::note;
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{ChangedSide, Item, check_masks, has_mask};
 use muster_model::NamespaceId;
@@ -22,11 +23,11 @@ pub(super) struct Safeguards {
 }
 
 /// Whether a content may have a mask in place of a secret.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, PartialEq)]
 pub(super) enum Masks {
     #[default]
     Allowed,
-    RefusedInUpdates,
+    Noted,
     Refused,
 }
 
@@ -36,15 +37,8 @@ impl Masks {
             (true, _) => Self::Allowed,
             // People edit folders. Exports and dumps contain what applications use already.
             (false, true) => Self::Refused,
-            (false, false) => Self::RefusedInUpdates,
+            (false, false) => Self::Noted,
         }
-    }
-
-    fn are_refused_in(self, effect: ImportEffect) -> bool {
-        matches!(
-            (self, effect),
-            (Self::Refused, ImportEffect::Create) | (Self::Refused | Self::RefusedInUpdates, ImportEffect::Update)
-        )
     }
 }
 
@@ -73,11 +67,10 @@ impl<'a> Plan<'a> {
         };
         plan.hold_back_long_contents(client).await?;
         plan.report = plan.send(true, writer).await?;
-        // The other policies replace nothing.
-        if policy == ImportPolicy::Overwrite
-            && let Some(folder) = safeguards.folder.as_ref().filter(|folder| !folder.reverts)
-        {
-            plan.hold_back_outdated_files(folder, client).await?;
+        match safeguards.folder.as_ref().filter(|folder| !folder.reverts) {
+            Some(folder) if policy == ImportPolicy::Overwrite => plan.hold_back_outdated_files(folder, client).await?,
+            Some(folder) => plan.note_restored_files(folder),
+            None => {}
         }
         plan.hold_back_masks(safeguards.masks, client).await?;
         if !plan.held_back.is_empty() {
@@ -119,6 +112,18 @@ impl<'a> Plan<'a> {
         Ok(())
     }
 
+    /// An import that replaces nothing is the usual way to get deleted configurations back.
+    fn note_restored_files(&self, folder: &ExportedFolder) {
+        for (item, step) in self.items.iter().zip(&self.report.steps) {
+            if step.effect == ImportEffect::Create && folder.has_exported(&item.key(&NamespaceId::public())) {
+                note(format!(
+                    "{} was deleted in the cluster since the export, and its file creates it again",
+                    step.key
+                ));
+            }
+        }
+    }
+
     async fn hold_back_outdated_files(&mut self, folder: &ExportedFolder, client: &Client) -> anyhow::Result<()> {
         let all_stored = folder.stored(&Vec::from_iter(self.items), client).await?;
         for (place, item) in self.items.iter().enumerate() {
@@ -137,6 +142,10 @@ impl<'a> Plan<'a> {
                 ChangedSide::NotCluster => continue,
                 ChangedSide::OnlyCluster => (ImportEffect::Skip, "not edited (--revert goes back to it)"),
                 ChangedSide::Both => (ImportEffect::Conflict, "edited"),
+                ChangedSide::Unclear => (
+                    ImportEffect::Conflict,
+                    "not what another user has imported from this folder",
+                ),
             };
             self.hold_back(
                 place,
@@ -149,16 +158,24 @@ impl<'a> Plan<'a> {
 
     async fn hold_back_masks(&mut self, masks: Masks, client: &Client) -> anyhow::Result<()> {
         for (place, item) in self.items.iter().enumerate() {
-            if !masks.are_refused_in(self.report.steps[place].effect) || !has_mask(&item.draft.content) {
+            let step = &self.report.steps[place];
+            let is_written = matches!(step.effect, ImportEffect::Create | ImportEffect::Update);
+            if masks == Masks::Allowed || !is_written || !has_mask(&item.draft.content) {
                 continue;
             }
-            let stored = client.config(&item.key(&NamespaceId::public()), false).await?.main;
-            if let Err(mask) = check_masks(content_of(stored.as_ref()), &item.draft.content) {
-                self.hold_back(
+            let stored = match client.config(&item.key(&NamespaceId::public()), false).await {
+                // An import needs only the permission to write.
+                Err(error) if error.is_denied() => None,
+                served => served?.main,
+            };
+            match check_masks(content_of(stored.as_ref()), &item.draft.content) {
+                Ok(()) => {}
+                Err(mask) if masks == Masks::Noted => note(format!("{}: {mask}", step.key)),
+                Err(mask) => self.hold_back(
                     place,
                     ImportEffect::Invalid,
                     format!("{mask} (--allow-mask imports it)"),
-                );
+                ),
             }
         }
         Ok(())

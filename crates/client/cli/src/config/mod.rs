@@ -5,9 +5,9 @@ mod delivery;
 mod export;
 mod exported_folder;
 mod file;
-mod git;
 mod gray;
 mod import;
+mod import_mark;
 mod import_plan;
 mod lists;
 mod output_file;
@@ -106,17 +106,25 @@ pub(crate) async fn run(
                 !revert || options.policy == Policy::Overwrite,
                 "--revert needs --policy overwrite"
             );
-            let (bundle, destination) = source::read(&source, connection, read_backup)?;
+            let source::Selected {
+                bundle,
+                destination,
+                names_namespaces,
+            } = source::read(&source, connection, read_backup)?;
             import::check(&bundle, &source.source, no_check)?;
             let fills = |it: &Item| it.key(&connection.namespace).namespace == connection.namespace;
             if bundle.items.iter().any(fills) && bundle.namespaces.iter().all(|it| it.id != connection.namespace) {
                 namespace_ids::check(&connection.namespace, intent, connection, client).await?;
             }
+            let folder = ExportedFolder::open(&source.source, revert, connection, client).await?;
+            if let Some(folder) = folder.as_ref().filter(|_| !names_namespaces) {
+                folder.refuse_move_by_context(connection)?;
+            }
             let is_limited = !source.all_namespaces && destination != NamespaceId::public();
             let safeguards = Safeguards {
                 only_namespace: is_limited.then_some(destination),
                 masks: Masks::of(&source.source, allow_mask),
-                folder: ExportedFolder::open(&source.source, revert, client).await?,
+                folder,
             };
             import::run(bundle, safeguards, options, client, output).await
         }

@@ -12,12 +12,20 @@ use std::path::Path;
 /// Returns the configurations in a backup, or `None` for another file. The path is that of its key. Only the server knows this format.
 pub type ReadBackup = fn(&[u8], Option<&Path>) -> anyhow::Result<Option<Bundle>>;
 
-/// Returns the selected configurations, each in the namespace that it is imported into, and the namespace that the user has chosen for them.
+pub(super) struct Selected {
+    /// Each configuration is in the namespace that it is imported into.
+    pub(super) bundle: Bundle,
+    /// The namespace that the user has chosen.
+    pub(super) destination: NamespaceId,
+    /// Whether the source itself says to which namespaces its configurations belong.
+    pub(super) names_namespaces: bool,
+}
+
 pub(super) fn read(
     options: &SourceOptions,
     connection: &Connection,
     read_backup: ReadBackup,
-) -> anyhow::Result<(Bundle, NamespaceId)> {
+) -> anyhow::Result<Selected> {
     let (source, namespace) = (&*options.source, &connection.namespace);
     let name = || source.display().to_string();
     let (mut bundle, is_backup) = if source.is_dir() {
@@ -32,16 +40,21 @@ pub(super) fn read(
             ),
         }
     };
+    let names_namespaces = bundle.names_namespaces();
     if !is_backup {
         let is_whole = options.pattern.is_none() && options.key.is_none();
         ensure!(is_whole, "{} is no backup, so it takes no pattern and no --key", name());
         // A default never moves configurations that name their own namespace.
-        let destination = match connection.is_namespace_from_context && bundle.names_namespaces() {
+        let destination = match connection.is_namespace_from_context && names_namespaces {
             true => NamespaceId::public(),
             false => namespace.clone(),
         };
         bundle.place(&destination);
-        return Ok((bundle, destination));
+        return Ok(Selected {
+            bundle,
+            destination,
+            names_namespaces,
+        });
     }
     let parts = Parts::of(options.pattern.as_deref().unwrap_or("*"));
     let [own, group, id] = parts.or_options(connection, "*");
@@ -61,5 +74,9 @@ pub(super) fn read(
         bundle != Bundle::default(),
         "the backup has no configuration {wanted}; --namespace or --all-namespaces says where to look"
     );
-    Ok((bundle, namespace.clone()))
+    Ok(Selected {
+        bundle,
+        destination: namespace.clone(),
+        names_namespaces,
+    })
 }
