@@ -93,9 +93,17 @@ pub(crate) fn choose(options: &Options, contexts: &Contexts, logins: &Logins) ->
     Ok(Choice {
         connection,
         namespace,
-        cluster_doubt: cluster.doubt,
+        cluster_doubt: cluster.doubt.or_else(|| empty_context_doubt(options)),
         namespace_doubt,
     })
+}
+
+/// `--context "$NAME"` with a variable that is not set would fall back to any other cluster.
+fn empty_context_doubt(options: &Options) -> Option<String> {
+    let is_typed_empty = options.context.as_deref() == Some("") && !options.variables.context;
+    let has_typed_server = !options.server.is_empty() && !options.variables.server;
+    (is_typed_empty && !has_typed_server)
+        .then(|| "--context is empty; name a context, or leave the option out".to_owned())
 }
 
 /// Unlike a token, these files give no secret away. So those of another cluster are still better than none.
@@ -366,6 +374,9 @@ mod tests {
             ),
             ("context=prod server=https://p:1/dev", "https://p:1/dev - shop ?"),
             ("context=prod prefix=/dev", "https://p:1/dev - shop ?"),
+            ("context=", "https://p:1/prod of-prod shop ?"),
+            ("CONTEXT=", "https://p:1/prod of-prod shop"),
+            ("context= server=x:1", "x:1 of-x -"),
             ("prefix=/dev", "https://p:1/dev - shop"),
             ("server=x:1/dev", "x:1/dev - -"),
             ("CONTEXT=test SERVER=x:1", "x:1 of-x - ?"),

@@ -378,7 +378,7 @@ section! {
         namespace_entries_max: usize = muster_config::Limits::default().namespace_entries_max,
         /// The largest size of the configurations in one namespace.
         namespace_bytes_max: usize = muster_config::Limits::default().namespace_bytes_max,
-        /// The memory for earlier versions of configurations. The oldest ones are dropped first. One configuration keeps at most 100
+        /// The memory for earlier versions of configurations. The largest history shrinks first. One configuration keeps at most 100
         /// versions and an eighth of this size.
         history_bytes_max: usize = muster_config::Limits::default().history_bytes_max,
         /// The most configurations that clients of this node listen to, counted for each client.

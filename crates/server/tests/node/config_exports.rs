@@ -186,9 +186,10 @@ fn an_older_node_holds_files_back_only_if_it_has_an_exported_version() {
 
 #[test]
 fn the_namespace_of_a_context_moves_only_files_that_name_none() {
-    const UNCLEAR: &str = "git is an export of the namespace public";
+    const UNCLEAR: &str = "the files are from the namespace public";
     let node = exported();
     run(&node, "config export all -A", true);
+    run(&node, "config export one.zip", true);
     fs::write(node.data_dir().join("all/public/DEFAULT_GROUP/pay"), "edited").unwrap();
     for (command, part) in [
         (&*format!("context add shop -n shop --server {}", node.http), ""),
@@ -203,7 +204,8 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
         ),
         ("config import git", UNCLEAR),
         ("config import git -n shop", "create    shop/DEFAULT_GROUP/pay"),
-        ("config import git/DEFAULT_GROUP", "2 unchanged"),
+        ("config import all/public", UNCLEAR),
+        ("config import one.zip", "2 unchanged"),
     ] {
         let mut muster = muster();
         muster.args(command.split(' ')).current_dir(node.data_dir());
@@ -302,4 +304,20 @@ fn a_copy_of_stored_stars_is_imported_with_a_warning() {
             ],
         );
     }
+}
+
+#[test]
+fn neither_a_subfolder_nor_other_line_endings_revert_a_change() {
+    let node = exported();
+    set(&node, "pay", "a\nb");
+    run(&node, "config export git", true);
+    set(&node, "pay", "rotated");
+    expect(
+        &node,
+        &[("config import git/DEFAULT_GROUP --policy overwrite", true, "1 skipped")],
+    );
+    edit(&node, "pay", "a\r\nb");
+    expect(&node, &[(IMPORT, true, "1 skipped")]);
+    fs::remove_file(node.data_dir().join("git/.baseline")).unwrap();
+    expect(&node, &[(IMPORT, true, "git has no .baseline")]);
 }

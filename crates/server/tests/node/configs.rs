@@ -525,6 +525,7 @@ fn a_rollback_ends_no_gray_version_that_it_is_to_keep_and_deletes_only_on_reques
             ("config delete a", true, ""),
             ("config set a --content again", true, ""),
             ("config rollback a", true, "-again\n+good"),
+            ("config rollback a --delete", false, "nothing is changed"),
             ("config get a", true, "good"),
             ("config delete a", true, ""),
             ("config set a --content again", true, ""),

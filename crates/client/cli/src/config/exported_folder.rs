@@ -7,7 +7,7 @@ use crate::output::note;
 use crate::tokens::Claims;
 use anyhow::{Context, bail, ensure};
 use md5::{Digest, Md5};
-use muster_config_files::{BASELINE_FILE, Baseline, ChangedSide, Fingerprint, Item, LaterImport};
+use muster_config_files::{BASELINE_FILE, Baseline, ChangedSide, Fingerprint, Item, LaterImport, METADATA_FILE};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_sdk::configs::ConfigVersion;
 use muster_sdk::{Client, ConfigFilter, Error};
@@ -18,7 +18,10 @@ use std::path::{Path, PathBuf};
 const HISTORIES_MAX: usize = 100;
 
 pub(super) struct ExportedFolder {
+    /// The folder with the baseline.
     path: PathBuf,
+    /// The subfolder that is imported. Empty for the whole export.
+    part: PathBuf,
     baseline: Baseline,
     /// An import into another namespace is a copy, about which the baseline says nothing.
     namespaces: BTreeSet<NamespaceId>,
@@ -33,6 +36,24 @@ pub(super) async fn cluster_id(client: &Client) -> anyhow::Result<Option<String>
 
 fn fingerprint_of(stored: &ConfigVersion) -> Fingerprint {
     Fingerprint::with_md5(&stored.md5, &stored.value.clone().into())
+}
+
+/// Returns the export that `source` is, or of which it is a namespace or a group, and the path from there to `source`.
+fn enclosing_export(source: &Path) -> Option<(PathBuf, PathBuf)> {
+    let is_export = |folder: &Path| {
+        [BASELINE_FILE, METADATA_FILE]
+            .iter()
+            .any(|name| folder.join(name).is_file())
+    };
+    if is_export(source) {
+        return Some((source.to_owned(), PathBuf::new()));
+    }
+    let source = source.canonicalize().ok().filter(|it| it.is_dir())?;
+    let export = source
+        .ancestors()
+        .take(3)
+        .find(|folder| folder.join(METADATA_FILE).is_file())?;
+    Some((export.to_owned(), source.strip_prefix(export).ok()?.to_owned()))
 }
 
 /// Recognizes the cluster of an export at a node that does not tell its id, as during an upgrade.
@@ -55,14 +76,23 @@ async fn has_exported_version(baseline: &Baseline, client: &Client) -> anyhow::R
 impl ExportedFolder {
     /// Returns `None` for any other source.
     pub(super) async fn open(
-        path: &Path,
+        source: &Path,
         reverts: bool,
         connection: &Connection,
         client: &Client,
     ) -> anyhow::Result<Option<Self>> {
-        let baseline = match Baseline::read(path) {
+        let Some((path, part)) = enclosing_export(source) else {
+            return Ok(None);
+        };
+        let baseline = match Baseline::read(&path) {
             Ok(Some(baseline)) => baseline,
-            Ok(None) => return Ok(None),
+            Ok(None) => {
+                note(format!(
+                    "{} has no {BASELINE_FILE}, so all its files count as edited",
+                    path.display()
+                ));
+                return Ok(None);
+            }
             Err(_) if reverts => return Ok(None),
             Err(error) => bail!(
                 "{error}; repair the file, or delete it to import without checking what has changed since the export"
@@ -89,7 +119,8 @@ impl ExportedFolder {
         let claims = connection.token.as_deref().and_then(Claims::of);
         let user = claims.map(|claims| claims.sub).unwrap_or_default();
         Ok(Some(Self {
-            path: path.to_owned(),
+            path,
+            part,
             namespaces: baseline.namespaces(),
             mark: ImportMark::new(&baseline.folder, &user),
             baseline,
@@ -97,19 +128,34 @@ impl ExportedFolder {
         }))
     }
 
-    /// For the export of one namespace, whose paths do not name it.
+    /// For a source whose paths name no namespace: the export of one namespace, or a part of an export.
     pub(super) fn refuse_move_by_context(&self, connection: &Connection) -> anyhow::Result<()> {
-        let (Some(context), Some(exported)) = (connection.context(), self.namespaces.first()) else {
+        let of_part = self.namespaces.iter().find(|it| self.part.starts_with(it.as_str()));
+        let (Some(context), Some(exported)) = (connection.context(), of_part.or(self.namespaces.first())) else {
             return Ok(());
         };
         ensure!(
             !connection.is_namespace_from_context || *exported == connection.namespace,
-            "nothing is imported: {} is an export of the namespace {exported}, but the context {context} leads to {}; \
+            "nothing is imported: the files are from the namespace {exported}, but the context {context} leads to {}; \
              choose one with --namespace",
-            self.path.display(),
             connection.namespace
         );
         Ok(())
+    }
+
+    /// Git on Windows converts the line endings of a checkout, which is no edit.
+    pub(super) fn restore_line_endings(&self, items: &mut [Item]) {
+        for item in items.iter_mut().filter(|item| item.draft.content.contains("\r\n")) {
+            let key = item.key(&NamespaceId::public());
+            let mut draft = item.draft.clone();
+            draft.content = draft.content.replace("\r\n", "\n");
+            if self.baseline.is_unedited(&key, Fingerprint::of(&draft)) {
+                note(format!(
+                    "the file of {key} counts as not edited, because only its line endings have changed"
+                ));
+                item.draft = draft;
+            }
+        }
     }
 
     /// Returns the note for the imported versions.

@@ -57,7 +57,10 @@ pub(super) async fn run(
         Policy::Skip => ImportPolicy::Skip,
         Policy::Overwrite => ImportPolicy::Overwrite,
     };
-    let items = bundle.items;
+    let mut items = bundle.items;
+    if let Some(folder) = safeguards.folder.as_ref().filter(|folder| !folder.reverts) {
+        folder.restore_line_endings(&mut items);
+    }
     let namespaces = lacking(bundle.namespaces, client).await?;
     let mut writing = options.writing.options();
     writing.exceed_history = options.exceed_history;

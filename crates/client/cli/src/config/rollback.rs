@@ -251,6 +251,12 @@ pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &m
         _ => None,
     };
     let plan = Plan::new(target, served, &history, goal, options.end_gray).await?;
+    let deletes = plan.main_step().is_some_and(|step| step.to.is_none());
+    ensure!(
+        deletes || !arguments.delete,
+        "nothing is changed: the last change has not created {} again; `muster config delete` deletes it",
+        target.key
+    );
     let (sentences, diff) = plan.show(&arguments, output)?;
     let mut waiting = arguments.waiting;
     if arguments.dry_run {
