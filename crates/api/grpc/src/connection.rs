@@ -386,6 +386,11 @@ impl Connection {
         is_new
     }
 
+    /// Returns the login that the subscriptions belong to.
+    pub(crate) fn login(&self) -> Option<Arc<Caller>> {
+        self.last_login.lock().caller.clone()
+    }
+
     /// Opens a stream.
     ///
     /// # Errors

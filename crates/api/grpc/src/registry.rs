@@ -291,13 +291,22 @@ impl ConnectionRegistry {
             if checked % CHECKS_PER_TURN == CHECKS_PER_TURN - 1 {
                 tokio::task::yield_now().await;
             }
-            if let Some(reason) = connection.check(now, node, self.config.move_timeout) {
+            let reason = connection.check(now, node, self.config.move_timeout);
+            if let Some(reason) = reason.or_else(|| self.check_login(&connection)) {
                 tracing::info!(client_id = %connection.name, reason = reason.label(), "closing a connection");
                 connection.close(reason, close_timeout);
             } else if is_cut_off {
                 self.cut_off.ask(&connection, now);
             }
         }
+    }
+
+    /// Ends a connection whose subscriptions have ended with the unsafe token key. A real client has a new token by then, but an idle one
+    /// sends it only when it connects and subscribes again. Its instances stay listed meanwhile.
+    fn check_login(&self, connection: &Connection) -> Option<EndReason> {
+        let (backend, login) = (self.backend.get()?, connection.login()?);
+        let has_ended = backend.auth.has_outlived_unsafe_key(&login.principal);
+        (has_ended && !connection.is_closing()).then_some(EndReason::Reset)
     }
 
     /// Whether the node serves although it is cut off. One that is not ready sends its clients away for good.

@@ -10,7 +10,7 @@ use cookie::Cookie;
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use muster_auth::{Credentials, LastToken, LoginError, Mode};
-use muster_model::{Access, Caller};
+use muster_model::{Access, Action, Caller};
 use muster_naming::Context;
 use muster_wire::Form;
 use std::net::{IpAddr, SocketAddr};
@@ -22,7 +22,7 @@ pub const SESSION_COOKIE: &str = "muster_session";
 /// Parsed once, because every request is searched for it.
 static ACCESS_TOKEN: HeaderName = HeaderName::from_static("accesstoken");
 
-/// What applications call to register, discover and use configurations. Only these accept a token with an unsafe key of Nacos.
+/// What applications call to register, discover and use configurations.
 const CLIENT_PATHS: [&str; 14] = [
     "/v1/cs/configs",
     "/v1/cs/configs/listener",
@@ -39,6 +39,24 @@ const CLIENT_PATHS: [&str; 14] = [
     "/v3/client/ns/instance",
     "/v3/client/ns/instance/list",
 ];
+
+/// The parameters that select a function for operators at the paths of configurations.
+const OPERATOR_SELECTORS: [&str; 10] = [
+    "beta", "betaIps", "clone", "delType", "export", "exportV2", "grayName", "import", "search", "show",
+];
+
+/// Whether applications send this request, so that it accepts a token with an unsafe key of Nacos.
+fn is_of_application(path: &str, access: Access, headers: &HeaderMap, form: &Form<'_>) -> bool {
+    let has = |name: &str| {
+        form.iter()
+            .any(|(held, value)| held.eq_ignore_ascii_case(name) && !value.is_empty())
+    };
+    // A client reads with its own tag. A write with a tag is a gray release.
+    let writes_tag = has("tag") && access != Access::Naming(Action::Read);
+    let has_beta_header = headers.get_all("betaIps").iter().any(|value| !value.is_empty());
+    let is_of_operator = writes_tag || has_beta_header || OPERATOR_SELECTORS.into_iter().any(has);
+    CLIENT_PATHS.contains(&path) && !is_of_operator
+}
 
 /// What is known about the sender of a request.
 pub(crate) struct Sender<'r> {
@@ -124,7 +142,7 @@ async fn caller(
         return Ok(caller);
     }
     // Boxed, because it is rare and large.
-    let identified = match CLIENT_PATHS.contains(&endpoint.path) {
+    let identified = match is_of_application(endpoint.path, access, headers, sender.form) {
         true => Box::pin(auth.client_caller(credentials, sender.peer.ip(), deadline)).await,
         false => Box::pin(auth.caller(credentials, sender.peer.ip(), deadline)).await,
     };
@@ -225,4 +243,39 @@ fn authorization<'h>(headers: &'h HeaderMap, expected: &str) -> Option<&'h str> 
     // `HeaderValue::to_str` checks byte by byte, which takes 350 instructions for a token.
     let is_expected = scheme.eq_ignore_ascii_case(expected.as_bytes()) && credentials.is_ascii();
     str::from_utf8(credentials).ok().filter(|_| is_expected)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_functions_for_operators_at_the_path_of_configurations_are_not_of_applications() {
+        let is_accepted = |action, query: &str, headers: &HeaderMap| {
+            is_of_application(
+                "/v1/cs/configs",
+                Access::Naming(action),
+                headers,
+                &Form::parse(query.as_bytes(), &[]),
+            )
+        };
+        let mut headers = HeaderMap::new();
+        assert!(is_accepted(Action::Read, "dataId=d&tag=blue", &headers));
+        assert!(is_accepted(Action::Write, "dataId=d&content=c&tag=&betaIps=", &headers));
+        for query in ["export=true", "exportV2=true", "search=blur", "show=all", "beta=true"] {
+            assert!(!is_accepted(Action::Read, query, &headers), "{query}");
+        }
+        for query in [
+            "import=true",
+            "clone=true",
+            "delType=ids",
+            "tag=blue",
+            "grayName=g",
+            "betaIps=a",
+        ] {
+            assert!(!is_accepted(Action::Write, query, &headers), "{query}");
+        }
+        headers.insert("betaips", HeaderValue::from_static("127.0.0.1"));
+        assert!(!is_accepted(Action::Write, "dataId=d", &headers));
+    }
 }

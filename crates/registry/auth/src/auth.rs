@@ -8,6 +8,7 @@ use crate::hashing::HashPool;
 use crate::issuers::{Issuer, IssuerConfig, may_have_new_key};
 use crate::keyring::Keyring;
 use crate::ldap::{Ldap, LdapConfig};
+use crate::nacos_tokens::is_by_unsafe_key;
 use crate::password::random;
 use crate::provider::Provider;
 use crate::records::{UserRecord, concerns_rights};
@@ -214,7 +215,7 @@ impl Auth {
         };
         let auth = Self { inner: Arc::new(inner) };
         auth.follow_changes(&persistent, tasks);
-        auth.report_unsafe_key(tasks);
+        auth.follow_unsafe_key(tasks);
         auth.follow_issuers(tasks);
         auth.follow_directory();
         auth.revoke_shared_logins();
@@ -381,6 +382,7 @@ impl Auth {
                 let record = self.inner.accounts.active_user(name)?;
                 Some(self.permissions_of(&record.roles))
             }
+            Principal::Login(login) if is_by_unsafe_key(login) => self.permissions_by_unsafe_key(login),
             Principal::Login(login) => {
                 let accounts = &self.inner.accounts;
                 let record = accounts.active_user(&login.user)?;

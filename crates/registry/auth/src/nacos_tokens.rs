@@ -4,8 +4,8 @@
 
 use crate::key_readings::Reading;
 use crate::token::Claims;
-use crate::{Auth, Credentials, LoginError, Mode, UnsafeTokenSecret, jwt, logouts, metrics};
-use muster_model::{Caller, TokenScope};
+use crate::{Auth, Credentials, LoginError, Mode, UnsafeTokenSecret, jwt, metrics};
+use muster_model::{Caller, Login, Permissions, Principal, TokenScope};
 use muster_persistent::Write;
 use muster_runtime::{TaskKind, Tasks};
 use serde::{Deserialize, Serialize};
@@ -18,7 +18,13 @@ pub const LINK_KEY: &str = "link/nacos";
 /// The key of the [`Record`]. Nodes before version 0.5.0 replicate it, and do not read it.
 const RECORD_KEY: &str = "link/tokens";
 const FORMAT: u32 = 1;
-const REPORT_EVERY: Duration = Duration::from_secs(1);
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// The token id of each login by the unsafe key. Other ids are hashes. To revoke one such token is useless, because anybody can sign more.
+const UNSAFE_TOKEN_ID: &str = "unsafe";
+
+pub(crate) fn is_by_unsafe_key(login: &Login) -> bool {
+    &*login.token_id == UNSAFE_TOKEN_ID
+}
 
 /// What the key of a Nacos is for this node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -77,16 +83,36 @@ impl Auth {
             return None;
         }
         let user = self.user_of(&claims).ok()?;
-        let caller = self.caller_of(&claims.sub, &user, &logouts::token_id(&claims.sub, token));
+        let login = Login {
+            user: claims.sub.as_str().into(),
+            password_set_ms: user.password_set_ms,
+            token_id: UNSAFE_TOKEN_ID.into(),
+        };
+        Some(Caller {
+            permissions: self.permissions_by_unsafe_key(&login)?,
+            principal: Principal::Login(Arc::new(login)),
+        })
+    }
+
+    /// Decides for requests and for open subscriptions alike, so that nothing outlives the key.
+    pub(crate) fn permissions_by_unsafe_key(&self, login: &Login) -> Option<Arc<Permissions>> {
+        self.accepted_unsafe_key()?;
+        let user = self.inner.accounts.active_user(&login.user)?;
+        if user.password_set_ms != login.password_set_ms {
+            return None;
+        }
         // Many applications log in as an administrator.
         let scope = TokenScope {
             cluster: false,
             ..TokenScope::ALL
         };
-        Some(Caller {
-            principal: caller.principal.clone(),
-            permissions: Arc::new(caller.permissions.within(scope)),
-        })
+        Some(Arc::new(self.permissions_of(&user.roles).within(scope)))
+    }
+
+    /// Whether this is a login that gets no more pushes because the time of the unsafe key is over.
+    pub fn has_outlived_unsafe_key(&self, principal: &Principal) -> bool {
+        let is_unsafe = matches!(principal, Principal::Login(login) if is_by_unsafe_key(login));
+        is_unsafe && self.mode() == Mode::Enforced && self.accepted_unsafe_key().is_none()
     }
 
     /// Returns the unsafe key while clients can have tokens of a linked Nacos. A forged token names any end, so its end proves nothing.
@@ -127,14 +153,23 @@ impl Auth {
         }
     }
 
+    /// Returns how long a token lasts that Nacos has just issued. The unsafe key counts for that time after the end of the link.
+    pub fn lifetime_ms_of(&self, token: &str) -> Option<u64> {
+        let claims: Claims = jwt::Parts::split(token)?.claims()?;
+        Some(
+            claims
+                .exp
+                .saturating_mul(1_000)
+                .saturating_sub(self.inner.clock.trusted_ms()),
+        )
+    }
+
     /// Returns a write for the transaction that stores the link. Nacos has just issued `token`.
     pub fn write_for_link(&self, token: &str) -> Write {
         let signing = self.inner.config.token_secrets.first();
-        let claims: Option<Claims> = jwt::Parts::split(token).and_then(|parts| parts.claims());
-        let now_ms = self.inner.clock.trusted_ms();
         let record = Record {
             reading: signing.and_then(|key| key.verify(token)).map(|(reading, _)| reading),
-            lifetime_ms: claims.map(|claims| claims.exp.saturating_mul(1_000).saturating_sub(now_ms)),
+            lifetime_ms: self.lifetime_ms_of(token),
             ..Record::default()
         };
         record.write()
@@ -151,16 +186,23 @@ impl Auth {
         record.write()
     }
 
-    /// Keeps the metric up to date that `doctor` and the alert read.
-    pub(crate) fn report_unsafe_key(&self, tasks: &Tasks) {
+    /// Has all subscriptions checked when the key ends, and keeps the metric up to date that `doctor` and the alert read.
+    pub(crate) fn follow_unsafe_key(&self, tasks: &Tasks) {
         if self.inner.config.unsafe_token_secret.is_none() {
             return;
         }
         let auth = self.clone();
         tasks.spawn_until_shutdown("unsafe token key", TaskKind::Contained, async move {
+            // A request can use the key before the first look.
+            let mut was_accepted = true;
             loop {
-                metrics::UNSAFE_KEY.set(auth.accepted_unsafe_key().is_some().into());
-                tokio::time::sleep(REPORT_EVERY).await;
+                let is_accepted = auth.accepted_unsafe_key().is_some();
+                if was_accepted && !is_accepted {
+                    auth.inner.changes.send_modify(|count| *count += 1);
+                }
+                was_accepted = is_accepted;
+                metrics::UNSAFE_KEY.set(is_accepted.into());
+                tokio::time::sleep(LOOK_EVERY).await;
             }
         });
     }

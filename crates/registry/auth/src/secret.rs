@@ -10,6 +10,8 @@ const BYTES_MIN: usize = 32;
 
 /// How the keys start that Nacos has shipped or has shown in its documentation. Whoever knows them can sign tokens.
 const PUBLISHED: [&str; 2] = ["SecretKey0123", "ThisIsMyCustomSecretKey"];
+/// Parts of the lines around the key in Nacos's settings. Those lines are public, too.
+const OF_SETTINGS: [&str; 5] = ["${", "secret.key", "nacos.core.", "nacos.plugin.", "NACOS_AUTH_"];
 
 /// A key for tokens, in each way in which a version of Nacos reads it. Its text never appears in logs.
 #[derive(Clone, PartialEq, Eq)]
@@ -29,6 +31,23 @@ pub enum TokenSecretError {
          file in access.unsafe_token_secret_file instead"
     )]
     Published,
+    #[error("must be only the value of the key, without a comment, the name of a setting or a placeholder")]
+    NotAValue,
+}
+
+/// Refuses what an operator has copied along with a key. Nacos takes any text as a key, so its form proves nothing.
+fn check_free_text(text: &str) -> Result<(), TokenSecretError> {
+    if text.starts_with('#') || OF_SETTINGS.iter().any(|part| text.contains(part)) {
+        return Err(TokenSecretError::NotAValue);
+    }
+    for start in PUBLISHED {
+        // The base64 of an incomplete group of three bytes depends on what follows.
+        let encoded = BASE64.encode(&start[..start.len() / 3 * 3]);
+        if text.contains(start) || text.contains(&encoded) {
+            return Err(TokenSecretError::Published);
+        }
+    }
+    Ok(())
 }
 
 impl UnsafeTokenSecret {
@@ -63,6 +82,9 @@ impl TokenSecret {
     /// [`TokenSecretError`].
     pub fn parse(text: &str) -> Result<Self, TokenSecretError> {
         let is_published = |text: &[u8]| PUBLISHED.iter().any(|start| text.starts_with(start.as_bytes()));
+        if Reading::Base64.of(text).is_none() {
+            check_free_text(text)?;
+        }
         let secret = Self::read(text)?;
         for (_, bytes) in &secret.0 {
             // The published text can be the key itself, or its base64.
@@ -159,6 +181,32 @@ mod tests {
         assert_eq!(read.iter().map(|secret| secret.bytes()[0]).collect::<Vec<_>>(), [1, 2]);
         for bad in ["", "\n \n", "c2hvcnQ=", &format!("{}\nc2hvcnQ=", line(1))] {
             assert_eq!(TokenSecret::parse_lines(bad), Err(TokenSecretError::TooShort), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_public_text_from_the_settings_of_nacos_is_no_key() {
+        use TokenSecretError::{NotAValue, Published};
+        let default = format!("SecretKey{}", "0123456789".repeat(6));
+        for (text, expected) in [
+            (format!("${{NACOS_AUTH_TOKEN:{default}}}"), NotAValue),
+            (format!("nacos.core.auth.default.token.secret.key={default}"), NotAValue),
+            (
+                "nacos.core.auth.plugin.nacos.token.expire.seconds=18000".to_owned(),
+                NotAValue,
+            ),
+            (
+                format!("### The key that signs all our tokens:\n{}", BASE64.encode([7; 32])),
+                NotAValue,
+            ),
+            (format!("token: {default}"), Published),
+            (format!("token: {}", BASE64.encode(&default)), Published),
+            (
+                "token: VGhpc0lzTXlDdXN0b21TZWNyZXRLZXkwMTIzNDU2Nzg=".to_owned(),
+                Published,
+            ),
+        ] {
+            assert_eq!(TokenSecret::parse_lines(&text), Err(expected), "{text}");
         }
     }
 

@@ -4,9 +4,11 @@ use super::client::{Client, Frame, payload};
 use super::rig::Rig;
 use crate::connection::Connection;
 use crate::messages::REQUEST_TYPES;
-use muster_auth::{Auth, Grant, Mode, OAuthClientEdit, Request, TokenRequest};
+use muster_auth::{Auth, Grant, LINK_KEY, Mode, OAuthClientEdit, Request, TokenRequest, UnsafeTokenSecret};
 use muster_model::{Access, Action, Caller, ConnectionId, Kind, Permissions, Principal};
 use muster_naming::testing::{instance, service};
+use muster_net::connections::ConnectionList;
+use muster_persistent::Transaction;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -260,4 +262,40 @@ async fn types_that_are_unknown_or_for_members_are_refused_with_any_login() {
             "{name}"
         );
     }
+}
+
+#[tokio::test]
+async fn the_end_of_the_unsafe_key_closes_the_connections_that_have_sent_no_other_token() {
+    // For `ann`, signed with the key below.
+    const OF_NACOS: &str =
+        "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiJhbm4iLCJleHAiOjk5OTk5OTk5OTk5fQ.xzBVyqZ5hUVjJF6a2jjAAGiv-A3l5KIpOnITnZsLppc";
+    let rig = Rig::closed().await;
+    let auth = rig.begin_with_access(muster_auth::Config {
+        unsafe_token_secret: UnsafeTokenSecret::parse("a-key-of-nacos-that-others-may-know").ok(),
+        ..muster_auth::Config::default()
+    });
+    let own = login(&rig, &auth, "public:*:*", "r").await;
+    let persistent = &rig.bed.persistent;
+    let start = Transaction::put_if(LINK_KEY.to_owned(), None, b"{}".to_vec().into());
+    persistent.transact(start, rig.bed.context().deadline).await.unwrap();
+    let (mut idle, _idle_stream, of_idle) = rig.java().await;
+    let (mut renewed, _renewed_stream, of_renewed) = rig.java().await;
+    for client in [&mut idle, &mut renewed] {
+        let answer = ask(
+            client,
+            "SubscribeServiceRequest",
+            &json(""),
+            &[("accessToken", OF_NACOS)],
+        )
+        .await;
+        assert_eq!(answer.codes(), (200, 0), "{answer:?}");
+    }
+    ask(&mut renewed, "ServiceQueryRequest", &json(""), &[("accessToken", &own)]).await;
+
+    let end = Transaction::delete_if(LINK_KEY.to_owned(), persistent.value(LINK_KEY).unwrap().revision);
+    persistent.transact(end, rig.bed.context().deadline).await.unwrap();
+    rig.until("closed", |rig| rig.connections.find(&of_idle.name).is_none())
+        .await;
+    let subscriptions = rig.bed.naming.push().subscriptions_of(of_renewed.id);
+    assert!(auth.permissions(&subscriptions[0].info.principal).is_some());
 }

@@ -102,13 +102,16 @@ impl Rig {
     }
 
     pub(super) fn begin_with(&self, mode: Mode) -> Auth {
+        self.begin_with_access(muster_auth::Config {
+            mode,
+            ..muster_auth::Config::default()
+        })
+    }
+
+    pub(super) fn begin_with_access(&self, config: muster_auth::Config) -> Auth {
         let push = self.bed.naming.push().clone();
         let bed = &self.bed;
         let configs = muster_config::testing::store(bed.naming.rights(), &bed.persistent, &bed.clock, &bed.tasks);
-        let config = muster_auth::Config {
-            mode,
-            ..muster_auth::Config::default()
-        };
         let auth = Auth::start(
             config,
             self.bed.persistent.clone(),

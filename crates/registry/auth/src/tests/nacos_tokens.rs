@@ -107,3 +107,26 @@ async fn tokens_work_on_both_sides_however_nacos_reads_the_key() {
         assert!(TokenKey::new(&bytes).verify(&own).is_some(), "{text}");
     }
 }
+
+#[tokio::test]
+async fn a_subscriber_with_the_unsafe_key_keeps_its_scope_and_loses_its_rights_with_the_key() {
+    let member = Member::with_unsafe_key().await;
+    let token = member.signed_by_nacos(&TokenKey::new(DEFAULT_KEY.as_bytes()), 5);
+    member.set_link(Some(&token)).await;
+    let by_key = member.as_client(&token).await.unwrap();
+    let by_password = member.as_client(&member.token(FIRST_ADMIN, "top").await).await.unwrap();
+    member.set_link(None).await;
+    assert!(!member.auth.permissions(&by_key.principal).unwrap().is_admin());
+    assert!(!member.auth.has_outlived_unsafe_key(&by_key.principal));
+
+    tokio::time::pause();
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    let changes = member.auth.changes();
+    member.clock.set_skew_ms(6 * HOUR_MS);
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    assert!(changes.has_changed().unwrap());
+    for (caller, has_ended) in [(by_key, true), (by_password, false)] {
+        assert_eq!(member.auth.permissions(&caller.principal).is_none(), has_ended);
+        assert_eq!(member.auth.has_outlived_unsafe_key(&caller.principal), has_ended);
+    }
+}
