@@ -267,6 +267,11 @@ fn instances_are_copied_without_the_database_and_safe_needs_each_member_of_nacos
 }
 
 #[test]
+fn a_new_address_of_nacos_loses_neither_copies_nor_tls_nor_a_standalone_server() {
+    migrate(2, "other-address,standalone");
+}
+
+#[test]
 #[ignore = "slow: a further seed"]
 fn another_address_of_nacos_3_shortens_no_list_and_the_plan_names_a_large_content() {
     migrate(4, "no-database,other-address,too-large,members");

@@ -12,7 +12,7 @@ use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_link::Error;
+use muster_link::{Error, GrpcTls};
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -203,23 +203,47 @@ async fn clients(
     admin.link.clients_of(side, service).await.map(Json).map_err(failure)
 }
 
+#[derive(Deserialize, JsonSchema)]
+struct LinkWith {
+    #[serde(flatten)]
+    source: NacosSource,
+    /// whether to use gRPC without TLS although the addresses have https
+    plain_grpc: Option<bool>,
+}
+
+fn grpc_tls(plain_grpc: Option<bool>) -> GrpcTls {
+    match plain_grpc {
+        Some(true) => GrpcTls::Off,
+        Some(false) | None => GrpcTls::AsHttp,
+    }
+}
+
 async fn plan(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
-    Params(source): Params<NacosSource>,
+    Params(LinkWith { source, plain_grpc }): Params<LinkWith>,
 ) -> Result<Json<MigrationPlan>, Failure> {
     let request = linking(&admin.auth, &caller, "plan migration").await?;
-    admin.link.plan(source, &request).await.map(Json).map_err(failure)
+    admin
+        .link
+        .plan(source, grpc_tls(plain_grpc), &request)
+        .await
+        .map(Json)
+        .map_err(failure)
 }
 
 async fn start(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
-    Params(source): Params<NacosSource>,
+    Params(LinkWith { source, plain_grpc }): Params<LinkWith>,
 ) -> Result<Json<MigrationPlan>, Failure> {
     let request = linking(&admin.auth, &caller, "start migration").await?;
     let mut change = admin.naming.audit(&caller, "start migration", "");
-    let plan = admin.link.start(source, &request).await.map_err(failure)?;
+    let plan = admin
+        .link
+        .start(source, grpc_tls(plain_grpc), &request)
+        .await
+        .map_err(failure)?;
     change.done();
     Ok(Json(plan))
 }

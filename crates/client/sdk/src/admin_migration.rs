@@ -13,16 +13,27 @@ use std::time::Duration;
 
 /// Servers take up to two minutes, because they wait for Nacos.
 const TIMEOUT: Duration = Duration::from_secs(125);
+const PLAIN_GRPC: (&str, &str) = ("plain_grpc", "true");
 
 impl Client {
     /// Reads a Nacos cluster, and returns what a link with it would copy or refuse. Changes nothing.
     pub async fn migration_plan(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
-        self.with_source("/plan", source).await
+        self.with_source("/plan", source, &[]).await
     }
 
     /// Links this cluster with Nacos, or changes the settings of the link. Returns what the link has found in Nacos.
     pub async fn start_migration(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
-        self.with_source("", source).await
+        self.with_source("", source, &[]).await
+    }
+
+    /// As [`Client::migration_plan`], for a Nacos that has HTTPS, and gRPC without TLS.
+    pub async fn migration_plan_with_plain_grpc(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
+        self.with_source("/plan", source, &[PLAIN_GRPC]).await
+    }
+
+    /// As [`Client::start_migration`], for a Nacos that has HTTPS, and gRPC without TLS. The link's token and copies travel unencrypted.
+    pub async fn start_migration_with_plain_grpc(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
+        self.with_source("", source, &[PLAIN_GRPC]).await
     }
 
     /// Returns the progress of the migration.
@@ -90,7 +101,12 @@ impl Client {
         done.map(drop)
     }
 
-    async fn with_source(&self, path: &str, source: &NacosSource) -> Result<MigrationPlan, Error> {
+    async fn with_source(
+        &self,
+        path: &str,
+        source: &NacosSource,
+        options: &[(&str, &str)],
+    ) -> Result<MigrationPlan, Error> {
         let keep = source.keep_minutes.map(|minutes| minutes.to_string());
         let given = [
             ("user", &source.user),
@@ -101,7 +117,8 @@ impl Client {
         let given = given
             .into_iter()
             .filter_map(|(name, value)| Some((name, value.as_deref()?)));
-        let form: Vec<_> = given.chain([("from", &*source.from)]).collect();
+        let mut form: Vec<_> = given.chain([("from", &*source.from)]).collect();
+        form.extend_from_slice(options);
         self.migration(Method::POST, path, &form).await
     }
 

@@ -57,3 +57,4 @@ pub use error::Error;
 pub use link::Link;
 pub use nacos::network::{Channel, Network, Requests};
 pub use node::{ClientTls, Parts};
+pub use record::GrpcTls;

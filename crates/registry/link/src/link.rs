@@ -3,7 +3,7 @@
 use crate::node::{Node, Parts, RESTORES};
 use crate::peers::{self, PeerRequest, Purpose};
 use crate::reader::Reader;
-use crate::record::{self, Record};
+use crate::record::{self, GrpcTls, Record};
 use crate::roles::Roles;
 use crate::{Error, accounts, conflicts, decisions, merge, metrics, moves, plan, restores, selection, status};
 use bytes::Bytes;
@@ -70,8 +70,8 @@ impl Link {
     ///
     /// # Errors
     /// A parameter is wrong, or Nacos cannot be read.
-    pub async fn plan(&self, source: NacosSource, request: &Request) -> Result<MigrationPlan, Error> {
-        let (record, node) = (Record::parse(source)?, &self.roles()?.node);
+    pub async fn plan(&self, source: NacosSource, tls: GrpcTls, request: &Request) -> Result<MigrationPlan, Error> {
+        let (record, node) = (Record::parse(source)?.with_grpc(tls), &self.roles()?.node);
         let source = node.source(record)?;
         Ok(Box::pin(plan::survey(node, &source, request)).await?.0)
     }
@@ -80,8 +80,8 @@ impl Link {
     ///
     /// # Errors
     /// Those of [`Link::plan`], and the obstacles of the plan. Nothing is changed then.
-    pub async fn start(&self, source: NacosSource, request: &Request) -> Result<MigrationPlan, Error> {
-        let record = Record::parse(source)?;
+    pub async fn start(&self, source: NacosSource, tls: GrpcTls, request: &Request) -> Result<MigrationPlan, Error> {
+        let record = Record::parse(source)?.with_grpc(tls);
         let node = &self.roles()?.node;
         let source = node.source(record)?;
         let (mut plan, accounts) = Box::pin(plan::survey(node, &source, request)).await?;

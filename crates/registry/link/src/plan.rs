@@ -99,6 +99,14 @@ async fn survey_servers(node: &Node, source: &Arc<Source>, plan: &mut MigrationP
     plan.version = nacos.version.to_string();
     if nacos.has_grpc() {
         plan.notes.extend(try_grpc(source, &nacos).await?);
+        let others = servers.iter().filter(|it| it.url != nacos.url);
+        let opening: Vec<_> = others.map(grpc_failure).collect();
+        plan.notes.extend(each(opening).await.into_iter().flatten());
+    }
+    if let Some([one, other]) = call.strangers() {
+        plan.obstacles.push(format!(
+            "{one} and {other} are not of the same Nacos cluster; name only one cluster in --from"
+        ));
     }
     let clients = status::clients_at_nacos(&call).await;
     plan.clients = clients.known;
@@ -124,21 +132,34 @@ async fn survey_servers(node: &Node, source: &Arc<Source>, plan: &mut MigrationP
     Ok(nacos)
 }
 
-/// Opens a gRPC connection. Nacos sets TLS for each port separately: if only plain gRPC works, `source` uses that, and a note says so.
+/// Opens a gRPC connection. Returns a note if it has less protection than the address says.
 async fn try_grpc(source: &Source, nacos: &Nacos) -> Result<Option<String>, Error> {
-    let error = match Session::open(nacos).await {
-        Ok(_) => return Ok(None),
-        Err(error @ Error::Unreachable(_)) if nacos.url.starts_with("https:") => error,
-        Err(error) => return Err(error),
-    };
-    let mut record = source.record();
-    record.has_plain_grpc = true;
-    source.update(record);
-    Session::open(nacos).await.map_err(|_| error)?;
-    Ok(Some(
-        "the gRPC port of Nacos works only without TLS, so the link sends its token and its copies there unencrypted"
-            .to_owned(),
-    ))
+    let is_https = nacos.url.starts_with("https:");
+    let is_plain = source.record().has_plain_grpc;
+    match Session::open(nacos).await {
+        Ok(_) if is_https && is_plain => Ok(Some(
+            "the link uses gRPC without TLS, so it sends its token and its copies unencrypted".to_owned(),
+        )),
+        Ok(_) => Ok(None),
+        Err(Error::Unreachable(why)) if is_https && !is_plain => Err(Error::Unreachable(format!(
+            "{why}; if the gRPC port of Nacos has no TLS, add --plain-grpc"
+        ))),
+        Err(error) => Err(error),
+    }
+}
+
+async fn grpc_failure(nacos: &Nacos) -> Option<String> {
+    let error = Session::open(nacos).await.err()?;
+    Some(format!("the link cannot use the gRPC port of {}: {error}", nacos.url))
+}
+
+/// Says how long the unsafe key outlasts the link. Some teams let the tokens of Nacos last for years.
+fn unsafe_key_note(lifetime_ms: u64) -> String {
+    let hours = (lifetime_ms as f64 / 3_600_000.0 * 10.0).round() / 10.0;
+    format!(
+        "the tokens of Nacos last {hours} h, so the unsafe key counts for that time after `migrate finish`; to end it sooner, restart \
+         the applications and remove the setting"
+    )
 }
 
 /// Names the clients that muster's listeners would refuse. `with_tls` says of each gRPC client of Nacos whether it uses TLS.
@@ -521,7 +542,11 @@ fn survey_key(key: NacosKey, mode: Mode, plan: &mut MigrationPlan) {
 fn survey_accounts(node: &Node, request: &Request, token: &str, accounts: &Accounts, plan: &mut MigrationPlan) {
     let auth = &node.parts.auth;
     (plan.users, plan.permissions) = (accounts.users.len(), accounts.grants.len());
-    survey_key(auth.key_of_nacos(token), auth.mode(), plan);
+    let key = auth.key_of_nacos(token);
+    survey_key(key, auth.mode(), plan);
+    if key == NacosKey::Unsafe {
+        plan.notes.extend(auth.lifetime_ms_of(token).map(unsafe_key_note));
+    }
     let own = request
         .caller
         .permissions
@@ -546,6 +571,12 @@ fn survey_accounts(node: &Node, request: &Request, token: &str, accounts: &Accou
 #[cfg(test)]
 mod tests {
     use super::ClientTls::{Mutual, Off, Optional, Required};
+
+    #[test]
+    fn the_plan_says_how_long_the_unsafe_key_outlasts_the_link() {
+        assert!(super::unsafe_key_note(17_999_200).contains("last 5 h"));
+        assert!(super::unsafe_key_note(1_800_000).contains("last 0.5 h"));
+    }
 
     #[test]
     fn the_plan_warns_of_each_mixture_of_tls_that_loses_clients() {

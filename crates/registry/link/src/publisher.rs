@@ -16,7 +16,7 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 /// After each change, a Nacos server sends everything that a connection has registered to the other servers.
 const CONNECTIONS: usize = 16;
@@ -25,6 +25,8 @@ const RECONNECT_EVERY: Duration = Duration::from_millis(500);
 const RETRY_EVERY: Duration = Duration::from_secs(5);
 /// The time in which the other servers of Nacos learn what a new connection has registered. They tell each other after a second.
 const SPREAD: Duration = Duration::from_secs(3);
+/// How long a connection stays for a successor whose registrations fail. Nothing updates its copies meanwhile.
+const HANDOVER_WITHIN: Duration = Duration::from_secs(60);
 
 /// Where copies are registered.
 #[derive(Clone, Copy)]
@@ -181,27 +183,45 @@ impl Shard {
         for service in self.services() {
             self.changed.add(service, node.now());
         }
-        let added = node.now();
         let retrying = async {
             if predecessor.is_some() {
-                while !self.changed.is_done(added) {
-                    sleep(CHANGES_EVERY).await;
+                if timeout(HANDOVER_WITHIN, self.until_registered(node)).await.is_err() {
+                    tracing::warn!("closing the old connection to Nacos, although the new one lacks some copies");
                 }
                 sleep(SPREAD).await;
                 *predecessor = None;
             }
             loop {
                 sleep(RETRY_EVERY).await;
-                let failed = std::mem::take(&mut *self.failed.lock());
-                failed
-                    .into_iter()
-                    .for_each(|service| self.changed.add(service, node.now()));
+                self.retry_failed(node);
             }
         };
         tokio::select! {
             error = session.listen(|_| {}) => error,
             error = self.changed.work(|service| self.publish(node, &caller, &link, service)) => error,
             error = retrying => error,
+        }
+    }
+
+    /// Returns when Nacos has accepted all that is queued now.
+    async fn until_registered(&self, node: &Node) {
+        loop {
+            let queued = node.now();
+            while !self.changed.is_done(queued) {
+                sleep(CHANGES_EVERY).await;
+            }
+            if self.failed.lock().is_empty() {
+                return;
+            }
+            sleep(RECONNECT_EVERY).await;
+            self.retry_failed(node);
+        }
+    }
+
+    fn retry_failed(&self, node: &Node) {
+        let failed = std::mem::take(&mut *self.failed.lock());
+        for service in failed {
+            self.changed.add(service, node.now());
         }
     }
 

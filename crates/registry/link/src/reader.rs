@@ -193,8 +193,8 @@ pub(crate) struct Clients {
 #[derive(Clone, Default)]
 pub(crate) struct Listeners {
     pub(crate) hosts: BTreeSet<String>,
-    /// The number of configurations whose listeners are unknown.
-    pub(crate) unchecked: usize,
+    /// A sentence for each reason why there can be more.
+    pub(crate) gaps: Vec<String>,
 }
 
 pub(crate) struct Reader {
@@ -217,6 +217,8 @@ pub(crate) struct Reader {
     pub(crate) stranded: Mutex<HashMap<ServiceKey, Vec<NacosInstance>>>,
     /// As of the last time that everything was read again.
     pub(crate) listeners: Mutex<Listeners>,
+    /// When all members of Nacos last said that nobody listens to a configuration.
+    pub(crate) without_listeners: Mutex<HashMap<ConfigKey, Instant>>,
     /// Asks to read everything again.
     pub(crate) recheck: Notify,
     /// When that was last begun and ended.
@@ -272,6 +274,7 @@ impl Reader {
             namespaces: Mutex::default(),
             stranded: Mutex::default(),
             listeners: Mutex::default(),
+            without_listeners: Mutex::default(),
             recheck: Notify::new(),
             rechecked: watch::Sender::new(None),
             was_safe: false.into(),

@@ -18,6 +18,14 @@ pub(crate) const SERVERS_MAX: usize = 16;
 const TEXT_BYTES_MAX: usize = 512;
 const KEEP_MINUTES: u32 = 60;
 
+/// Whether the link uses TLS for gRPC. Nacos sets TLS for each port separately. Only the operator switches it off, never a failure.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum GrpcTls {
+    /// If the address of Nacos has `https`.
+    AsHttp,
+    Off,
+}
+
 /// It has no `Debug`, because it can contain a password.
 #[derive(Clone, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct Record {
@@ -34,7 +42,7 @@ pub(crate) struct Record {
     /// 0.4.0 ignores this field and the next one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) members: BTreeMap<String, String>,
-    /// Whether Nacos has HTTPS, and gRPC without TLS. Only `start` finds that out, so that a later failure cannot switch TLS off.
+    /// Whether the operator has chosen [`GrpcTls::Off`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_plain_grpc: bool,
 }
@@ -72,6 +80,13 @@ impl Record {
             members: BTreeMap::new(),
             has_plain_grpc: false,
         })
+    }
+
+    pub(crate) fn with_grpc(self, tls: GrpcTls) -> Self {
+        Self {
+            has_plain_grpc: tls == GrpcTls::Off,
+            ..self
+        }
     }
 
     /// Returns the same link with another login.

@@ -11,7 +11,7 @@ use muster_admin_model::migration::{
 };
 use muster_auth::NacosKey;
 use muster_model::Kind;
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -35,13 +35,13 @@ pub(crate) async fn clients_at_nacos(call: &RollCall) -> Clients {
         known: Vec::new(),
         reasons: call.absences(),
         dead: call.dead(),
-        may_run: !call.present.is_empty() || !call.failures.values().all(Error::is_absence),
+        may_run: call.may_run(),
     };
-    let mut seen = HashSet::new();
-    for (name, answer) in call.present.keys().zip(join_all(asking).await) {
+    let mut seen = BTreeSet::new();
+    for ((name, nacos), answer) in call.present.iter().zip(join_all(asking).await) {
         match answer {
-            // A load balancer can pass this request to another member than the question for the name.
-            Ok((connections, _)) if connections.ids.iter().any(|id| seen.contains(id)) => clients.reasons.push(format!(
+            // A sticky load balancer passes for one member, and can still send this request to another one.
+            Ok((connections, _)) if !nacos.is_standalone() && !seen.is_disjoint(&connections.ids) => clients.reasons.push(format!(
                 "two addresses lead to the same server, one of them that for {name}; add the address of each server to --from"
             )),
             Ok((connections, over_http)) => {
@@ -106,13 +106,8 @@ async fn checked_report(reader: &Reader, purpose: Purpose) -> MigrationReport {
         ..MigrationClient::default()
     };
     at_nacos.known.extend(listeners.hosts.into_iter().map(client));
+    at_nacos.reasons.extend(listeners.gaps);
     let mut report = report(reader, at_nacos, at_muster, true);
-    if listeners.unchecked > 0 {
-        report.left_behind.push(format!(
-            "HTTP clients may still listen to configurations whose listeners Nacos has not named: {}",
-            listeners.unchecked
-        ));
-    }
     report.notes.push(UNLISTED_GRAYS.to_owned());
     report
 }

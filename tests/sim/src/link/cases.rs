@@ -9,6 +9,7 @@ use anyhow::{bail, ensure};
 use futures_util::future::try_join_all;
 use muster_admin_model::migration::{MissingKind, Side};
 use muster_config::{Expect, Gray};
+use muster_link::GrpcTls;
 use muster_model::{ConfigDraft, ConfigKey, Kind, MemberId, ServiceSettings};
 use muster_naming::testing::{instance, key, service_in};
 use serde_json::json;
@@ -45,6 +46,7 @@ impl Stage {
             "other-address" => self.change_address().await,
             "pending-edit" => self.plan_with_pending_edit().await,
             "too-large" => self.plan_with_large_content().await,
+            "standalone" => self.lose_standalone_server().await,
             "members" => self.lose_members().await,
             _ => bail!("there is no such episode"),
         }
@@ -171,7 +173,12 @@ impl Stage {
             (Weather::Lacking("show=all"), "the content"),
         ] {
             *self.remote().weather.lock() = weather;
-            let error = self.own.link.start(source(), &self.request()).await.err();
+            let error = self
+                .own
+                .link
+                .start(source(), GrpcTls::AsHttp, &self.request())
+                .await
+                .err();
             *self.remote().weather.lock() = Weather::Calm;
             ensure!(
                 error.as_ref().is_some_and(|it| it.to_string().contains(named)),
@@ -243,7 +250,7 @@ impl Stage {
             );
             *self.remote().weather.lock() = Weather::Calm;
         }
-        self.own.link.start(source(), &self.request()).await?;
+        self.own.link.start(source(), GrpcTls::AsHttp, &self.request()).await?;
         Ok(())
     }
 
@@ -300,7 +307,12 @@ impl Stage {
             self.write(ITEMS[5], side, Change::Content).await;
         }
         *self.remote().weather.lock() = Weather::Calm;
-        let mut notes = self.own.link.plan(source(), &self.request()).await?.notes;
+        let mut notes = self
+            .own
+            .link
+            .plan(source(), GrpcTls::AsHttp, &self.request())
+            .await?
+            .notes;
         notes.retain(|note| note.contains("the sides differ"));
         ensure!(
             matches!(&notes[..], [note] if note.contains(ITEMS[5].id())),

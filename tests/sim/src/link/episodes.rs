@@ -6,6 +6,7 @@ use super::stage::Stage;
 use super::wire::{Weather, source};
 use anyhow::{Context, ensure};
 use muster_admin_model::migration::Side;
+use muster_link::GrpcTls;
 use muster_model::MemberId;
 use muster_naming::RestorePolicy;
 use muster_testkit::nacos::{Accounts, Database, RaftData};
@@ -147,7 +148,7 @@ impl Stage {
         wait(1).await;
         self.write(item, Side::Nacos, Change::Content).await;
         self.remote().nacos.lock().database.purge_history();
-        link.start(source(), &self.request()).await?;
+        link.start(source(), GrpcTls::AsHttp, &self.request()).await?;
         self.settle_and_decide().await?;
         wait(3).await;
         self.muster_lists.store(true, Ordering::Relaxed);

@@ -6,11 +6,15 @@ use serde_json::{Value, json};
 
 pub(super) const NAMES: [&str; 3] = ["nacos:8848", "second:8848", "third:8848"];
 pub(super) const BALANCER: &str = "balancer:8848";
+/// Another address of the first member.
+pub(super) const ALIAS: &str = "alias:8848";
 
 #[derive(Default)]
 pub(super) struct Members {
     pub(super) is_cluster: bool,
     pub(super) dead: Option<&'static str>,
+    /// This member answers nobody, and refuses no connection.
+    pub(super) paused: Option<&'static str>,
     /// This member runs, but only the load balancer and the other members reach it.
     pub(super) hidden: Option<&'static str>,
     /// The host of a client that listens to all configurations over HTTP.
@@ -22,6 +26,7 @@ impl Members {
     pub(super) fn at<'a>(&self, address: &'a str, choice: impl FnOnce() -> u64) -> Option<&'a str> {
         let member = match address {
             BALANCER => NAMES[choice() as usize % NAMES.len()],
+            ALIAS => NAMES[0],
             _ if self.hidden == Some(address) => return None,
             _ => address,
         };
@@ -50,7 +55,13 @@ impl Members {
             Some("nodes") if self.is_cluster => {
                 let alone: Value = shared(nacos).1.parse().expect("it is JSON");
                 let row = |name| {
-                    let state = if self.dead == Some(name) { "DOWN" } else { "UP" };
+                    let state = if self.dead == Some(name) {
+                        "DOWN"
+                    } else if self.paused == Some(name) {
+                        "SUSPICIOUS"
+                    } else {
+                        "UP"
+                    };
                     json!({"address": name, "state": state, "extendInfo": alone["data"][0]["extendInfo"]})
                 };
                 json!({"data": NAMES.map(row)})

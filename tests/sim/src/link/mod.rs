@@ -25,6 +25,7 @@ use anyhow::ensure;
 use clients::{Client, Clients};
 use cluster::Cluster;
 use muster_admin_model::migration::Side;
+use muster_link::GrpcTls;
 use muster_runtime::Clock;
 use muster_storage::testing::FaultyDisk;
 use muster_testkit::nacos::{FakeNacos, VERSIONS};
@@ -130,7 +131,11 @@ async fn migrate(stage: &Stage, episodes: &[&str]) -> anyhow::Result<()> {
         first.write(stage.remote(), "PUT", false);
     }
     let (muster, nacos) = (stage.values(Side::Muster), stage.values(Side::Nacos));
-    let plan = stage.own.link.start(wire::source(), &stage.request()).await?;
+    let plan = stage
+        .own
+        .link
+        .start(wire::source(), GrpcTls::AsHttp, &stage.request())
+        .await?;
     for item in items::ITEMS
         .iter()
         .filter(|item| !muster[item].is_empty() && nacos[item].is_empty())

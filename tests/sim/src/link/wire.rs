@@ -32,6 +32,8 @@ pub(super) enum Weather {
     Off,
     /// HTTP requests that need the database get no answer.
     NoDatabase,
+    /// Registrations over gRPC get 503.
+    RefusingCopies,
     /// HTTP requests with this in their path or parameters get 503.
     FailingWith(&'static str),
     /// HTTP requests with this in their parameters get 404, with a text that could be one of Nacos.
@@ -113,7 +115,8 @@ impl Network for Wire {
             let needs_database = ["/cs/", "/namespace", "/auth/role"]
                 .iter()
                 .any(|part| path.contains(part));
-            if needs_database && *self.0.weather.lock() == Weather::NoDatabase {
+            let is_paused = self.0.members.lock().paused == Some(member);
+            if is_paused || needs_database && *self.0.weather.lock() == Weather::NoDatabase {
                 sleep(HTTP_TIMEOUT).await;
                 return Err("no answer within 15s".to_owned());
             }
@@ -172,6 +175,9 @@ impl Requests for Caller {
     ) -> BoxFuture<'a, Result<Bytes, Error>> {
         Box::pin(async move {
             let act = || {
+                if kind.ends_with("InstanceRequest") && *self.remote.weather.lock() == Weather::RefusingCopies {
+                    return (503, "overloaded".to_owned());
+                }
                 if kind == "ConfigPublishRequest" {
                     let id = body["dataId"].as_str().expect("it names one");
                     self.remote.ledger.lock().written_by_link(id, !body["casMd5"].is_null());

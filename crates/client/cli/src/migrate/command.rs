@@ -92,6 +92,9 @@ pub struct SourceArgs {
     /// The context path of Nacos [default: the path in --from, or /nacos]
     #[arg(long, value_name = "PATH")]
     pub from_prefix: Option<String>,
+    /// Use gRPC without TLS although --from has https://. The link's token and copies then travel unencrypted
+    #[arg(long)]
+    pub plain_grpc: bool,
 }
 
 /// Which clients move. Several options must all fit.

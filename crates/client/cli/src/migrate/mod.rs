@@ -45,6 +45,12 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
             conflicts
                 .chain(report.left_behind.clone())
                 .for_each(crate::output::note);
+            if report.has_unsafe_key {
+                crate::output::note(
+                    "the key in access.unsafe_token_secret_file counts until the last token of Nacos has expired; remove the setting when \
+                     `muster doctor` no longer names it",
+                );
+            }
             output.done("the link is removed")
         }
     }

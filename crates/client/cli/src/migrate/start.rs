@@ -6,7 +6,7 @@ use crate::output::{self, Output, counted};
 use crate::password;
 use anyhow::{bail, ensure};
 use muster_sdk::Client;
-use muster_sdk::migration::{Agreement, MissingKind, NacosLink, NacosSource};
+use muster_sdk::migration::{Agreement, MigrationPlan, MissingKind, NacosLink, NacosSource};
 use std::io::{self, IsTerminal};
 use std::time::Duration;
 
@@ -29,8 +29,20 @@ fn source(given: SourceArgs, keep_minutes: Option<u32>) -> anyhow::Result<NacosS
     })
 }
 
+async fn read_plan(
+    source: &NacosSource,
+    plain_grpc: bool,
+    client: &Client,
+) -> Result<MigrationPlan, muster_sdk::Error> {
+    match plain_grpc {
+        true => client.migration_plan_with_plain_grpc(source).await,
+        false => client.migration_plan(source).await,
+    }
+}
+
 pub(super) async fn plan(given: SourceArgs, client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    let plan = client.migration_plan(&source(given, None)?).await?;
+    let plain_grpc = given.plain_grpc;
+    let plan = read_plan(&source(given, None)?, plain_grpc, client).await?;
     output.show(&plan, print::plan)?;
     ensure!(
         plan.obstacles.is_empty(),
@@ -46,16 +58,20 @@ pub(super) async fn start(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    let plain_grpc = given.plain_grpc;
     let (source, mut shown) = (source(given, keep_minutes)?, Vec::new());
     if io::stdin().is_terminal() {
-        let plan = client.migration_plan(&source).await?;
+        let plan = read_plan(&source, plain_grpc, client).await?;
         if plan.obstacles.is_empty() && plan.changes_data() {
             shown = plan.notes;
             shown.iter().for_each(output::note);
             ensure!(output::agrees("Continue?"), "nothing is changed");
         }
     }
-    let plan = client.start_migration(&source).await?;
+    let plan = match plain_grpc {
+        true => client.start_migration_with_plain_grpc(&source).await?,
+        false => client.start_migration(&source).await?,
+    };
     plan.notes
         .iter()
         .filter(|note| !shown.contains(note))

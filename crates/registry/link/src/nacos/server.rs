@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::time::timeout;
 
 /// Longer answers are parsed on another thread.
@@ -38,12 +38,13 @@ pub(crate) struct Source {
     /// Locked during a login, so that requests at the same time cause one.
     login: tokio::sync::Mutex<()>,
     pub(super) topology: parking_lot::Mutex<Topology>,
-    clock: Clock,
+    pub(super) clock: Clock,
 }
 
 /// What the last roll call has found.
 #[derive(Clone, Default)]
 pub(crate) struct Topology {
+    pub(super) begun: Option<Instant>,
     /// The URL at which each member has answered last, by its name.
     pub(crate) urls: BTreeMap<String, String>,
     /// The URLs of the members to read and write at. Empty if none has answered.
@@ -108,8 +109,9 @@ impl Source {
 
     /// Uses another login or other settings from now on.
     pub(crate) fn update(&self, record: Record) {
+        let mut topology = self.topology.lock();
         if !record.has_addresses_of(&self.record()) {
-            *self.topology.lock() = Topology::of(&record);
+            *topology = Topology::of(&record);
         }
         *self.record.lock() = record;
         *self.token.lock() = None;
