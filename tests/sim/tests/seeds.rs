@@ -268,7 +268,7 @@ fn instances_are_copied_without_the_database_and_safe_needs_each_member_of_nacos
 
 #[test]
 fn a_new_address_of_nacos_loses_neither_copies_nor_tls_nor_a_standalone_server() {
-    migrate(2, "other-address,standalone");
+    migrate(2, "other-address,standalone,bad-user");
 }
 
 #[test]

@@ -12,6 +12,14 @@ metric!(pub(crate) UNSAFE_KEY: IntGauge = register_int_gauge!(
     "muster_auth_unsafe_key_accepted",
     "1 while the node accepts tokens with the key in `access.unsafe_token_secret_file`."
 ));
+metric!(pub(crate) UNSAFE_KEY_END: IntGauge = register_int_gauge!(
+    "muster_auth_unsafe_key_end_timestamp_seconds",
+    "When the key in `access.unsafe_token_secret_file` stops working. 0 until the link with Nacos has ended."
+));
+metric!(pub(crate) UNSAFE_KEY_MISSED: IntGauge = register_int_gauge!(
+    "muster_auth_unsafe_key_missed_timestamp_seconds",
+    "When a client last sent a token with Nacos's default key during a migration, and the node lacked that key. 0 if none has."
+));
 metric!(pub(crate) LOGINS: IntCounterVec = register_int_counter_vec!(
     "muster_auth_passwords_total",
     "Received passwords of users, and secrets and signatures of OAuth2 clients, by result: known (a password that was right before), right, wrong, limited (refused after too many wrong ones), busy (too many passwords wait, or the LDAP directory does not answer).",
@@ -29,6 +37,8 @@ pub(crate) fn init() {
         EVENTS.with_label_values(&[outcome]);
     }
     UNSAFE_KEY.add(0);
+    UNSAFE_KEY_END.add(0);
+    UNSAFE_KEY_MISSED.add(0);
     for result in ["known", "right", "wrong", "limited", "busy"] {
         LOGINS.with_label_values(&[result]);
     }

@@ -69,10 +69,14 @@ impl Auth {
         source: IpAddr,
         deadline: Instant,
     ) -> Result<Arc<Caller>, LoginError> {
-        if let Credentials::Token(token) = credentials
-            && let Some(caller) = self.sender_of_unsafe(token)
-        {
-            return Ok(Arc::new(caller));
+        if let Credentials::Token(token) = credentials {
+            if let Some(caller) = self.sender_of_unsafe(token) {
+                return Ok(Arc::new(caller));
+            }
+            // The setting was forgotten on this node, or removed too early. `doctor` says so.
+            if self.expects_tokens_of_nacos() && self.key_of_nacos(token) == NacosKey::Published {
+                metrics::UNSAFE_KEY_MISSED.set((self.inner.clock.trusted_ms() / 1_000) as i64);
+            }
         }
         self.caller(credentials, source, deadline).await
     }
@@ -118,14 +122,22 @@ impl Auth {
     /// Returns the unsafe key while clients can have tokens of a linked Nacos. A forged token names any end, so its end proves nothing.
     fn accepted_unsafe_key(&self) -> Option<&UnsafeTokenSecret> {
         let key = self.inner.config.unsafe_token_secret.as_ref()?;
+        self.expects_tokens_of_nacos().then_some(key)
+    }
+
+    fn expects_tokens_of_nacos(&self) -> bool {
         if self.mode() == Mode::Open {
-            return None;
+            return false;
         }
-        if self.inner.accounts.persistent.value(LINK_KEY).is_some() {
-            return Some(key);
-        }
-        let expired_ms = self.nacos_record()?.expired_ms?;
-        (self.inner.clock.trusted_ms() <= expired_ms).then_some(key)
+        let is_linked = self.inner.accounts.persistent.value(LINK_KEY).is_some();
+        is_linked
+            || self
+                .end_of_tokens_ms()
+                .is_some_and(|end_ms| self.inner.clock.trusted_ms() <= end_ms)
+    }
+
+    fn end_of_tokens_ms(&self) -> Option<u64> {
+        self.nacos_record()?.expired_ms
     }
 
     fn nacos_record(&self) -> Option<Record> {
@@ -202,6 +214,7 @@ impl Auth {
                 }
                 was_accepted = is_accepted;
                 metrics::UNSAFE_KEY.set(is_accepted.into());
+                metrics::UNSAFE_KEY_END.set((auth.end_of_tokens_ms().unwrap_or(0) / 1_000) as i64);
                 tokio::time::sleep(LOOK_EVERY).await;
             }
         });

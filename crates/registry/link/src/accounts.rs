@@ -223,7 +223,7 @@ pub(crate) async fn copy(node: &Node, request: &Request, accounts: &Accounts, is
     notes
 }
 
-/// Ends the differences with these names.
+/// Ends the differences with these names. One that muster refuses stays, and the error names it.
 pub(crate) async fn resolve(
     node: &Node,
     request: &Request,
@@ -238,6 +238,7 @@ pub(crate) async fn resolve(
         .collect();
     // Removals come last, because one administrator must stay.
     chosen.sort_by_key(|(_, account)| account.user.is_none());
+    let mut refusals = Vec::new();
     for (name, account) in chosen {
         let (stored, next, request) = (
             StoredBase::read(persistent, name),
@@ -257,9 +258,15 @@ pub(crate) async fn resolve(
                         .await
                 }
             };
-            written.map_err(|error| Error::Failed(format!("{}: {error}", stored.name)))?;
+            if let Err(error) = written {
+                refusals.push(format!("{}: {error}", stored.name));
+                continue;
+            }
         }
         stored.replace(next, persistent, node.deadline()).await?;
     }
-    Ok(())
+    match refusals.is_empty() {
+        true => Ok(()),
+        false => Err(Error::Failed(refusals.join("; "))),
+    }
 }

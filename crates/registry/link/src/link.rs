@@ -150,13 +150,16 @@ impl Link {
                 "{name:?} has changed meanwhile; see `muster migrate status`"
             )));
         }
-        if let Some(at_nacos) = &at_nacos {
-            accounts::resolve(node, request, at_nacos, keep, &names).await?;
-        }
+        // An account that muster refuses must not hold up the other differences.
+        let of_accounts = match &at_nacos {
+            Some(at_nacos) => accounts::resolve(node, request, at_nacos, keep, &names).await,
+            None => Ok(()),
+        };
         for conflict in &seen {
             conflicts::forget(node, conflict).await?;
         }
-        decisions::answer(node, keep, &undecided).await
+        decisions::answer(node, keep, &undecided).await?;
+        of_accounts
     }
 
     /// Returns both sides of a conflict, or of an undecided difference that is no account. It has the contents of configurations.

@@ -22,6 +22,8 @@ const REFUSALS_MAX: usize = 100;
 const PASSWORDS_WITHIN: Duration = Duration::from_secs(5);
 /// The time for reading what the lists of Nacos do not show: once for the services, and once for the configurations.
 const DETAILS_WITHIN: Duration = Duration::from_secs(30);
+/// The time for finding the rows that were edited with SQL. The whole plan has two minutes.
+const EDITS_WITHIN: Duration = Duration::from_secs(15);
 /// The configurations that are tried. Nacos cannot read every row that was written with SQL.
 const PROBED_MAX: usize = 5;
 
@@ -373,6 +375,37 @@ async fn measure(node: &Node, nacos: &Nacos, rows: &mut [Row]) -> usize {
     each(reading).await.into_iter().sum()
 }
 
+/// Names the rows that were edited with SQL. Nacos serves a cached content, and the link copies that of the database.
+async fn edited_rows(node: &Node, nacos: &Nacos, keys: &HashSet<ConfigKey>) -> Vec<String> {
+    let deadline = node.now() + EDITS_WITHIN;
+    let mut keys = Vec::from_iter(keys);
+    keys.sort_by_cached_key(ToString::to_string);
+    let mut asking = Vec::new();
+    for key in &keys {
+        asking.push(async move {
+            match node.now() < deadline {
+                true => nacos.has_stale_md5(key).await.ok(),
+                false => None,
+            }
+        });
+    }
+    let answers = each(asking).await;
+    let stale = keys.iter().zip(&answers).filter(|(_, answer)| **answer == Some(true));
+    let names: Vec<_> = stale.map(|(key, _)| key.to_string()).collect();
+    let unchecked = answers.iter().filter(|answer| answer.is_none()).count();
+    let mut notes = Vec::new();
+    if !names.is_empty() {
+        notes.push(format!("these configurations were edited with SQL, so Nacos's clients can have another content than the database, which muster \
+             copies; check them, and publish them again at Nacos: {}", names.join(", ")));
+    }
+    if unchecked > 0 {
+        notes.push(format!(
+            "{unchecked} configurations were not checked for edits with SQL"
+        ));
+    }
+    notes
+}
+
 /// Says what becomes of a configuration if muster has another content than Nacos, whose MD5 is `at_nacos`.
 async fn fate(
     node: &Node,
@@ -441,6 +474,8 @@ async fn survey_configs(
     }
     let keys: HashSet<_> = rows.iter().filter_map(|row| row.key().ok()).collect();
     refusals.splice(0..0, left_behind(nacos, &keys));
+    let edited = edited_rows(node, nacos, &keys).await;
+    refusals.splice(0..0, edited);
     for row in rows {
         let is_known = names.contains_key(&row.name());
         names.entry(row.name()).or_default().insert(row.md5.clone());

@@ -45,7 +45,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let mut found = problems(&nodes, now_ms / 1_000);
     found.extend(key_problems);
     found.extend(uneven);
-    found.extend(super::migration::problems(|name| {
+    found.extend(super::migration::problems(now_ms as f64 / 1_000.0, |name| {
         reports.iter().map(|told| told.metric(name)).fold(0.0, f64::max)
     }));
     if !is_member {

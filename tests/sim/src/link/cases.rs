@@ -47,6 +47,7 @@ impl Stage {
             "pending-edit" => self.plan_with_pending_edit().await,
             "too-large" => self.plan_with_large_content().await,
             "standalone" => self.lose_standalone_server().await,
+            "bad-user" => self.resolve_with_bad_user().await,
             "members" => self.lose_members().await,
             _ => bail!("there is no such episode"),
         }

@@ -10,6 +10,8 @@ use anyhow::ensure;
 use muster_admin_model::migration::{MigrationPlan, MissingKind, NacosSource, Side};
 use muster_link::GrpcTls;
 use muster_naming::testing::service_in;
+use muster_testkit::nacos::Accounts;
+use serde_json::json;
 
 fn has_note(plan: &MigrationPlan, words: &str) -> bool {
     plan.notes.iter().any(|note| note.contains(words))
@@ -161,6 +163,29 @@ impl Stage {
         self.check_needed("a standalone server is silent", 3).await?;
         self.remote().members.lock().paused = None;
         self.until_safe().await
+    }
+
+    pub(super) async fn resolve_with_bad_user(&self) -> anyhow::Result<()> {
+        let rows = [
+            json!({"username": "plain", "password": "secret"}),
+            Accounts::user("zoe", 1),
+        ];
+        self.remote().nacos.lock().database.accounts.users.extend(rows);
+        let link = &self.own.link;
+        let undecided = link.status().await?.undecided;
+        let given: Vec<_> = undecided.iter().map(|it| (&*it.state, &*it.name)).collect();
+        let resolved = link.resolve(Side::Nacos, &given, &self.request()).await;
+        wait(2).await;
+        let left = link.status().await?.undecided;
+        ensure!(
+            resolved.is_err() && matches!(&left[..], [only] if only.name == "user/plain"),
+            "a user without a hash holds up no other: {left:?}"
+        );
+        self.remote().nacos.lock().database.accounts.users.truncate(1);
+        let deleted = &link.status().await?.undecided[0];
+        link.resolve(Side::Nacos, &[(&deleted.state, &deleted.name)], &self.request())
+            .await?;
+        Ok(())
     }
 
     async fn check_needed(&self, why: &str, times: usize) -> anyhow::Result<()> {

@@ -45,9 +45,14 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
             conflicts
                 .chain(report.left_behind.clone())
                 .for_each(crate::output::note);
+            if force {
+                for reason in report.reasons(|_| true) {
+                    crate::output::note(format!("the link was still needed; {reason}"));
+                }
+            }
             if report.has_unsafe_key {
                 crate::output::note(
-                    "the key in access.unsafe_token_secret_file counts until the last token of Nacos has expired; remove the setting when \
+                    "the key in access.unsafe_token_secret_file counts until the last token of Nacos has expired; keep the setting until \
                      `muster doctor` no longer names it",
                 );
             }

@@ -130,3 +130,13 @@ async fn a_subscriber_with_the_unsafe_key_keeps_its_scope_and_loses_its_rights_w
         assert_eq!(member.auth.has_outlived_unsafe_key(&caller.principal), has_ended);
     }
 }
+
+#[tokio::test]
+async fn a_node_reports_that_clients_still_need_the_unsafe_key() {
+    let member = Member::with_admin(Config::default()).await;
+    let token = member.signed_by_nacos(&TokenKey::new(DEFAULT_KEY.as_bytes()), 5);
+    member.set_link(Some(&token)).await;
+    member.set_link(None).await;
+    assert!(member.as_client(&token).await.is_none());
+    assert!(crate::metrics::UNSAFE_KEY_MISSED.get() > 0);
+}

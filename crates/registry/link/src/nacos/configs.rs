@@ -86,6 +86,12 @@ pub(crate) struct Stamp {
 }
 
 impl Stamp {
+    /// The MD5 of an encrypted configuration is not that of the content that operators read.
+    fn is_stale(&self, draft: &ConfigDraft) -> bool {
+        let is_encrypted = draft.data_key.as_ref().is_some_and(|key| !key.is_empty());
+        !is_encrypted && self.md5.as_ref().is_some_and(|stored| *stored != md5(&draft.content))
+    }
+
     fn of(json: &Value) -> Self {
         Self {
             modified_ms: json["modifyTime"].as_u64(),
@@ -266,6 +272,17 @@ impl Nacos {
         Ok(md5s.into_keys().collect())
     }
 
+    /// Whether a row of this configuration has the MD5 of another content.
+    pub(crate) async fn has_stale_md5(&self, key: &ConfigKey) -> Result<bool, Error> {
+        for tenant in self.tenants(key) {
+            let row = self.config(tenant, key, None).await?;
+            if row.is_some_and(|(draft, stamp)| stamp.is_stale(&draft)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Publishes a configuration. Over gRPC, only if its row has the MD5 `replaced`. Nacos can report a success without writing.
     pub(crate) async fn publish_config(
         &self,
@@ -314,5 +331,23 @@ impl Caller {
         let contexts: Vec<_> = self.nacos().tenants(key).into_iter().map(context).collect();
         let body = json!({"module": "config", "listen": is_on, "configListenContexts": contexts});
         self.call("ConfigBatchListenRequest", &body).await.map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_row_with_the_md5_of_another_content_was_edited_with_sql() {
+        for (stored, data_key, is_stale) in [
+            (Some("new"), "", false),
+            (Some("old"), "", true),
+            (None, "", false),
+            (Some("old"), "k", false),
+        ] {
+            let row = serde_json::json!({"content": "new", "md5": stored.map(md5), "encryptedDataKey": data_key});
+            assert_eq!(Stamp::of(&row).is_stale(&draft(&row)), is_stale, "{row}");
+        }
     }
 }

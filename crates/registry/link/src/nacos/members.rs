@@ -193,8 +193,8 @@ impl RollCall {
                 "the Nacos server {name} is down ({why}); start it, or make sure that it has stopped and remove it from {list}"
             ),
             false => format!(
-                "the Nacos server {name} does not answer muster ({why}), and may still have clients; if it has another address, add \
-                 that to --from"
+                "the Nacos server {name} does not answer muster ({why}), and may still have clients; try again, and if it has \
+                 another address, add that to --from"
             ),
         }
     }
