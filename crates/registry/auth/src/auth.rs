@@ -8,11 +8,10 @@ use crate::hashing::HashPool;
 use crate::issuers::{Issuer, IssuerConfig, may_have_new_key};
 use crate::keyring::Keyring;
 use crate::ldap::{Ldap, LdapConfig};
-use crate::nacos_tokens::is_by_unsafe_key;
 use crate::password::random;
 use crate::provider::Provider;
 use crate::records::{UserRecord, concerns_rights};
-use crate::secret::UnsafeTokenSecret;
+use crate::secret::{UnsafeTokenSecret, is_by_unsafe_key};
 use crate::signing_keys::SigningKeys;
 use crate::token::Claims;
 use crate::{

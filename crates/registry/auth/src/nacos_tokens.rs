@@ -3,6 +3,7 @@
 //! Anybody can sign a token with an unsafe key. So such a key is not in the keyring, and only [`Auth::client_caller`] knows it.
 
 use crate::key_readings::Reading;
+use crate::secret::{UNSAFE_TOKEN_ID, is_by_unsafe_key};
 use crate::token::Claims;
 use crate::{Auth, Credentials, LoginError, Mode, UnsafeTokenSecret, jwt, metrics};
 use muster_model::{Caller, Login, Permissions, Principal, TokenScope};
@@ -19,12 +20,6 @@ pub const LINK_KEY: &str = "link/nacos";
 const RECORD_KEY: &str = "link/tokens";
 const FORMAT: u32 = 1;
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// The token id of each login by the unsafe key. Other ids are hashes. To revoke one such token is useless, because anybody can sign more.
-const UNSAFE_TOKEN_ID: &str = "unsafe";
-
-pub(crate) fn is_by_unsafe_key(login: &Login) -> bool {
-    &*login.token_id == UNSAFE_TOKEN_ID
-}
 
 /// What the key of a Nacos is for this node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

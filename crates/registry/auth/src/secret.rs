@@ -148,6 +148,13 @@ impl fmt::Debug for TokenSecret {
     }
 }
 
+/// The token id of each login by the unsafe key. Other ids are hashes. To revoke one such token is useless, because anybody can sign more.
+pub(crate) const UNSAFE_TOKEN_ID: &str = "unsafe";
+
+pub(crate) fn is_by_unsafe_key(login: &muster_model::Login) -> bool {
+    &*login.token_id == UNSAFE_TOKEN_ID
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,4 +1,4 @@
-// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 3e9459b07412d6ae
+// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 69e7e5c64c2b9414
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
