@@ -131,7 +131,9 @@ class Rehearsal:
     def one_application_moves_and_another_address_of_nacos_shortens_no_list(self) -> None:
         self.site.lead_to(*MUSTER)
         self.guide("muster migrate move --app orders")
-        assert "1 at Nacos, 1 at muster" in self.guide("muster migrate status")
+        self.guide("muster migrate status")
+        # The other Nacos servers learn of the closed connection a second later.
+        self.until_said("migrate status", "1 at Nacos, 1 at muster")
         assert "refuses the tokens" in self.guide("muster migrate back --share 100", code=1)
         # The link needs the load balancer only to find the members.
         self.site.lead_to(*NACOS)
