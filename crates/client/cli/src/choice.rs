@@ -157,7 +157,9 @@ fn has_foreign_variables(options: &Options, context: NamedContext<'_>, contexts:
     }
     if options.variables.server {
         let addresses = Addresses::parse(&options.server.join(","));
-        return !addresses.is_ok_and(|it| context.settings.has(&endpoints_in(context, &it, options)));
+        // Without the prefix of the context: behind one proxy, the variable alone names another cluster.
+        let endpoints = |it: &Addresses| Endpoint::all(&it.servers, prefix(options, it, None));
+        return !addresses.is_ok_and(|it| context.settings.has(&endpoints(&it)));
     }
     let Some(name) = &options.variables.overridden_context else {
         return false;
@@ -381,6 +383,10 @@ mod tests {
             ("server=x:1/dev", "x:1/dev - -"),
             ("CONTEXT=test SERVER=x:1", "x:1 of-x - ?"),
             ("context=test SERVER=x:1 TOKEN=b", "t:1 - -"),
+            (
+                "context=prod SERVER=https://p:1 TOKEN=b",
+                "https://p:1/prod of-prod shop",
+            ),
             ("context=test SERVER=t:1 TOKEN=b", "t:1 b -"),
             ("context=test SERVER=x:1 NS=a", "t:1 - - ?"),
             ("context=prod NS=a", "https://p:1/prod of-prod a"),

@@ -69,7 +69,7 @@ pub enum ChangedSide {
     NotCluster,
     OnlyCluster,
     Both,
-    /// The file can be older or newer than what another user has imported from a copy of the folder.
+    /// The file can be older or newer than what was imported from another copy of the folder.
     Unclear,
 }
 

@@ -121,10 +121,11 @@ fn a_pipeline_imports_each_commit_from_a_new_checkout_and_undoes_no_rollback() {
         edit(&node, "orders", content);
         expect(&node, &[(IMPORT, succeeds, part)]);
     };
-    for content in ["first", "second", "exported", "bad"] {
+    for content in ["first", "second", "first", "bad"] {
         import(content, true, "1 updated");
     }
-    expect(&node, &[("config rollback orders", true, "+exported")]);
+    import("exported", false, "another checkout");
+    expect(&node, &[("config rollback orders", true, "+first")]);
     import("bad", true, "1 skipped");
     import("worse", false, "conflict");
     set(&node, "orders", "rotated");
@@ -190,6 +191,8 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
     let node = exported();
     run(&node, "config export all -A", true);
     run(&node, "config export one.zip", true);
+    run(&node, "config export of-a-release -A", true);
+    fs::remove_file(node.data_dir().join("of-a-release/.baseline")).unwrap();
     fs::write(node.data_dir().join("all/public/DEFAULT_GROUP/pay"), "edited").unwrap();
     for (command, part) in [
         (&*format!("context add shop -n shop --server {}", node.http), ""),
@@ -206,6 +209,11 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
         ("config import git -n shop", "create    shop/DEFAULT_GROUP/pay"),
         ("config import all/public", UNCLEAR),
         ("config import one.zip", "2 unchanged"),
+        ("config import of-a-release/public", UNCLEAR),
+        ("config set pay --content own", ""),
+        ("config export both -A", ""),
+        ("config import both/public -n shop --policy overwrite", "1 updated"),
+        ("config import both --policy overwrite", "1 skipped"),
     ] {
         let mut muster = muster();
         muster.args(command.split(' ')).current_dir(node.data_dir());

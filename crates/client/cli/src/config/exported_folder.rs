@@ -7,7 +7,9 @@ use crate::output::note;
 use crate::tokens::Claims;
 use anyhow::{Context, bail, ensure};
 use md5::{Digest, Md5};
-use muster_config_files::{BASELINE_FILE, Baseline, ChangedSide, Fingerprint, Item, LaterImport, METADATA_FILE};
+use muster_config_files::{
+    BASELINE_FILE, Baseline, ChangedSide, Fingerprint, Item, LaterImport, Limits, METADATA_FILE, read_folder,
+};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_sdk::configs::ConfigVersion;
 use muster_sdk::{Client, ConfigFilter, Error};
@@ -20,8 +22,6 @@ const HISTORIES_MAX: usize = 100;
 pub(super) struct ExportedFolder {
     /// The folder with the baseline.
     path: PathBuf,
-    /// The subfolder that is imported. Empty for the whole export.
-    part: PathBuf,
     baseline: Baseline,
     /// An import into another namespace is a copy, about which the baseline says nothing.
     namespaces: BTreeSet<NamespaceId>,
@@ -56,6 +56,30 @@ fn enclosing_export(source: &Path) -> Option<(PathBuf, PathBuf)> {
     Some((export.to_owned(), source.strip_prefix(export).ok()?.to_owned()))
 }
 
+/// Returns the namespace that the subfolder `part` belongs to, if the export has a folder for each namespace.
+fn namespace_of_part(export: &Path, part: &Path) -> Option<NamespaceId> {
+    let first = part.iter().next()?.to_str()?;
+    // A fault in another part of the export must not stop the import of this one.
+    let whole = read_folder(export, Limits::LOCAL).ok()?;
+    if !whole.names_namespaces() {
+        return None;
+    }
+    NamespaceId::parse(first).ok()
+}
+
+fn refuse_move_by_context(exported: &NamespaceId, connection: &Connection) -> anyhow::Result<()> {
+    let Some(context) = connection.context() else {
+        return Ok(());
+    };
+    ensure!(
+        !connection.is_namespace_from_context || *exported == connection.namespace,
+        "nothing is imported: the files are from the namespace {exported}, but the context {context} leads to {}; \
+         choose one with --namespace",
+        connection.namespace
+    );
+    Ok(())
+}
+
 /// Recognizes the cluster of an export at a node that does not tell its id, as during an upgrade.
 async fn has_exported_version(baseline: &Baseline, client: &Client) -> anyhow::Result<bool> {
     for key in baseline.keys().take(HISTORIES_MAX) {
@@ -84,6 +108,10 @@ impl ExportedFolder {
         let Some((path, part)) = enclosing_export(source) else {
             return Ok(None);
         };
+        let of_part = namespace_of_part(&path, &part);
+        if let Some(exported) = &of_part {
+            refuse_move_by_context(exported, connection)?;
+        }
         let baseline = match Baseline::read(&path) {
             Ok(Some(baseline)) => baseline,
             Ok(None) => {
@@ -118,10 +146,13 @@ impl ExportedFolder {
         }
         let claims = connection.token.as_deref().and_then(Claims::of);
         let user = claims.map(|claims| claims.sub).unwrap_or_default();
+        let mut namespaces = baseline.namespaces();
+        if let Some(exported) = of_part {
+            namespaces.retain(|it| *it == exported);
+        }
         Ok(Some(Self {
             path,
-            part,
-            namespaces: baseline.namespaces(),
+            namespaces,
             mark: ImportMark::new(&baseline.folder, &user),
             baseline,
             reverts,
@@ -130,17 +161,10 @@ impl ExportedFolder {
 
     /// For a source whose paths name no namespace: the export of one namespace, or a part of an export.
     pub(super) fn refuse_move_by_context(&self, connection: &Connection) -> anyhow::Result<()> {
-        let of_part = self.namespaces.iter().find(|it| self.part.starts_with(it.as_str()));
-        let (Some(context), Some(exported)) = (connection.context(), of_part.or(self.namespaces.first())) else {
-            return Ok(());
-        };
-        ensure!(
-            !connection.is_namespace_from_context || *exported == connection.namespace,
-            "nothing is imported: the files are from the namespace {exported}, but the context {context} leads to {}; \
-             choose one with --namespace",
-            connection.namespace
-        );
-        Ok(())
+        match self.namespaces.first() {
+            Some(exported) => refuse_move_by_context(exported, connection),
+            None => Ok(()),
+        }
     }
 
     /// Git on Windows converts the line endings of a checkout, which is no edit.
@@ -209,11 +233,9 @@ impl ExportedFolder {
         let side = self
             .baseline
             .changed_side(&key, file, stored.map(fingerprint_of), later);
-        // A reverted commit and an outdated checkout of the same user have the same bytes.
+        // A reverted commit and an outdated checkout have the same bytes, and colleagues can share an account.
         if side == ChangedSide::NotCluster && later.is_some() && self.baseline.is_unedited(&key, file) {
-            note(format!(
-                "the file of {key} is as exported, and undoes an import from another checkout of this folder"
-            ));
+            return Ok(ChangedSide::Unclear);
         }
         Ok(side)
     }

@@ -144,7 +144,7 @@ impl<'a> Plan<'a> {
                 ChangedSide::Both => (ImportEffect::Conflict, "edited"),
                 ChangedSide::Unclear => (
                     ImportEffect::Conflict,
-                    "not what another user has imported from this folder",
+                    "not what another checkout has imported (--revert imports it anyway)",
                 ),
             };
             self.hold_back(
