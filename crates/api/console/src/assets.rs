@@ -18,7 +18,7 @@ pub(crate) const STYLE_PATH: &str = text(&path::<{ STEM.len() + DIGITS + 4 }>(ST
 /// The path of [`SCRIPT`] below the prefix of the server.
 pub(crate) const SCRIPT_PATH: &str = text(&path::<{ STEM.len() + DIGITS + 3 }>(SCRIPT_BYTES, b".js"));
 
-/// The style sheet of all pages.
+/// The style sheet of all pages: one file, without a build or a web font. It names each colour once, as `light-dark(light, dark)`.
 pub(crate) static STYLE: Asset = Asset {
     path: STYLE_PATH,
     content_type: "text/css; charset=utf-8",
