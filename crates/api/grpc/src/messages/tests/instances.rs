@@ -277,11 +277,16 @@ async fn each_kind_of_registration_keeps_the_id_that_the_client_has_chosen() {
         let rig = Rig::start();
         let (one, _asked) = rig.connect(1);
         let too_long = "x".repeat(2_049);
+        let without_id = match name {
+            // An import names no id, and must not erase the stored one.
+            "PersistentInstanceRequest" => "\"库存\" 8",
+            _ => "127.0.0.1#1#DEFAULT#DEFAULT_GROUP@@s",
+        };
         for (sent, listed) in [
             ("stock-worker-7", "stock-worker-7"),
             ("\"库存\" 8", "\"库存\" 8"),
             (too_long.as_str(), "\"库存\" 8"),
-            ("", "127.0.0.1#1#DEFAULT#DEFAULT_GROUP@@s"),
+            ("", without_id),
         ] {
             let instance = json!({"instanceId": sent, "ip": "127.0.0.1", "port": 1});
             let body = json!({"serviceName": "s", "type": act, "instance": instance, "instances": [instance]});
