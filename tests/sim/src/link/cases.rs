@@ -169,6 +169,8 @@ impl Stage {
 
     async fn start_without_history(&self) -> anyhow::Result<()> {
         self.write(ITEMS[3], Side::Nacos, Change::Content).await;
+        // Otherwise the running link reads this change through the missing route, and asks about a removal.
+        self.settle_and_decide().await?;
         for (weather, named) in [
             (Weather::FailingWith("/history"), "the history"),
             (Weather::Lacking("show=all"), "the content"),
