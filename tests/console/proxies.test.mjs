@@ -18,8 +18,8 @@ const { chromium } = createRequire(new URL('.cache/package.json', import.meta.ur
 const TOOLS = fileURLToPath(new URL('../infra/.cache/root/usr', import.meta.url))
 const LIBRARIES = existsSync(`${TOOLS}/lib`) ? readdirSync(`${TOOLS}/lib`).map(name => `${TOOLS}/lib/${name}`) : []
 const HOST = 'registry.acme.test'
-// The proxies call the node from here, and the browser calls them from 127.0.0.1.
-const PROXY = '127.0.0.9'
+// The proxies call the node from here, and the browser calls them from ::1. A node believes only a local proxy that its client is local.
+const PROXY = '127.0.0.1'
 
 let browser, folder
 before(async () => {
@@ -28,7 +28,7 @@ before(async () => {
   const make = `req -x509 -newkey rsa:2048 -nodes -subj /CN=${HOST} -keyout -`
   writeFileSync(join(folder, 'tls.pem'), execFileSync('openssl', make.split(' '), { stdio: 'pipe' }))
   writeFileSync(join(folder, 'secret'), 'secret')
-  const args = ['--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.*', '--no-proxy-server']
+  const args = ['--host-resolver-rules=MAP *.test [::1], MAP * ~NOTFOUND, EXCLUDE 127.0.0.*', '--no-proxy-server']
   browser = await chromium.launch({ executablePath: CHROMIUM, timeout: LONG, args })
 })
 after(async () => {
@@ -44,11 +44,11 @@ const written = (text, port) => {
 }
 const nginx = text => port => {
   const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(name => `${name}_temp_path ${name};`).join(' ')
-  const http = `${folders} access_log off; proxy_bind ${PROXY};\n${text.replace(/listen \d+/, `listen 127.0.0.1:${port + 10}`)}`
+  const http = `${folders} access_log off; proxy_bind ${PROXY};\n${text.replace(/listen \d+/, `listen [::1]:${port + 10}`)}`
   return ['nginx', '-p', folder, '-e', 'stderr', '-c', written(`daemon off; pid pid; events {} http { ${http} }`, port)]
 }
 const haproxy = (text, used) => port => {
-  const bound = text.replace(/bind :(\d+)/g, (_, at) => `bind ${at === used ? `127.0.0.1:${port + 10}` : `${folder}/${at}.socket`}`)
+  const bound = text.replace(/bind :(\d+)/g, (_, at) => `bind ${at === used ? `[::1]:${port + 10}` : `${folder}/${at}.socket`}`)
   return ['haproxy', '-db', '-f', written(`global\n maxconn 100\n${bound.replace('\ndefaults', `\ndefaults\n source ${PROXY}`)}`, port)]
 }
 
@@ -74,7 +74,7 @@ function start(t, [program, ...words], errors = 'ignore') {
 // Returns the status for a form of another host, which the browser sends with all cookies that it may.
 async function sentFrom(t, tab, host, action) {
   const form = `<form method="post" action="${action}"><button>Win</button></form>`
-  const website = createServer((_, answer) => answer.setHeader('Content-Type', 'text/html').end(form)).listen(0, '127.0.0.1')
+  const website = createServer((_, answer) => answer.setHeader('Content-Type', 'text/html').end(form)).listen(0, '::1')
   t.after(() => website.close().closeAllConnections())
   await once(website, 'listening')
   await tab.goto(`http://${host}:${website.address().port}/`)
@@ -83,7 +83,7 @@ async function sentFrom(t, tab, host, action) {
   return answer.status()
 }
 
-for (const [name, { proxy, tls, path = '', source = '127.0.0.1' }] of Object.entries(SETUPS)) {
+for (const [name, { proxy, tls, path = '', source = '::1' }] of Object.entries(SETUPS)) {
   test(`people sign in, edit and see changes, and other sites do not, behind ${name}`, { timeout: 5 * LONG }, async t => {
     const port = await freePort(), root = `${tls ? 'https' : 'http'}://${HOST}:${port + 10}${path}`, ui = `${root}/nacos/ui/`
     const provider = await startProvider('secret', `${ui}sign-in-callback`)
