@@ -1,6 +1,6 @@
 //! The error of all requests.
 
-use crate::error_codes;
+use crate::error_codes::{self, SentCode};
 use muster_admin_model::sentences;
 use muster_model::ErrorKind;
 use std::path::PathBuf;
@@ -85,21 +85,17 @@ pub enum Error {
 }
 
 impl Error {
-    /// Returns the stable code of a refusal, such as `config_changed`. The manual lists the codes.
-    ///
-    /// The library keeps the codes of the latest 1,024 different refusals. For an older refusal, and for a server before version 0.5.0,
-    /// it recognises only the common messages.
-    pub fn code(&self) -> Option<&'static str> {
-        self.kind()?.code()
-    }
-
-    /// Like [`code`](Self::code), for muster's own programs: each version adds variants to the enum.
+    /// The kind of a refusal. Only for muster's own programs: each version adds variants to the enum.
     #[doc(hidden)]
     pub fn kind(&self) -> Option<ErrorKind> {
         let Error::Refused { server, message, .. } = self else {
             return None;
         };
-        error_codes::recall(server, message).or_else(|| sentences::kind_of(message))
+        match error_codes::recall(server, message) {
+            Some(SentCode::Known(kind)) => Some(kind),
+            Some(SentCode::OfLaterVersion) => None,
+            None => sentences::kind_of(message),
+        }
     }
 
     /// Returns whether the request was refused because a login or a permission is missing.

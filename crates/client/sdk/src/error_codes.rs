@@ -10,23 +10,30 @@ use std::sync::{Mutex, PoisonError};
 
 const KEPT_MAX: usize = 1_024;
 
-/// Oldest first. A hash stands for server and message, so that long messages take no room.
-static LATEST: Mutex<VecDeque<(u64, ErrorKind)>> = Mutex::new(VecDeque::new());
+#[derive(Clone, Copy)]
+pub(crate) enum SentCode {
+    Known(ErrorKind),
+    OfLaterVersion,
+}
 
-pub(crate) fn remember(server: &str, message: &str, kind: ErrorKind) {
+/// Oldest first. A hash stands for server and message, so that long messages take no room.
+static LATEST: Mutex<VecDeque<(u64, SentCode)>> = Mutex::new(VecDeque::new());
+
+pub(crate) fn remember(server: &str, message: &str, code: &str) {
+    let code = ErrorKind::from_code(code).map_or(SentCode::OfLaterVersion, SentCode::Known);
     let key = key(server, message);
     let mut latest = LATEST.lock().unwrap_or_else(PoisonError::into_inner);
     latest.retain(|(known, _)| *known != key);
     if latest.len() == KEPT_MAX {
         latest.pop_front();
     }
-    latest.push_back((key, kind));
+    latest.push_back((key, code));
 }
 
-pub(crate) fn recall(server: &str, message: &str) -> Option<ErrorKind> {
+pub(crate) fn recall(server: &str, message: &str) -> Option<SentCode> {
     let key = key(server, message);
     let latest = LATEST.lock().unwrap_or_else(PoisonError::into_inner);
-    latest.iter().find(|(known, _)| *known == key).map(|(_, kind)| *kind)
+    latest.iter().find(|(known, _)| *known == key).map(|(_, code)| *code)
 }
 
 fn key(server: &str, message: &str) -> u64 {

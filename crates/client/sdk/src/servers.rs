@@ -11,7 +11,6 @@ use hyper::http::uri::Authority;
 use hyper::{Method, Request, StatusCode};
 use hyper_util::client::legacy::Client as HyperClient;
 use hyper_util::rt::TokioExecutor;
-use muster_model::ErrorKind;
 use muster_outbound::explain;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
@@ -308,8 +307,8 @@ fn refusal(server: String, status: StatusCode, body: &[u8]) -> Error {
         Some(message) => message.to_owned(),
         None => text.trim().chars().take(500).collect(),
     };
-    if let Some(kind) = json["error_code"].as_str().and_then(ErrorKind::from_code) {
-        crate::error_codes::remember(&server, &message, kind);
+    if let Some(code) = json["error_code"].as_str() {
+        crate::error_codes::remember(&server, &message, code);
     }
     Error::Refused {
         server,
@@ -469,10 +468,15 @@ mod tests {
                 Some("config_changed"),
             ),
             (r#"{"message":"the configuration has changed"}"#, Some("config_changed")),
-            (r#"{"error_code":"of_a_later_version","message":"no"}"#, None),
+            (
+                r#"{"error_code":"of_a_later_version","message":"the configuration has changed again"}"#,
+                None,
+            ),
         ] {
             assert_eq!(
-                refusal("s:2".into(), StatusCode::CONFLICT, body.as_bytes()).code(),
+                refusal("s:2".into(), StatusCode::CONFLICT, body.as_bytes())
+                    .kind()
+                    .and_then(|kind| kind.code()),
                 code,
                 "{body}"
             );
