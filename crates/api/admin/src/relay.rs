@@ -20,7 +20,7 @@ use muster_http::endpoint::{ADMIN_READ, Endpoint};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_model::{AuditAction, MemberId, ServiceKey};
+use muster_model::{AuditAction, ErrorKind, MemberId, ServiceKey};
 use muster_naming::{Context, json_rpc};
 use muster_operations::ask_members::answering;
 use muster_transport::grpc::BODY_BYTES_MAX;
@@ -146,7 +146,11 @@ async fn ask<T: DeserializeOwned>(admin: &Admin, target: MemberParams, query: Qu
     // No status from 500 on: a proxy would take that for a fault of this node.
     answer.map(Json).map_err(|reason| {
         let text = format!("node {local} gets no answer from member {id}: {reason}");
-        Failure::detailed(StatusCode::CONFLICT, Code::ResourceConflict, text)
+        Failure::of_kind(
+            StatusCode::CONFLICT,
+            Code::ResourceConflict,
+            ErrorKind::NoAnswer.with(text),
+        )
     })
 }
 

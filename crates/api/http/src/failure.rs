@@ -72,6 +72,12 @@ impl Failure {
         }
     }
 
+    /// The node has begun to stop, so the sender should go to another one.
+    pub fn stopping() -> Self {
+        let message = ErrorKind::NotReady.with("the node is stopping");
+        Failure::of_kind(StatusCode::SERVICE_UNAVAILABLE, Code::Server, message)
+    }
+
     /// A failure with the general kind of its status.
     pub fn detailed(status: StatusCode, code: Code, text: impl Into<String>) -> Self {
         Failure::of_kind(status, code, general_kind(status).with(text))

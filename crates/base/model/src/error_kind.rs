@@ -58,6 +58,7 @@ kinds! {
         LimitReached "limit_reached" "A limit of the node or the cluster is reached."
         NodeFull "node_full" "The node has no room for more instances or services."
         NotReady "not_ready" "The node does not serve now."
+        NoAnswer "no_answer" "Another member does not answer."
         NoLeader "no_leader" "The cluster has no leader."
         OutcomeUnknown "outcome_unknown" "The change may have been made."
         DiskFull "disk_full" "A member has too little disk space."
@@ -171,6 +172,8 @@ kinds! {
         BackupRestored
         DefaultNamespacesDiffer
         CopyRefused
+        NacosCacheStale
+        BetaLeftAtNacos
         // The status of a node
         Starting
         Stopping
@@ -199,7 +202,6 @@ kinds! {
         StatusOverridden
         LogInDoubt
         WritesNotApplied
-        NoAnswer
     }
 }
 

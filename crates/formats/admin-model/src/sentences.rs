@@ -3,7 +3,7 @@
 //! - servers before version 0.5.0, and Nacos's calls at any server;
 //! - the status of members, sites and the link, whose released formats have only sentences.
 //!
-//! A new error needs no row here.
+//! A new refusal of the admin API needs no row here. A new sentence of a status does.
 
 use muster_model::ErrorKind;
 
@@ -42,6 +42,8 @@ const PARTS: &[(&str, ErrorKind)] = &[
         "Nacos has one content in the default namespace",
         ErrorKind::DefaultNamespacesDiffer,
     ),
+    ("another content than its database has", ErrorKind::NacosCacheStale),
+    ("Nacos still serves a beta release", ErrorKind::BetaLeftAtNacos),
     ("muster refuses", ErrorKind::CopyRefused),
     ("migrate resolve", ErrorKind::Undecided),
     ("unknown user or wrong password", ErrorKind::WrongPassword),

@@ -67,12 +67,6 @@ impl Link {
         self.0.as_deref().ok_or(Error::NoLink)
     }
 
-    /// Whether this cluster is linked with a Nacos, as far as this node knows.
-    pub fn exists(&self) -> bool {
-        let has_record = |roles: &Arc<Roles>| roles.node.parts.persistent.value(record::KEY).is_some();
-        self.0.as_ref().is_some_and(has_record)
-    }
-
     /// Reads Nacos, and returns what a link would do.
     ///
     /// # Errors

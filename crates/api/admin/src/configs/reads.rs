@@ -224,7 +224,7 @@ pub(crate) async fn clients(
     });
     delivery.md5 = Some(version.map(|version| version.md5.clone()).unwrap_or_default());
     (delivery.having, delivery.overrides) = (having as u64, overrides);
-    delivery.has_linked_nacos = admin.link.exists();
+    delivery.has_linked_nacos = admin.naming.is_linked();
     if gray_name.is_none() {
         delivery.sites = admin.sites.readers_of(&key);
     }

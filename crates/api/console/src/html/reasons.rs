@@ -186,6 +186,8 @@ fn chinese(kind: ErrorKind) -> &'static str {
         ErrorKind::DefaultNamespacesDiffer => {
             "Nacos 的默认命名空间与 ID 为 public 的命名空间中内容不同，请在 Nacos 中统一"
         }
+        ErrorKind::NacosCacheStale => "Nacos 下发的内容与其数据库不一致，请在 Nacos 重新发布正确的内容",
+        ErrorKind::BetaLeftAtNacos => "该 Beta 发布已在 muster 结束或变更，但 Nacos 仍在下发，请在 Nacos 停止 Beta",
         ErrorKind::CopyRefused => "muster 不接受该内容",
         // The status of a node
         ErrorKind::Starting => "节点正在启动",
