@@ -49,11 +49,22 @@ impl Entry {
     pub fn is_locked(&self, now_ms: u64) -> bool {
         let text = |attribute| values(&self.found, attribute).first();
         let number = |attribute| text(attribute).and_then(|text| text.parse::<u64>().ok());
-        number(FLAGS).is_some_and(|flags| flags & DISABLED != 0)
-            || number(COMPUTED_FLAGS).is_some_and(|flags| flags & LOCKED_OUT != 0)
-            || number(EXPIRES).is_some_and(|end| end != 0 && end / 10_000 <= now_ms + MS_FROM_1601_TO_1970)
-            || text(LOCKED_SINCE).is_some()
-            || text(IS_LOCKED).is_some_and(|text| text.eq_ignore_ascii_case("true"))
+
+        // Active Directory
+        let is_disabled = number(FLAGS).is_some_and(|flags| flags & DISABLED != 0);
+        let is_locked_out = number(COMPUTED_FLAGS).is_some_and(|flags| flags & LOCKED_OUT != 0);
+        let has_expired = match number(EXPIRES) {
+            // 0 means never.
+            None | Some(0) => false,
+            // In steps of 100 ns.
+            Some(end) => end / 10_000 <= now_ms + MS_FROM_1601_TO_1970,
+        };
+        // OpenLDAP
+        let has_lock_time = text(LOCKED_SINCE).is_some();
+        // 389 Directory Server
+        let has_lock_flag = text(IS_LOCKED).is_some_and(|text| text.eq_ignore_ascii_case("true"));
+
+        is_disabled || is_locked_out || has_expired || has_lock_time || has_lock_flag
     }
 }
 
