@@ -101,7 +101,8 @@ impl TagCondition {
 }
 
 impl SearchRequest {
-    /// Says what a part of a trace contributes. `None` if that is nothing.
+    /// Returns which criteria a part of a trace meets, as one bit for each. Different parts can meet different criteria, so the bits of
+    /// all parts are joined later. `None` if the part meets none, and lacks the root span, which tells when the trace has started.
     pub(crate) fn check(&self, part: &[Arc<Span>]) -> Option<Match> {
         let service = self.service.as_deref();
         let any = |is_wanted: &dyn Fn(&Span) -> bool| {

@@ -76,11 +76,14 @@ impl SavedState {
             }
         }
         for (key, record) in own.key_values.starting_with("") {
+            if key.starts_with(ACCOUNTS) || key.starts_with(PROTECTIONS) {
+                continue;
+            }
             let is_missing = match SavedVersion::read(key, record) {
                 Some(version) => version.is_in(&other.key_values).is_none() && !version.is_gray_in(&other.key_values),
                 None => other.key_values.get(key).is_none(),
             };
-            if is_missing && !key.starts_with(ACCOUNTS) && !key.starts_with(PROTECTIONS) {
+            if is_missing {
                 missing.key_values.insert(key.clone(), record.clone());
             }
         }

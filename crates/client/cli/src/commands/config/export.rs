@@ -186,6 +186,8 @@ impl Export<'_> {
         Ok(baseline.write(self.target)?)
     }
 
+    /// Finds the files whose content nobody could get back after this export. A file may be replaced if it is unedited since an export
+    /// of this cluster, or if the cluster's history has its content.
     async fn losses<'f>(
         &self,
         replaced: &'f [ReplacedFile],
@@ -205,6 +207,7 @@ impl Export<'_> {
             };
             match in_history {
                 InHistory::Found => {}
+                // Without a baseline, an edit looks like a version that the history has dropped.
                 InHistory::MaybeDropped if is_older_export => doubtful.push(file),
                 InHistory::MaybeDropped | InHistory::Absent => lost.push(&*file.name),
             }
