@@ -110,9 +110,6 @@ impl Eureka {
     }
 
     /// `POST apps/{app}`. `now_ms` is the time for registrations without one.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub async fn register(
         &self,
         request: &Request<'_>,
@@ -157,9 +154,6 @@ impl Eureka {
     }
 
     /// `DELETE apps/{app}/{id}`.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub async fn cancel(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let entry = self.own(request).await?;
         self.remove(request, &entry).await?;
@@ -167,9 +161,6 @@ impl Eureka {
     }
 
     /// `PUT apps/{app}/{id}/status`: an operator takes an instance out of service, or puts it back.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub async fn set_status(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let entry = self.any(request).await?;
         let value = status_value(request)?.ok_or_else(no_status)?;
@@ -177,9 +168,6 @@ impl Eureka {
     }
 
     /// `DELETE apps/{app}/{id}/status`: what the client says counts again.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub async fn remove_status(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let entry = self.any(request).await?;
         self.put_status(request, entry, StatusChange::Remove(status_value(request)?))
@@ -207,9 +195,6 @@ impl Eureka {
     }
 
     /// `PUT apps/{app}/{id}/metadata`: adds the pairs of `query`.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub async fn add_metadata(&self, request: &Request<'_>, query: &str) -> Result<Answer, Refusal> {
         let entry = self.any(request).await?;
         let form = Form::parse(query.as_bytes(), b"");
@@ -228,9 +213,6 @@ impl Eureka {
     }
 
     /// `GET apps/{app}/{id}`.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub fn instance(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let entry = self.newest(request);
         let entry = entry.ok_or_else(|| unknown(request, &request.app(), Action::Read))?;
@@ -239,9 +221,6 @@ impl Eureka {
     }
 
     /// `GET instances/{id}`: looks in all applications.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub fn instance_anywhere(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let snapshot = self.readable(request)?;
         let visible = request.naming.visible(request.context);
@@ -255,9 +234,6 @@ impl Eureka {
     }
 
     /// `GET serverinfo/statusoverrides`: the status that an operator has set, by the id of the instance.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub fn overrides(&self, request: &Request<'_>) -> Result<Answer, Refusal> {
         let snapshot = self.readable(request)?;
         let visible = request.naming.visible(request.context);
@@ -268,9 +244,6 @@ impl Eureka {
     }
 
     /// `GET status`: this node and the other members. `node_started` is when this node has started.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub fn status(&self, request: &Request<'_>, node_started: Instant) -> Result<Answer, Refusal> {
         request.check(Action::Read, Resource::Cluster)?;
         let view = request.naming.membership().view();
@@ -279,9 +252,6 @@ impl Eureka {
     }
 
     /// `GET /eureka` and `GET lastn`: a page for people. `node_started` is when this node has started.
-    ///
-    /// # Errors
-    /// [`Refusal`].
     pub fn page(&self, request: &Request<'_>, now_ms: u64, node_started: Instant) -> Result<Answer, Refusal> {
         let snapshot = self.readable(request)?;
         let (naming, context) = (request.naming, request.context);

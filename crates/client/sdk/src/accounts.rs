@@ -70,9 +70,6 @@ impl Client {
     /// folder as `bootstrap_token`.
     ///
     /// To replace the lost password of an administrator, pass the content of the file `recovery-token` instead.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn create_first_admin(
         &self,
         password: Option<&str>,
@@ -88,43 +85,28 @@ impl Client {
     }
 
     /// Creates a user without roles.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn create_user(&self, name: &str, password: &str) -> Result<(), Error> {
         let secrets = [("username", name), ("password", password)];
         self.post_secrets(USER, &secrets).await.map(drop)
     }
 
     /// Sets a new password, which revokes all tokens of the user.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn set_password(&self, user: &str, password: &str) -> Result<(), Error> {
         let secrets = [("username", user), ("newPassword", password)];
         self.send_secrets(Method::PUT, USER, &secrets).await.map(drop)
     }
 
     /// Deletes a user. Does nothing if it does not exist.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn delete_user(&self, name: &str) -> Result<(), Error> {
         self.change(Method::DELETE, USER, &[("username", name)]).await
     }
 
     /// Returns all users.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn users(&self) -> Result<Vec<User>, Error> {
         self.all("/v3/auth/user/list").await
     }
 
     /// Returns all users, and says which ones are people of the LDAP directory.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn user_details(&self) -> Result<Vec<UserDetails>, Error> {
         self.all("/v3/auth/user/list").await
     }
@@ -148,18 +130,12 @@ impl Client {
     }
 
     /// Gives a role to a user.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn add_role(&self, role: &str, user: &str) -> Result<(), Error> {
         self.change(Method::POST, ROLE, &[("role", role), ("username", user)])
             .await
     }
 
     /// Takes a role from a user. Without a user, deletes the role with its permissions.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn remove_role(&self, role: &str, user: Option<&str>) -> Result<(), Error> {
         let user = user.map(|user| ("username", user));
         let parameters: Vec<_> = [("role", role)].into_iter().chain(user).collect();
@@ -167,41 +143,26 @@ impl Client {
     }
 
     /// Returns each role of each user.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn roles(&self) -> Result<Vec<RoleOfUser>, Error> {
         self.all("/v3/auth/role/list").await
     }
 
     /// Adds a permission to a role.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn add_permission(&self, permission: &Permission) -> Result<(), Error> {
         self.change(Method::POST, PERMISSION, &parameters(permission)).await
     }
 
     /// Removes a permission from a role.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn remove_permission(&self, permission: &Permission) -> Result<(), Error> {
         self.change(Method::DELETE, PERMISSION, &parameters(permission)).await
     }
 
     /// Returns the permissions of all roles.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn permissions(&self) -> Result<Vec<Permission>, Error> {
         self.all("/v3/auth/permission/list").await
     }
 
     /// Creates users with password hashes of another system: a JSON list of objects with `username`, `password_hash` and `roles`.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn import_users(&self, users: &serde_json::Value) -> Result<Imported, Error> {
         let path = format!("{ACCESS}/users");
         self.post_secrets(&path, &[("users", &users.to_string())]).await?.json()
@@ -209,9 +170,6 @@ impl Client {
 
     /// Rotates the keys that sign tokens. Existing tokens stay valid until they expire, but refresh tokens for a week at most. If
     /// `ends_others` is true, all tokens are revoked at once, including the token of this client.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn rotate_token_key(&self, ends_others: bool) -> Result<(), Error> {
         let parameters = [("ends_others", if ends_others { "true" } else { "false" })];
         self.change(Method::POST, &format!("{ACCESS}/rotate-key"), &parameters)
@@ -219,9 +177,6 @@ impl Client {
     }
 
     /// Returns the newest events of the server that answers, newest first: changes of accounts and refused requests.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn access_events(&self, count: usize, outcome: Option<&str>) -> Result<Vec<AccessEvent>, Error> {
         let mut parameters = vec![("count", count.to_string())];
         parameters.extend(outcome.map(|outcome| ("outcome", outcome.to_owned())));

@@ -16,17 +16,11 @@ const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(305);
 impl Client {
     /// Returns a snapshot of the replicated state, with users and passwords. If `newest` is true, the snapshot contains every acknowledged
     /// write, and the call needs a leader.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn snapshot(&self, newest: bool) -> Result<Bytes, Error> {
         self.snapshot_with(newest, true).await
     }
 
     /// As [`snapshot`](Self::snapshot), for a caller that will not store it unencrypted. An encrypted cluster notes this in its audit.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn snapshot_not_stored_plain(&self, newest: bool) -> Result<Bytes, Error> {
         self.snapshot_with(newest, false).await
     }
@@ -54,9 +48,6 @@ impl Client {
     ///
     /// A node before version 0.3.0 treats this call as [`restore`](Self::restore) with `overwrite`. So pass a snapshot that contains only
     /// the missing entries.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn restore_missing(&self, snapshot: Bytes) -> Result<Restored, Error> {
         let parameters = ["onlyMissing", "overwrite"].map(|name| (name, true.to_string()));
         self.restore_with(snapshot, &parameters).await
@@ -64,9 +55,6 @@ impl Client {
 
     /// As [`restore`](Self::restore) with `overwrite`. Unless `exceed_history` is true, a server from version 0.4.0 on refuses to
     /// replace more configurations than their history can keep.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn restore_overwriting(&self, snapshot: Bytes, exceed_history: bool) -> Result<Restored, Error> {
         let parameters =
             [("overwrite", true), ("exceedHistory", exceed_history)].map(|(name, it)| (name, it.to_string()));
@@ -93,17 +81,11 @@ impl Client {
     }
 
     /// Lists the restores that run or were interrupted. Servers before version 0.4.0 refuse it with status 404.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn unfinished_restores(&self) -> Result<Vec<UnfinishedRestore>, Error> {
         self.get(UNFINISHED_RESTORES, &[]).await?.json()
     }
 
     /// Forgets the unfinished restores, and returns them. What they have written stays.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn dismiss_restores(&self) -> Result<Vec<UnfinishedRestore>, Error> {
         self.call(Method::DELETE, UNFINISHED_RESTORES, &[], Repeat::Harmless)
             .await?

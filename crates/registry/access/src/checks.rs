@@ -8,9 +8,6 @@ use std::sync::Arc;
 
 impl dyn Rights {
     /// Checks the permission to read.
-    ///
-    /// # Errors
-    /// [`Denied`].
     pub fn check_read(&self, context: &Context, resource: Resource<'_>) -> Result<(), Denied> {
         self.check(context, context.access_for(Action::Read), resource)
     }
@@ -25,9 +22,6 @@ impl dyn Rights {
     }
 
     /// Checks the permission to write.
-    ///
-    /// # Errors
-    /// [`Denied`].
     pub fn check_write(&self, context: &Context, resource: Resource<'_>) -> Result<(), Denied> {
         self.check(context, context.access_for(Action::Write), resource)
     }
@@ -61,9 +55,6 @@ impl dyn Rights {
     }
 
     /// Checks the permission `access`, whatever the endpoint states.
-    ///
-    /// # Errors
-    /// [`Denied`].
     pub fn check(&self, context: &Context, access: Access, resource: Resource<'_>) -> Result<(), Denied> {
         if context.caller.allows(access, resource) {
             return Ok(());

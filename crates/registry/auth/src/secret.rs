@@ -77,9 +77,6 @@ impl UnsafeTokenSecret {
 
 impl TokenSecret {
     /// Parses the value of Nacos's setting `token.secret.key`.
-    ///
-    /// # Errors
-    /// [`TokenSecretError`].
     pub fn parse(text: &str) -> Result<Self, TokenSecretError> {
         let is_published = |text: &[u8]| PUBLISHED.iter().any(|start| text.starts_with(start.as_bytes()));
         if Reading::Base64.of(text).is_none() {

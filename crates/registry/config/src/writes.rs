@@ -169,9 +169,6 @@ impl<'k> Change<'k> {
 
 impl Store {
     /// Creates or replaces the main content of a configuration.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn publish(
         &self,
         context: &Context,
@@ -215,9 +212,6 @@ impl Store {
 
     /// Creates or replaces a gray version. `expect` is about that version. A new one has the details of the main content that
     /// `draft` does not set.
-    ///
-    /// # Errors
-    /// [`Error`].
     pub async fn publish_gray(
         &self,
         context: &Context,

@@ -122,9 +122,6 @@ pub enum WebhookError {
 impl Webhook {
     /// `services` must match a part of `NAMESPACE/GROUP/SERVICE`, and `events` are the names of the wanted events. If there is none,
     /// all are wanted. Requests are signed with `key`. Without `authority`, those of this machine are trusted.
-    ///
-    /// # Errors
-    /// [`WebhookError`].
     pub fn new(
         url: &str,
         key: Option<&[u8]>,
