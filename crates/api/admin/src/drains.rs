@@ -299,7 +299,7 @@ async fn judge(admin: &Admin, caller: &Caller, services: Services, terms: &Terms
     let waiting = wait(&admin.operations, &*admin.sites, &drains, terms.overrides, give_up);
     let mut verdict = tokio::select! {
         verdict = Box::pin(waiting) => verdict?,
-        () = admin.server.stopping.begun() => return Err(unavailable("the node is stopping: send the request to another one")),
+        () = admin.server.stopping.begun() => return Err(Failure::stopping("the node is stopping: send the request to another one")),
     };
     verdict.caller_cache = terms.caller_cache.map(|cache| cache.as_secs());
     // The caller may have lost a permission while it has waited.

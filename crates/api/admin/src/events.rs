@@ -80,7 +80,7 @@ async fn follow(
     let query = query(&admin.naming, &caller, &form, &scope, &filter)?;
     let refused = |text: &str| Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text);
     if admin.server.stopping.has_begun() {
-        return Err(Failure::stopping());
+        return Err(Failure::stopping("the node is stopping"));
     }
     let permit = admin.event_streams.take(caller.source, 1).map_err(|_| {
         HTTP_REFUSED.with_label_values(&["event_streams"]).inc();

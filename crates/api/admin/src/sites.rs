@@ -128,7 +128,7 @@ async fn feed(
         .map_err(|_| refused("too many requests of sites are open"))?;
     tokio::select! {
         answer = admin.sites.feed(&caller, &request) => answer.map(Reply::rendered_json).map_err(failure),
-        () = admin.server.stopping.begun() => Err(Failure::stopping()),
+        () = admin.server.stopping.begun() => Err(Failure::stopping("the node is stopping")),
     }
 }
 

@@ -73,8 +73,8 @@ impl Failure {
     }
 
     /// The node has begun to stop, so the sender should go to another one.
-    pub fn stopping() -> Self {
-        let message = ErrorKind::NotReady.with("the node is stopping");
+    pub fn stopping(text: &str) -> Self {
+        let message = ErrorKind::NotReady.with(text);
         Failure::of_kind(StatusCode::SERVICE_UNAVAILABLE, Code::Server, message)
     }
 
