@@ -110,8 +110,8 @@ impl Reply {
     }
 
     /// Text of any length that clients have stored. Its type is always `text/plain`, so that no browser runs it.
-    pub fn plain(text: String) -> Self {
-        Self::new(StatusCode::OK, TEXT, Bytes::from(text))
+    pub fn plain(text: impl Into<Bytes>) -> Self {
+        Self::new(StatusCode::OK, TEXT, text.into())
     }
 
     pub fn json(value: &impl Serialize) -> Self {
@@ -209,6 +209,8 @@ impl Reply {
         let mut response = Response::new(body);
         *response.status_mut() = self.status;
         let headers = response.headers_mut();
+        // Also for the type and the security policy. Growing the map would place each header again.
+        headers.reserve(self.headers.len() + 2);
         if let Some(content_type) = self.content_type {
             headers.insert(header::CONTENT_TYPE, content_type);
         }

@@ -1,6 +1,6 @@
-//! A cache of the configurations whose listeners were told of a change.
+//! A cache of the configurations that clients ask for.
 //!
-//! The listeners all ask for the content at the same time, and share one decoded copy and one encoded response.
+//! After a change, the listeners all ask for the content at the same time, and share one decoded copy and one encoded response.
 
 use crate::current::Current;
 use muster_model::ConfigKey;
@@ -14,7 +14,7 @@ pub(crate) const BYTES_MAX: usize = 8 << 20;
 /// What a key or a version is counted as, apart from its content.
 const OVERHEAD_BYTES: usize = 1_024;
 
-/// The configurations that have changed last, among those with listeners.
+/// The configurations that clients have read last, or are about to read.
 #[derive(Default)]
 pub(crate) struct Cache(Mutex<Entries>);
 
@@ -27,17 +27,11 @@ struct Entries {
 }
 
 impl Cache {
-    /// Returns the versions that `table` has of a configuration.
-    pub(crate) fn read(&self, table: &Arc<KeyValues>, key: &ConfigKey) -> Current {
-        let is_kept = match self.0.lock().by_key.get(key) {
-            Some((read_from, current)) if read_from.as_ptr() == Arc::as_ptr(table) => return current.clone(),
-            kept => kept.is_some(),
-        };
-        if is_kept {
-            self.keep(table, key)
-        } else {
-            Current::read(table, key)
-        }
+    /// Returns the versions that `table` has of a configuration, if they are kept.
+    pub(crate) fn get(&self, table: &Arc<KeyValues>, key: &ConfigKey) -> Option<Current> {
+        let kept = self.0.lock();
+        let (read_from, current) = kept.by_key.get(key)?;
+        (read_from.as_ptr() == Arc::as_ptr(table)).then(|| current.clone())
     }
 
     /// Reads a configuration, and keeps it for the next readers. Forgets all others if there is no room.

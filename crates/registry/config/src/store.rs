@@ -267,11 +267,15 @@ impl Store {
     /// [`Error::Denied`].
     pub fn current(&self, context: &Context, key: &ConfigKey) -> Result<Current, Error> {
         self.check_read(context, resource(key))?;
-        Ok(self.read_current(key))
+        let (cache, table) = (&self.inner.cache, self.persistent().table());
+        Ok(cache.get(&table, key).unwrap_or_else(|| cache.keep(&table, key)))
     }
 
+    /// Does not fill the cache, so that an import does not displace what clients read.
     pub(crate) fn read_current(&self, key: &ConfigKey) -> Current {
-        self.inner.cache.read(&self.persistent().table(), key)
+        let table = self.persistent().table();
+        let kept = self.inner.cache.get(&table, key);
+        kept.unwrap_or_else(|| Current::read(&table, key))
     }
 
     /// Whether lists for this caller show a configuration.

@@ -19,14 +19,20 @@ use serde_json::json;
 
 const MISSING: &str = "config data not exist";
 
-/// Returns the version that the client of a request gets. A request with a `tag` does not fall back to the main content.
-fn version_of_client(call: &Call<'_>, version: Version) -> Result<Entry, Failure> {
-    let found = call
-        .api
-        .configs
-        .query_as(&call.context, &version.key(call)?, &client(call))?;
+const CONTENT_MD5: HeaderName = HeaderName::from_static("content-md5");
+const CONFIG_TYPE: HeaderName = HeaderName::from_static("config-type");
+const DATA_KEY: HeaderName = HeaderName::from_static("encrypted-data-key");
+const IS_BETA: HeaderName = HeaderName::from_static("isbeta");
+const TAG: HeaderName = HeaderName::from_static("vipserver-tag");
+const TAG_OF_V3: HeaderName = HeaderName::from_static("tag");
+
+/// Answers with the version that the client of a request gets. A request with a `tag` does not fall back to the main content.
+fn version_of_client(call: &Call<'_>, version: Version, render: fn(&Entry) -> Reply) -> Result<Reply, Failure> {
+    let current = call.api.configs.current(&call.context, &version.key(call)?)?;
+    let found = current.served_to(|| client(call)).map(|served| &served.entry);
     let found = found.filter(|entry| entry.gray.is_some() || given(&call.form, "tag").is_none());
-    found.ok_or_else(|| not_found(MISSING))
+    let entry = found.ok_or_else(|| not_found(MISSING))?;
+    Ok(described(render(entry), entry))
 }
 
 fn main_content(call: &Call<'_>, version: Version) -> Result<(ConfigKey, Entry), Failure> {
@@ -46,33 +52,28 @@ fn tag(entry: &Entry) -> Option<&str> {
 /// Adds the headers that describe a version.
 fn described(reply: Reply, entry: &Entry) -> Reply {
     let headers = [
-        ("content-md5", Some(&*entry.md5)),
-        ("config-type", Some(&*entry.format)),
-        (
-            "encrypted-data-key",
-            Some(&*entry.data_key).filter(|key| !key.is_empty()),
-        ),
-        ("isbeta", entry.is_beta().then_some("true")),
-        ("vipserver-tag", tag(entry)),
-        // Its name in 3.x.
-        ("tag", tag(entry)),
+        (CONTENT_MD5, Some(&*entry.md5)),
+        (CONFIG_TYPE, Some(&*entry.format)),
+        (DATA_KEY, Some(&*entry.data_key).filter(|key| !key.is_empty())),
+        (IS_BETA, entry.is_beta().then_some("true")),
+        (TAG, tag(entry)),
+        (TAG_OF_V3, tag(entry)),
     ];
-    let sent = headers
-        .into_iter()
-        .filter_map(|(name, value)| Some((HeaderName::from_static(name), HeaderValue::from_str(value?).ok()?)));
-    sent.fold(reply.not_cached(), |reply, (name, value)| {
-        reply.with_header(name, value)
-    })
+    let mut reply = reply.not_cached();
+    for (name, value) in headers {
+        if let Some(Ok(value)) = value.map(HeaderValue::from_str) {
+            reply = reply.with_header(name, value);
+        }
+    }
+    reply
 }
 
 pub(super) fn v1_get(call: &Call<'_>) -> Result<Reply, Failure> {
-    let entry = version_of_client(call, V1)?;
-    Ok(described(Reply::plain(entry.content.as_str().to_owned()), &entry))
+    version_of_client(call, V1, |entry| Reply::plain(entry.content.clone().into_bytes()))
 }
 
 pub(super) fn v2_get(call: &Call<'_>) -> Result<Reply, Failure> {
-    let entry = version_of_client(call, V2)?;
-    Ok(described(result::success(&entry.content.as_str()), &entry))
+    version_of_client(call, V2, |entry| result::success(&entry.content.as_str()))
 }
 
 #[derive(Serialize, JsonSchema)]

@@ -73,5 +73,5 @@ fn server_list(call: &Call<'_>) -> Result<Reply, Failure> {
         .members
         .iter()
         .map(|seen| seen.member.client_address.clone() + "\n");
-    Ok(Reply::plain(lines.collect()))
+    Ok(Reply::plain(lines.collect::<String>()))
 }
