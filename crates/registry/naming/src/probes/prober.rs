@@ -275,7 +275,8 @@ fn count_change<T, E: std::fmt::Display>(
     match written {
         Ok(_) => {
             metrics::FLIPS.with_label_values(&["ok"]).inc();
-            tracing::info!(%service, %instance, healthy, "health of an instance changed by its probes");
+            // The events and the metric report each change. In the log, they would hide all other lines.
+            tracing::debug!(%service, %instance, healthy, "health of an instance changed by its probes");
         }
         Err(error) => {
             metrics::FLIPS.with_label_values(&["failed"]).inc();
