@@ -11,6 +11,7 @@
 //! cargo xtask bench load configs                          the memory for 100 MB of configurations
 //! cargo xtask bench load fetch --nodes 3                  what Eureka clients fetch, with 100,000 instances
 //! cargo xtask bench load memory                           a million ephemeral instances come and go
+//! cargo xtask bench load soak                             what grows in an hour of churn on little data
 //! cargo xtask bench load restart                          the start of a node that has a million persistent ones
 //! cargo xtask bench load import                           new persistent instances, at the highest rate and at a steady one
 //! cargo xtask bench load logins                           10,000 services log in at once
@@ -46,6 +47,7 @@ mod restart;
 mod run;
 mod scale;
 mod servers;
+mod soak;
 mod sockets;
 mod spans;
 mod sweep;
@@ -73,6 +75,8 @@ enum What {
     All(all::All),
     /// Simulate a large fleet at three nodes, of which one is killed and started again
     Fleet(fleet::Fleet),
+    /// Churn little data at three nodes for an hour, and report what grows
+    Soak(soak::Soak),
     /// Measure what many busy gRPC clients cost one node
     Busy(fleet::busy::Busy),
     /// Measure what a million instances cost a cluster, whose leader is killed and started again
@@ -242,6 +246,7 @@ async fn main() -> Result<()> {
     match Command::parse().what {
         What::All(all) => all.run(),
         What::Fleet(fleet) => fleet.run().await,
+        What::Soak(soak) => soak.run().await,
         What::Busy(busy) => busy.run().await,
         What::Scale(scale) => scale.run().await,
         What::Java(java) => java.run().await,

@@ -1,0 +1,195 @@
+//! The operations of the soak. Each write goes to one node, and is read back from another.
+
+use anyhow::{Result, ensure};
+use muster_testkit::{Cluster, Random, Spec, eventually, login};
+use std::collections::VecDeque;
+use std::net::Ipv4Addr;
+use std::time::Duration;
+use tokio::net::TcpSocket;
+
+const CONFIGS: usize = 300;
+const INSTANCES: usize = 100;
+const CONTENT_BYTES: usize = 200;
+/// Longer than an instance stays, so that none expires during a restart.
+const LEASE_MS: u32 = 600_000;
+const VISIBLE_WITHIN: Duration = Duration::from_secs(30);
+const PATH: &str = "/nacos/v1/cs/configs";
+
+struct Config {
+    id: String,
+    content: String,
+}
+
+pub(super) struct Churn {
+    random: Random,
+    operations: u64,
+    /// What the cluster has acknowledged, oldest first.
+    configs: VecDeque<Config>,
+    instances: VecDeque<Spec>,
+    /// Bound without listening, so health checks are refused and reach nobody else.
+    closed_port: TcpSocket,
+}
+
+/// The nodes of one operation.
+#[derive(Clone, Copy)]
+struct Nodes<'a> {
+    cluster: &'a Cluster,
+    writer: u64,
+    reader: u64,
+}
+
+impl Churn {
+    pub(super) fn new() -> Result<Self> {
+        let closed_port = TcpSocket::new_v4()?;
+        closed_port.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+        Ok(Self {
+            random: Random::new(1),
+            operations: 0,
+            configs: VecDeque::new(),
+            instances: VecDeque::new(),
+            closed_port,
+        })
+    }
+
+    pub(super) fn operations(&self) -> u64 {
+        self.operations
+    }
+
+    pub(super) async fn step(&mut self, cluster: &Cluster) -> Result<()> {
+        self.operations += 1;
+        let writer = 1 + self.random.below(3);
+        let nodes = Nodes {
+            cluster,
+            writer,
+            reader: 1 + writer % 3,
+        };
+        match self.random.below(100) {
+            0 => self.log_in(nodes).await,
+            1..11 => self.change_configs(nodes).await,
+            11..31 => self.change_instances(nodes).await,
+            _ => self.read(nodes).await,
+        }
+    }
+
+    /// Compares all nodes with what was acknowledged.
+    pub(super) async fn check_all(&self, cluster: &Cluster) -> Result<()> {
+        for node in cluster.ids() {
+            for config in &self.configs {
+                check_config(cluster, node, &config.id, Some(&config.content)).await?;
+            }
+            for instance in &self.instances {
+                check_instances(cluster, node, &instance.service, &[instance.address()]).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// With a new user, because a node remembers a password that it has checked, and then computes no hash.
+    async fn log_in(&self, Nodes { cluster, writer, .. }: Nodes<'_>) -> Result<()> {
+        const USERS: &str = "/nacos/v3/auth/user";
+        let (http, address) = (cluster.http(), cluster.address(writer));
+        let name = format!("user{}", self.operations);
+        let account = [("username", &*name), ("password", "a chosen password")];
+        http.post(&address, USERS, &account).await?.ok()?;
+        let log_in = || login::log_in(http, &address, &name, account[1].1);
+        eventually(VISIBLE_WITHIN, "the new user", log_in).await?;
+        http.delete(&address, USERS, &account[..1]).await?.ok()?;
+        Ok(())
+    }
+
+    /// Adds a configuration with a new name. If there are enough, it edits or removes the oldest.
+    async fn change_configs(
+        &mut self,
+        Nodes {
+            cluster,
+            writer,
+            reader,
+        }: Nodes<'_>,
+    ) -> Result<()> {
+        let (http, address) = (cluster.http(), cluster.address(writer));
+        let id = match oldest_if_full(&mut self.configs, CONFIGS) {
+            None => format!("config{}", self.operations),
+            Some(edited) if self.random.percent(80) => edited.id,
+            Some(removed) => {
+                http.delete(&address, PATH, &key(&removed.id)).await?.ok()?;
+                return check_config(cluster, reader, &removed.id, None).await;
+            }
+        };
+        let content = format!("{:0CONTENT_BYTES$}", self.operations);
+        let form = [&key(&id)[..], &[("content", &*content)]].concat();
+        http.post_form(&address, PATH, &form).await?.ok()?;
+        check_config(cluster, reader, &id, Some(&content)).await?;
+        self.configs.push_back(Config { id, content });
+        Ok(())
+    }
+
+    /// Registers an instance of a new service. If there are enough, it deregisters the oldest.
+    async fn change_instances(
+        &mut self,
+        Nodes {
+            cluster,
+            writer,
+            reader,
+        }: Nodes<'_>,
+    ) -> Result<()> {
+        if let Some(oldest) = oldest_if_full(&mut self.instances, INSTANCES) {
+            cluster.v1(writer).deregister(&oldest).await?.ok()?;
+            return check_instances(cluster, reader, &oldest.service, &[]).await;
+        }
+        let service = format!("service{}", self.operations);
+        let port = self.closed_port.local_addr()?.port();
+        let instance = if self.random.coin() {
+            Spec::persistent(&service, "127.0.0.1", port)
+        } else {
+            Spec::ephemeral(&service, "127.0.0.1", port).with_lease_ms(5_000, LEASE_MS, LEASE_MS)
+        };
+        cluster.v1(writer).register(&instance).await?.ok()?;
+        check_instances(cluster, reader, &service, &[instance.address()]).await?;
+        self.instances.push_back(instance);
+        Ok(())
+    }
+
+    async fn read(&mut self, Nodes { cluster, reader, .. }: Nodes<'_>) -> Result<()> {
+        if let Some(config) = self.configs.get(self.random.index(CONFIGS)) {
+            check_config(cluster, reader, &config.id, Some(&config.content)).await?;
+        }
+        if let Some(instance) = self.instances.get(self.random.index(INSTANCES)) {
+            check_instances(cluster, reader, &instance.service, &[instance.address()]).await?;
+        }
+        Ok(())
+    }
+}
+
+fn oldest_if_full<T>(items: &mut VecDeque<T>, count_max: usize) -> Option<T> {
+    if items.len() < count_max {
+        None
+    } else {
+        items.pop_front()
+    }
+}
+
+fn key(id: &str) -> [(&str, &str); 2] {
+    [("group", "soak"), ("dataId", id)]
+}
+
+async fn check_config(cluster: &Cluster, node: u64, id: &str, expected: Option<&str>) -> Result<()> {
+    let check = || async {
+        let answer = cluster.http().get(&cluster.address(node), PATH, &key(id)).await?;
+        let content = match answer.status {
+            404 => None,
+            _ => Some(answer.ok()?.body),
+        };
+        ensure!(content.as_deref() == expected, "node {node} has {content:?} for {id}");
+        Ok(())
+    };
+    eventually(VISIBLE_WITHIN, "an acknowledged configuration", check).await
+}
+
+async fn check_instances(cluster: &Cluster, node: u64, service: &str, expected: &[String]) -> Result<()> {
+    let check = || async {
+        let listed = cluster.v1(node).list(service).await?.all;
+        ensure!(listed.iter().eq(expected), "node {node} lists {listed:?} for {service}");
+        Ok(())
+    };
+    eventually(VISIBLE_WITHIN, "an acknowledged registration", check).await
+}
