@@ -66,22 +66,37 @@ pub fn plot(path: &Path, title: &str, curves: &[Curve]) -> Result<()> {
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub fn bars(path: &Path, title: &str, bars: &[(String, f64)]) -> Result<()> {
+pub fn bars(path: &Path, title: &str, unit: &str, bars: &[(String, f64)]) -> Result<()> {
     const WIDTH: u32 = 640;
-    const ROW: u32 = 40;
-    let most = bars.iter().map(|bar| bar.1).fold(f64::MIN_POSITIVE, f64::max);
-    let area = SVGBackend::new(path, (WIDTH, ROW * (bars.len() as u32 + 1))).into_drawing_area();
+    const ROW: u32 = 38;
+    const TITLE_AND_AXIS: u32 = 110;
+    let most = bars.iter().map(|bar| bar.1).fold(1.0, f64::max);
+    let area = SVGBackend::new(path, (WIDTH, TITLE_AND_AXIS + ROW * bars.len() as u32)).into_drawing_area();
     area.fill(&WHITE)?;
-    area.draw(&Text::new(title, (10, 8), ("sans-serif", 20)))?;
-    for ((label, value), top) in bars.iter().zip((ROW as i32..).step_by(ROW as usize)) {
-        let right = 11 + (value / most * f64::from(WIDTH - 20)) as i32;
+    let mut chart = ChartBuilder::on(&area)
+        .caption(title, ("sans-serif", 20))
+        .margin(18)
+        .x_label_area_size(44)
+        .build_cartesian_2d(0.0..most * 1.05, 0.0..bars.len() as f64)?;
+    chart
+        .configure_mesh()
+        .disable_mesh()
+        .x_desc(unit)
+        .x_label_style(("sans-serif", 15))
+        .x_label_formatter(&|value| format!("{value:.0}"))
+        .draw()?;
+    for (row, (label, value)) in bars.iter().rev().enumerate() {
+        let bottom = row as f64;
         let color = if label.contains("muster") {
             RGBColor(37, 99, 235)
         } else {
             RGBColor(150, 150, 150)
         };
-        area.draw(&Text::new(label.as_str(), (10, top), ("sans-serif", 16)))?;
-        area.draw(&Rectangle::new([(10, top + 16), (right, top + 30)], color.filled()))?;
+        chart.draw_series([Text::new(label.clone(), (0.0, bottom + 0.95), ("sans-serif", 16))])?;
+        chart.draw_series([Rectangle::new(
+            [(0.0, bottom + 0.55), (*value, bottom + 0.2)],
+            color.filled(),
+        )])?;
     }
     area.present()?;
     Ok(())

@@ -18,8 +18,7 @@ struct Part {
     /// The heading of the labels.
     label: &'static str,
     columns: &'static [Column],
-    /// The column that is drawn.
-    plot: Option<usize>,
+    plot: Option<page::Plot>,
 }
 
 /// The arguments of git that print the last commit which has changed the server.
@@ -59,7 +58,7 @@ const PARTS: &[Part] = &[
             ("share of the constant's rate", "/of_constant"),
             ("CPU µs per call", "/outcome/server_cpu_us_per_call"),
         ],
-        plot: Some(1),
+        plot: Some((1, "Throughput of one node (higher is better)")),
     },
     Part {
         name: "pushes",
@@ -106,7 +105,7 @@ const PARTS: &[Part] = &[
             ("small service, p99 ms", "/small_p99_ms"),
             ("client's CPU s", "/cpu_s"),
         ],
-        plot: Some(2),
+        plot: Some((2, "Traffic to one subscriber (lower is better)")),
     },
     Part {
         name: "persistent",
@@ -119,7 +118,7 @@ const PARTS: &[Part] = &[
         ],
         label: "nodes",
         columns: PERSISTENT_WRITES,
-        plot: Some(1),
+        plot: Some((1, "Persistent writes at three nodes (higher is better)")),
     },
     Part {
         name: "persistent-one-node",
@@ -143,7 +142,7 @@ const PARTS: &[Part] = &[
             ("socket writes alone, ms", "/floor_ms"),
             ("until they have the content, p99 ms", "/content_p99_ms"),
         ],
-        plot: Some(1),
+        plot: Some((1, "Configuration writes at 1 or 3 nodes (higher is better)")),
     },
     Part {
         name: "config-memory",

@@ -9,12 +9,15 @@ const PAGE: &str = "docs/performance.md";
 /// A heading, and the JSON pointer to the figure in each row.
 pub(crate) type Column = (&'static str, &'static str);
 
-/// `label` is the heading of the labels of the rows, or empty if they have none. `plot` is the column that is drawn.
+/// The number of the column that is drawn, and a title that says what is better.
+pub(crate) type Plot = (usize, &'static str);
+
+/// `label` is the heading of the labels of the rows, or empty if they have none.
 pub(crate) fn write(
     name: &str,
     label: &'static str,
     columns: &[Column],
-    plot: Option<usize>,
+    plot: Option<Plot>,
     result: &Value,
 ) -> Result<()> {
     let labels = (!label.is_empty()).then_some((label, "/label"));
@@ -36,15 +39,14 @@ pub(crate) fn write(
     for skipped in result["skipped"].as_array().into_iter().flatten() {
         text += &format!("{} was not installed.\n", cell(skipped));
     }
-    if let Some(drawn) = plot {
+    if let Some((drawn, title)) = plot {
         let ((head, pointer), file) = (columns[drawn], format!("plots/{name}.svg"));
         let named = &all[..=drawn + usize::from(labels.is_some())];
         let bar = |row: &Value| Some((cells(row, named).join(" · "), row.pointer(pointer)?.as_f64()?));
         let bars: Vec<_> = rows.iter().filter_map(bar).collect();
-        let title: Vec<_> = named.iter().map(|(head, _)| *head).collect();
         std::fs::create_dir_all("docs/plots")?;
-        muster_benches::plot::bars(&Path::new("docs").join(&file), &title.join(" · "), &bars)?;
-        text += &format!("\n![{head}]({file})\n");
+        muster_benches::plot::bars(&Path::new("docs").join(&file), title, head, &bars)?;
+        text += &format!("\n![{title}]({file})\n");
     }
     let page = std::fs::read_to_string(PAGE).context(PAGE)?;
     let begin = format!("<!-- {name} -->\n");
