@@ -34,6 +34,11 @@ impl Cache {
         (read_from.as_ptr() == Arc::as_ptr(table)).then(|| current.clone())
     }
 
+    #[cfg(test)]
+    pub(crate) fn contains(&self, key: &ConfigKey) -> bool {
+        self.0.lock().by_key.contains_key(key)
+    }
+
     /// Reads a configuration, and keeps it for the next readers. Forgets all others if there is no room.
     pub(crate) fn keep(&self, table: &Arc<KeyValues>, key: &ConfigKey) -> Current {
         let current = Current::read(table, key);

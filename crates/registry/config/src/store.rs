@@ -206,6 +206,11 @@ impl Store {
         self.inner.barriers.begun()
     }
 
+    #[cfg(test)]
+    pub(crate) fn is_cached(&self, key: &ConfigKey) -> bool {
+        self.inner.cache.contains(key)
+    }
+
     pub(crate) fn persistent(&self) -> &Persistent {
         &self.inner.persistent
     }

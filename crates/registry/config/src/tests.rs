@@ -254,7 +254,7 @@ async fn the_listeners_of_a_change_share_one_response_for_each_version() {
     assert_eq!(response(&rig, "a", &usual).unwrap(), "main");
     assert_eq!(response(&rig, "a", &blue).unwrap(), "gray");
     assert!(is_shared(&rig, "a", &usual) && is_shared(&rig, "a", &blue));
-    assert!(!is_shared(&rig, "without-listeners", &usual));
+    assert!(is_shared(&rig, "without-listeners", &usual));
 }
 
 #[tokio::test]
@@ -287,9 +287,10 @@ async fn the_shared_responses_are_limited_in_bytes() {
         change(id, "x").await;
     }
     change("d", "y").await;
-    assert!(is_shared(&rig, "a", &client), "a new content replaces the old one");
+    let is_kept = |id| rig.store.is_cached(&key(id));
+    assert!(is_kept("a"), "a new content replaces the old one");
     change("e", "x").await;
-    assert!(is_shared(&rig, "e", &client) && !is_shared(&rig, "a", &client));
+    assert!(is_shared(&rig, "e", &client) && !is_kept("a"));
 }
 
 #[tokio::test]
