@@ -1,10 +1,10 @@
 //! The operations of the soak. Each write goes to one node, and is read back from another.
 
 use anyhow::{Result, ensure};
-use muster_testkit::{Cluster, Random, Spec, eventually, login};
+use muster_testkit::{Cluster, Random, Spec, login};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::net::TcpSocket;
 
 const CONFIGS: usize = 300;
@@ -91,8 +91,7 @@ impl Churn {
         let name = format!("user{}", self.operations);
         let account = [("username", &*name), ("password", "a chosen password")];
         http.post(&address, USERS, &account).await?.ok()?;
-        let log_in = || login::log_in(http, &address, &name, account[1].1);
-        eventually(VISIBLE_WITHIN, "the new user", log_in).await?;
+        login::log_in(http, &address, &name, account[1].1).await?;
         http.delete(&address, USERS, &account[..1]).await?.ok()?;
         Ok(())
     }
@@ -182,7 +181,7 @@ async fn check_config(cluster: &Cluster, node: u64, id: &str, expected: Option<&
         ensure!(content.as_deref() == expected, "node {node} has {content:?} for {id}");
         Ok(())
     };
-    eventually(VISIBLE_WITHIN, "an acknowledged configuration", check).await
+    until_ok(check).await
 }
 
 async fn check_instances(cluster: &Cluster, node: u64, service: &str, expected: &[String]) -> Result<()> {
@@ -191,5 +190,17 @@ async fn check_instances(cluster: &Cluster, node: u64, service: &str, expected: 
         ensure!(listed.iter().eq(expected), "node {node} lists {listed:?} for {service}");
         Ok(())
     };
-    eventually(VISIBLE_WITHIN, "an acknowledged registration", check).await
+    until_ok(check).await
+}
+
+/// Another node has a write after milliseconds. The pause of the testkit's `eventually` would lower the rate of operations.
+async fn until_ok<T, F: Future<Output = Result<T>>>(attempt: impl Fn() -> F) -> Result<T> {
+    let begun = Instant::now();
+    loop {
+        let outcome = attempt().await;
+        if outcome.is_ok() || begun.elapsed() > VISIBLE_WITHIN {
+            return outcome;
+        }
+        tokio::time::sleep(Duration::from_millis(2)).await;
+    }
 }
