@@ -140,4 +140,27 @@ mod tests {
             assert_eq!(kind_of(part), Some(*kind), "{part}");
         }
     }
+
+    fn source_text(path: &std::path::Path) -> String {
+        if ["sentences.rs", "tests", "tests.rs"]
+            .iter()
+            .any(|name| path.ends_with(name))
+        {
+            return String::new();
+        }
+        match std::fs::read_dir(path) {
+            Ok(entries) => entries.map(|entry| source_text(&entry.unwrap().path())).collect(),
+            Err(_) if path.extension().is_some_and(|it| it == "rs") => std::fs::read_to_string(path).unwrap(),
+            Err(_) => String::new(),
+        }
+    }
+
+    /// A status that is reworded would silently lose its translation, and its meaning for `doctor`.
+    #[test]
+    fn the_product_still_has_each_part() {
+        let source = source_text(concat!(env!("CARGO_MANIFEST_DIR"), "/../..").as_ref());
+        for (part, _) in PARTS {
+            assert!(source.contains(part), "{part}");
+        }
+    }
 }
