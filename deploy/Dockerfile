@@ -2,13 +2,13 @@
 #
 # Docker needs its plugin buildx for this. `cargo xtask dist` builds the image, too.
 FROM rust:1.95-slim-bookworm AS build
-# The memory allocator (jemalloc) is built with make. The image already has a C compiler.
-RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends make && rm -rf /var/lib/apt/lists/*
+# The memory allocator (jemalloc) is built with make. The image already has a C compiler. Python runs notices.py.
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends make python3 && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target,sharing=locked \
-    deploy/build.sh /out
+    deploy/build.sh /out && deploy/notices.py /out
 
 # `docker build --target debug --output .` writes the symbols of the program.
 FROM scratch AS debug
@@ -24,6 +24,7 @@ RUN apt-get update -qq \
     && useradd --uid 8848 --gid 8848 --home-dir /var/lib/muster --no-create-home --shell /usr/sbin/nologin muster \
     && install --directory --owner muster --group muster --mode 700 /var/lib/muster
 COPY LICENSE /usr/share/doc/muster/copyright
+COPY --from=build /out/THIRD-PARTY-NOTICES.txt /usr/share/doc/muster/
 COPY --from=build /out/muster /usr/local/bin/muster
 # Kubernetes can only check that this is not root if it is a number.
 USER 8848:8848

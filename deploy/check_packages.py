@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """check_packages.py PROGRAM: packs a program with package.sh, installs each package as a user does, and starts what was installed.
+Each package must contain the licence notices of the dependencies.
 
 The Debian package and the image need root and a new Debian in target/tools/debian, which `.ci/run --full packages` creates. What cannot be
 checked on this machine is skipped, and the output says why.
@@ -15,6 +16,7 @@ from pathlib import Path
 # Otherwise the import writes to this folder.
 sys.dont_write_bytecode = True
 from check import FOLDER, run
+from notices import NOTICES
 
 TARGET = FOLDER.parent / "target"
 DEBIAN = TARGET / "tools/debian"
@@ -32,6 +34,15 @@ systemctl reload muster
 systemctl stop muster
 [ "$(systemctl show --property=Result --value muster)" = success ]
 """
+# Words from each kind of notice.
+NOTICE_SAMPLES = {
+    "a crate": "Tokio Contributors",
+    "a crate without a licence file": "\nopenraft ",
+    "the C code of ring": "fiat-crypto",
+    "the C code of jemalloc": "Jason Evans",
+    "the console's editor": "@codemirror/view",
+    "the standard library": "Rust Standard Library",
+}
 
 
 def why_not(*tools):
@@ -49,15 +60,24 @@ def starts(program, version):
         sys.exit(f"{program} is {told!r}, not {version!r}")
 
 
+def has_notices(pattern):
+    """Fails unless the installed file that matches the pattern has the notices."""
+    text = "".join(file.read_text(encoding="utf-8") for file in Path().glob(pattern))
+    if missing := [kind for kind, words in NOTICE_SAMPLES.items() if words not in text]:
+        sys.exit(f"{pattern} lacks the licence notices of {', '.join(missing)}")
+
+
 def check_archive(packages, version):
     run("tar", "--extract", "--file", next(packages.glob("*.tar.gz")))
     starts(next(Path().glob("muster-*/muster")).resolve(), version)
+    has_notices(f"muster-*/{NOTICES}")
 
 
 def check_wheel(packages, version):
     run(sys.executable, "-m", "venv", "python")
     run("python/bin/pip", "install", "--quiet", "--no-index", next(packages.glob("*.whl")))
     starts("python/bin/muster", version)
+    has_notices(f"python/lib/*/site-packages/muster_server-*/licenses/{NOTICES}")
 
 
 def check_npm(packages, version):
@@ -66,10 +86,15 @@ def check_npm(packages, version):
     Path("npm").mkdir()
     run("npm", "install", "--prefix", "npm", "--offline", "--no-audit", "--no-fund", next(packages.glob("*.tgz")))
     starts("npm/node_modules/.bin/muster", version)
+    has_notices(f"npm/node_modules/muster-server/{NOTICES}")
 
 
 def check_deb(packages, version):
     """Boots a new Debian with systemd, in which the unit of the package starts, reloads and stops."""
+    if not shutil.which("dpkg-deb"):
+        return "dpkg-deb is not installed"
+    run("dpkg-deb", "--extract", next(packages.glob("*.deb")), "deb")
+    has_notices("deb/usr/share/doc/muster/copyright")
     if reason := why_not("systemd-nspawn"):
         return reason
     run("cp", "--archive", DEBIAN, "debian")
@@ -107,11 +132,13 @@ def build_image(program, folder):
     (context / "out").mkdir(parents=True)
     shutil.copy(FOLDER.parent / "LICENSE", context)
     shutil.copy(program, context / "out/muster")
+    run(FOLDER / "notices.py", context / "out")
     run("tar", "--create", "--file", context / "debian.tar", "--directory", DEBIAN, "--exclude", "./dev/*", ".")
     # The first RUN tells whether buildah works on this machine, and apt in its containers. The last one runs as the user of the image,
     # with its settings.
     base = f"FROM scratch\nADD debian.tar /\nENV PATH={PATH}\nRUN apt-get update -qq && echo buildah runs $((1 + 1)) commands\n"
-    (context / "Dockerfile").write_text(f"{base}{stage}RUN muster server --print-config > /dev/null\n")
+    check = f"RUN muster server --print-config > /dev/null && grep -q '{NOTICE_SAMPLES['a crate']}' /usr/share/doc/muster/{NOTICES}\n"
+    (context / "Dockerfile").write_text(f"{base}{stage}{check}")
     buildah = ["buildah", "--root", folder / "images", "--runroot", folder / "containers", "--storage-driver", "vfs"]
     options = ["--isolation", "chroot", "--format", "docker", "--build-context", f"build={context}", "--build-arg", "VERSION=0"]
     command = [*buildah, "build", *options, "--tag", "muster", "--file", context / "Dockerfile", context]

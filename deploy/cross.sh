@@ -32,6 +32,7 @@ for system in "$@"; do
   fi
   cargo build --profile "$profile" --locked --package muster-server --features dist --target "$target"
   mkdir "$work/$name"
+  deploy/notices.py "$work/$name"
   "$tools-strip" -o "$work/$name/$program" "target/$target/$(echo "$profile" | sed 's/^dev$/debug/')/$program"
   cp -r --no-preserve=mode LICENSE README.md README.zh-CN.md CHANGELOG.md docs "$work/$name"
   if [ "$system" = windows ]; then

@@ -1,8 +1,7 @@
 #!/bin/sh
 # deploy/package.sh [PROGRAM] [FOLDER]: packs the program that deploy/build.sh has written, and writes to FOLDER: a .tar.gz, a package
-# for npm, a .deb if dpkg-deb is installed, a Python wheel if python3 is installed, the container image if docker or podman runs, and the
-# checksums of all files there. `cargo xtask dist` calls both scripts. With another PROGRAM, there is no image, because deploy/Dockerfile
-# builds its own program.
+# for npm, a Python wheel, a .deb if dpkg-deb is installed, the container image if docker or podman runs, and the checksums of all files
+# there. `cargo xtask dist` calls both scripts. With another PROGRAM, there is no image, because deploy/Dockerfile builds its own program.
 set -eu
 umask 022
 cd "$(dirname "$0")/.."
@@ -21,6 +20,8 @@ bill=$folder/muster.cdx.json
 
 files=$work/$name
 mkdir -p "$files/completions"
+deploy/notices.py "$files"
+notices=$files/THIRD-PARTY-NOTICES.txt
 "$program" completion bash > "$files/completions/muster.bash"
 "$program" completion fish > "$files/completions/muster.fish"
 "$program" completion zsh > "$files/completions/_muster"
@@ -40,6 +41,8 @@ if command -v dpkg-deb > /dev/null; then
   install -D -m 644 -t "$root/usr/share/man/man1" "$files"/man/*
   gzip -9n "$root"/usr/share/man/man1/*
   install -D -m 644 LICENSE "$root/usr/share/doc/muster/copyright"
+  # Minimal systems install no other file of this folder.
+  { echo; cat "$notices"; } >> "$root/usr/share/doc/muster/copyright"
   cp -r "$files"/README*.md "$files/CHANGELOG.md" "$files/docs" "$root/usr/share/doc/muster"
   install -D -m 644 deploy/systemd/muster.toml "$root/etc/muster/muster.toml"
   install -D -m 644 deploy/systemd/muster.service "$root/usr/lib/systemd/system/muster.service"
@@ -69,7 +72,7 @@ esac
 libc=${glibc:+' "libc": ["glibc"],'}
 npm=$work/package
 install -D -m 755 "$program" "$npm/bin/muster"
-install -m 644 LICENSE "$npm"
+install -m 644 LICENSE "$notices" "$npm"
 if [ -f "$bill" ]; then install -m 644 "$bill" "$npm"; fi
 cat > "$npm/package.json" << END
 {
@@ -84,11 +87,7 @@ cat > "$npm/package.json" << END
 END
 tar --create --gzip --file "$folder/muster-server-$version-linux-$cpu.tgz" --owner 0 --group 0 --sort name --directory "$work" package
 
-if command -v python3 > /dev/null; then
-  python3 deploy/wheel.py "$program" "$version" "$glibc" "$folder"
-else
-  echo "no Python wheel, because python3 is not installed"
-fi
+python3 deploy/wheel.py "$program" "$version" "$glibc" "$folder" "$notices"
 
 engine=
 for candidate in docker podman; do

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""wheel.py PROGRAM VERSION GLIBC FOLDER: packs the program as a Python wheel, so that `pip install` puts `muster` on the path.
+"""wheel.py PROGRAM VERSION GLIBC FOLDER NOTICES: packs the program as a Python wheel, so that `pip install` puts `muster` on the path.
 
 GLIBC is the newest version of glibc that the program needs, such as 2.34. It is empty for a static program. If FOLDER contains the list
-of the crates in the program, muster.cdx.json, the wheel contains it, too.
+of the crates in the program, muster.cdx.json, the wheel contains it, too. NOTICES is the file that notices.py has written.
 """
 
 import base64
@@ -27,7 +27,7 @@ Root-Is-Purelib: false
 
 
 def main():
-    program, version, glibc, folder = sys.argv[1:]
+    program, version, glibc, folder, notices = sys.argv[1:]
     folder = Path(folder)
     machine = platform.machine()
     # A static program runs with every libc.
@@ -40,6 +40,7 @@ def main():
         f"{info}/METADATA": METADATA.format(version=version).encode(),
         f"{info}/WHEEL": "".join([WHEEL, *(f"Tag: py3-none-{one}\n" for one in platforms)]).encode(),
         f"{info}/licenses/LICENSE": Path("LICENSE").read_bytes(),
+        f"{info}/licenses/{Path(notices).name}": Path(notices).read_bytes(),
     }
     bill = folder / "muster.cdx.json"
     if bill.exists():
