@@ -1,4 +1,4 @@
-//! Writes docs/commands.md from the help texts.
+//! Writes docs/command-reference.md from the help texts.
 
 use clap::{Arg, Command};
 use std::collections::BTreeSet;

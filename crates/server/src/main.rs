@@ -77,10 +77,10 @@ enum Top {
         /// The folder for the pages
         folder: PathBuf,
     },
-    /// Print the page docs/config.md
+    /// Print the page docs/settings.md
     #[command(hide = true)]
     ConfigPage,
-    /// Print the page docs/commands.md
+    /// Print the page docs/command-reference.md
     #[command(hide = true)]
     CommandsPage,
 }

@@ -74,7 +74,7 @@ backupClaim: ""
 # the first administrator.
 access: enforced
 
-# More settings, as environment variables. docs/config.md describes them. Write "off" in quotes, because YAML reads off as false. For
+# More settings, as environment variables. docs/settings.md describes them. Write "off" in quotes, because YAML reads off as false. For
 # example:
 #   MUSTER_NAMING__METADATA_CHARS_MAX: 4096
 # The Service and the NetworkPolicy get the ports of MUSTER_DNS__LISTEN, MUSTER_EUREKA__LISTEN and MUSTER_COLLECTOR__GRPC_LISTEN.

@@ -313,7 +313,7 @@ fn form(service: &str, operation: &Operation) -> (Method, Vec<(&'static str, Str
     (method, parameters)
 }
 
-/// Classifies an answer as documented in `compat.md`. An answer that is not documented as a refusal is unknown.
+/// Classifies an answer as documented in `differences.md`. An answer that is not documented as a refusal is unknown.
 fn outcome_of(reply: Reply) -> Outcome {
     match reply {
         Reply::Status(200, _) => Outcome::Done,

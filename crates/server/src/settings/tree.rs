@@ -391,7 +391,7 @@ section! {
 }
 
 section! {
-    /// The collector of traces. Clients send the spans of Zipkin, OpenTelemetry and SkyWalking to the main port. See [collector](collector.md).
+    /// The collector of traces. Clients send the spans of Zipkin, OpenTelemetry and SkyWalking to the main port. See [collector](traces-of-services.md).
     CollectorSettings {
         /// Whether this node stores traces.
         enabled: bool = false,
@@ -444,7 +444,7 @@ section! {
 }
 
 section! {
-    /// Distributed tracing. Without the address of a collector it is off. See [tracing](tracing.md).
+    /// Distributed tracing. Without the address of a collector it is off. See [tracing](traces-of-muster.md).
     TracingSettings {
         /// The address of a collector that takes Zipkin's format, version 2, such as `http://zipkin.example:9411`.
         zipkin: Option<String> = None,

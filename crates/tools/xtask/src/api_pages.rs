@@ -10,7 +10,7 @@ const NACOS_INTRODUCTION: &str = "\
 # Nacos's HTTP API
 
 Paths start with the configured prefix (`/nacos`). **Bold** parameters are required, and `name=value` shows a default.
-`/nacos/openapi.json` also has limits, examples, answers and errors. See also the [differences from Nacos](compat.md) and the
+`/nacos/openapi.json` also has limits, examples, answers and errors. See also the [differences from Nacos](differences.md) and the
 [admin API](admin-api.md).
 
 The [permissions](access-control.md#permissions) `naming:read` and `naming:write` are `r` and `w` for the service or configuration.

@@ -22,8 +22,11 @@ pub(crate) fn run(check: bool) -> anyhow::Result<()> {
     let pages = [
         ("docs/http-api.md", api_pages::nacos(&document)),
         ("docs/admin-api.md", api_pages::admin(&document)),
-        ("docs/config.md", output(Command::new(&program).arg("config-page"))?),
-        ("docs/commands.md", output(Command::new(&program).arg("commands-page"))?),
+        ("docs/settings.md", output(Command::new(&program).arg("config-page"))?),
+        (
+            "docs/command-reference.md",
+            output(Command::new(&program).arg("commands-page"))?,
+        ),
         ("docs/metrics.md", metrics_page::page()?),
     ];
     write(&pages, check, "cargo xtask docs")?;
