@@ -94,26 +94,13 @@ impl<'a> Inserter<'a> {
         self.open(section, key)?;
 
         let present_depth = depth(&self.target.entries[section].name);
-        let ancestry = source.ancestry(entry).map(|it| &source.entries[it]);
-        let mut lacking: Vec<_> = ancestry.filter(|it| depth(&it.name) > present_depth).collect();
-        lacking.reverse();
-        let mut headings: Vec<_> = lacking.iter().map(|it| &*it.id).collect();
-        headings.pop();
+        let headings = self.lacking_headings(entry, present_depth);
+        let ids: Vec<_> = headings.iter().map(|it| &*it.id).collect();
+        let (gap, written_headings) = self.place_below(section, &ids);
+        self.last_insertions.insert(section, (gap, ids));
 
-        // YAML allows each heading once, so the keys of a new section stay together.
-        let (gap, written_headings) = match self.last_insertions.get(&section) {
-            Some((gap, earlier)) if !earlier.is_empty() && earlier.first() == headings.first() => (
-                *gap,
-                earlier
-                    .iter()
-                    .zip(&headings)
-                    .take_while(|(one, other)| one == other)
-                    .count(),
-            ),
-            _ => (self.gap_in(section), 0),
-        };
-        self.last_insertions.insert(section, (gap, headings));
-        for (level, new) in lacking.into_iter().enumerate().skip(written_headings) {
+        let outermost_first = headings.into_iter().chain([&source.entries[entry]]);
+        for (level, new) in outermost_first.enumerate().skip(written_headings) {
             let column = gap.column + level * self.indent;
             self.reserve(new, column)?;
             let lines = " ".repeat(column) + &self.spelling(new, present_depth) + &after_key(source, new, column);
@@ -121,6 +108,32 @@ impl<'a> Inserter<'a> {
             self.done.splices.push(Splice::Insert { gap, comment, lines });
         }
         Ok(())
+    }
+
+    /// Returns the sections around an entry of the source that are deeper than the target's, the outermost first.
+    fn lacking_headings(&self, entry: EntryId, present_depth: usize) -> Vec<&'a Entry> {
+        let source = self.source;
+        let innermost_first = source.ancestry(entry).skip(1).map(|it| &source.entries[it]);
+        let mut headings: Vec<_> = innermost_first.filter(|it| depth(&it.name) > present_depth).collect();
+        headings.reverse();
+        headings
+    }
+
+    /// Returns where a key with these new headings goes, and how many of them the previous key has written there.
+    ///
+    /// YAML allows each heading once. Keys come in the order of the source, so those of one new section follow each other.
+    fn place_below(&self, section: EntryId, headings: &[&str]) -> (Gap, usize) {
+        if let Some((gap, written)) = self.last_insertions.get(&section) {
+            let shared = written
+                .iter()
+                .zip(headings)
+                .take_while(|(one, other)| one == other)
+                .count();
+            if shared > 0 {
+                return (*gap, shared);
+            }
+        }
+        (self.gap_in(section), 0)
     }
 
     /// Bounds the new text before it is built: a deep indentation of the target is repeated in each new line.
