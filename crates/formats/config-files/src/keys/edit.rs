@@ -17,6 +17,20 @@ pub(super) struct Edit<'a> {
     pub(super) removed: Vec<&'a Key>,
 }
 
+/// The changes of an edit, by what they do to the text.
+struct Steps<'a> {
+    replaced: Vec<Replaced<'a>>,
+    added: Vec<&'a Key>,
+    removed: Vec<&'a Key>,
+}
+
+/// A key of the target that gets a new value in its place.
+struct Replaced<'a> {
+    present: &'a Key,
+    old: &'a Entry,
+    new: &'a Entry,
+}
+
 impl Edit<'_> {
     /// Returns the new content of the target.
     pub(super) fn result(&self) -> Result<String, KeyError> {
@@ -31,7 +45,7 @@ impl Edit<'_> {
             self.verify(&result)?;
             Ok([&target.mark, text].concat())
         };
-        let text = apply(&target.lines, self.splices()?);
+        let text = apply(&target.lines, self.splices()?).ok_or_else(|| unreadable.clone())?;
         let Some(unterminated) = text.strip_suffix(target.lines.line_break()) else {
             return checked(&text);
         };
@@ -43,23 +57,65 @@ impl Edit<'_> {
         checked(preferred).or_else(|_: KeyError| checked(other))
     }
 
+    /// No two splices overlap: each entry of the target is replaced, removed or kept, and new lines go between entries.
     fn splices(&self) -> Result<Vec<Splice>, KeyError> {
         let Self { source, target, .. } = self;
-        let mut splices = Vec::new();
-        let mut added = Vec::new();
-        let mut removed = self.removed.clone();
-        let mut indentation = 0;
+        let Steps {
+            replaced,
+            added,
+            removed,
+        } = self.steps();
+        let mut splices = self.replacements(&replaced)?;
+        for key in &removed {
+            self.check_removable(key)?;
+        }
+        let mut vanishing = vanishing_entries(target, &removed);
+        let insertions = insert(source, target, &added, &vanishing)?;
+        // A section that loses all its entries keeps its heading if it gets new ones.
+        for refilled in insertions.sections.iter().flat_map(|section| target.ancestry(*section)) {
+            vanishing.remove(&refilled);
+        }
+        splices.extend(insertions.splices);
+        let vanishing = vanishing.into_iter().map(|entry| &target.entries[entry]);
+        splices.extend(vanishing.map(|entry| removal(target, entry)));
+        Ok(splices)
+    }
+
+    fn steps(&self) -> Steps<'_> {
+        let mut steps = Steps {
+            replaced: Vec::new(),
+            added: Vec::new(),
+            removed: self.removed.clone(),
+        };
         for &key in &self.copied {
-            let Some(present) = target.key(&key.path) else {
-                added.push(key);
+            let Some(present) = self.target.key(&key.path) else {
+                steps.added.push(key);
                 continue;
             };
-            let (Some(new), Some(old)) = (source.whole_entry(key), target.whole_entry(present)) else {
+            if let (Some(new), Some(old)) = (self.source.whole_entry(key), self.target.whole_entry(present)) {
+                steps.replaced.push(Replaced { present, old, new });
+            } else {
                 // A list with a line for each item is replaced as a whole.
-                removed.push(present);
-                added.push(key);
-                continue;
-            };
+                steps.removed.push(present);
+                steps.added.push(key);
+            }
+        }
+        steps
+    }
+
+    fn check_removable(&self, key: &Key) -> Result<(), KeyError> {
+        for entry in key.entries.iter().map(|it| &self.target.entries[*it]) {
+            self.target.check_unlocked(entry, key)?;
+        }
+        Ok(())
+    }
+
+    fn replacements(&self, replaced: &[Replaced<'_>]) -> Result<Vec<Splice>, KeyError> {
+        let Self { source, target, .. } = self;
+        let mut splices = Vec::new();
+        // A deep indentation of the target is repeated in each new line.
+        let mut indentation = 0;
+        for Replaced { present, old, new } in replaced {
             target.check_unlocked(old, present)?;
             indentation += after_key(source, new, 0).lines().count() * target.lines.column(old.key.start);
             if indentation > CONTENT_BYTES_MAX {
@@ -67,17 +123,6 @@ impl Edit<'_> {
             }
             splices.push(self.replacement(new, old));
         }
-        let mut vanishing = vanishing_entries(target, &removed)?;
-        let insertions = insert(source, target, &added, &vanishing)?;
-        for refilled in insertions.sections.iter().flat_map(|section| target.ancestry(*section)) {
-            vanishing.remove(&refilled);
-        }
-        splices.extend(insertions.splices);
-        splices.extend(
-            vanishing
-                .into_iter()
-                .map(|entry| removal(target, &target.entries[entry])),
-        );
         Ok(splices)
     }
 
@@ -141,7 +186,7 @@ fn new_value(entry: &Entry, value: &str) -> Splice {
 }
 
 /// Returns the entries of the keys, and the sections that have no others. Spring would read a bare heading as a key.
-fn vanishing_entries(target: &Listing, keys: &[&Key]) -> Result<HashSet<EntryId>, KeyError> {
+fn vanishing_entries(target: &Listing, keys: &[&Key]) -> HashSet<EntryId> {
     let mut children = vec![0_usize; target.entries.len()];
     for parent in target.entries.iter().filter_map(|entry| entry.parent) {
         children[parent] += 1;
@@ -149,7 +194,6 @@ fn vanishing_entries(target: &Listing, keys: &[&Key]) -> Result<HashSet<EntryId>
     let mut vanishing = HashSet::new();
     for key in keys {
         for &entry in &key.entries {
-            target.check_unlocked(&target.entries[entry], key)?;
             vanishing.insert(entry);
             for section in target.ancestry(entry).skip(1) {
                 children[section] -= 1;
@@ -160,7 +204,7 @@ fn vanishing_entries(target: &Listing, keys: &[&Key]) -> Result<HashSet<EntryId>
             }
         }
     }
-    Ok(vanishing)
+    vanishing
 }
 
 /// The comment above an entry stays, because it can also describe the next entries.
@@ -184,7 +228,8 @@ pub(super) fn with_values(original: &Listing, typed: &[(&Key, &str)]) -> Result<
         original.check_unlocked(entry, key)?;
         splices.push(new_value(entry, value));
     }
-    let text = original.mark.clone() + &apply(&original.lines, splices);
+    let text = apply(&original.lines, splices).ok_or_else(|| refusal(typed[0].0))?;
+    let text = original.mark.clone() + &text;
     let result = Listing::read(original.format, &text, original.lines.side).map_err(|error| {
         // The original is valid, so the mistake comes from a typed value at or above its line.
         let line_of = |key: &Key| original.lines.number(original.entries[key.entries[0]].key.start);

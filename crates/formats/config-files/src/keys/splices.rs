@@ -31,20 +31,27 @@ impl Splice {
     }
 }
 
-pub(super) fn apply(original: &Lines, mut splices: Vec<Splice>) -> String {
+/// Returns `None` if a splice begins inside a span that another one replaces.
+pub(super) fn apply(original: &Lines, mut splices: Vec<Splice>) -> Option<String> {
+    // The sort is stable, so the lines for one gap keep their order.
     splices.sort_by_key(Splice::order);
     let line_break = original.line_break();
     let mut result = String::new();
-    let mut copied = 0;
+    // The original is dealt with up to `copied`. Its part from `replaced` on is unchanged.
+    let (mut replaced, mut copied) = (0, 0);
     for splice in splices {
-        let start = splice.order().0.max(copied);
-        result.push_str(&original.text[copied..start]);
         match splice {
+            Splice::Replace { span, .. } if span.start < copied => return None,
+            Splice::Insert { gap, .. } if gap.offset < replaced => return None,
             Splice::Replace { span, text } => {
+                result.push_str(&original.text[copied..span.start]);
                 result.push_str(&text.replace('\n', line_break));
-                copied = span.end.max(start);
+                (replaced, copied) = (span.end, span.end);
             }
-            Splice::Insert { comment, lines, .. } => {
+            Splice::Insert { gap, comment, lines } => {
+                // An earlier key for this gap can have gone below a comment. This one follows it.
+                let start = gap.offset.max(copied);
+                result.push_str(&original.text[copied..start]);
                 // If the comment stands here already, the key goes below it.
                 let (present, new) = match same_lines(&original.text[start..], &comment) {
                     Some(present) => (present, lines),
@@ -59,7 +66,7 @@ pub(super) fn apply(original: &Lines, mut splices: Vec<Splice>) -> String {
             }
         }
     }
-    result + &original.text[copied..]
+    Some(result + &original.text[copied..])
 }
 
 /// Returns the start of `text` if it has the lines of `comment`, whatever their indentation.
