@@ -5,7 +5,7 @@
 
 use super::error::{KeyError, KeyProblem, Side};
 use super::lines::Lines;
-use super::names::{canonical, first_index};
+use super::names::first_index;
 use super::outline::{Content, Entry, EntryId, Lock, Outline};
 use super::{properties, yaml};
 use crate::syntax::yaml_tree::Tree;
@@ -129,47 +129,34 @@ impl Listing {
     }
 
     fn group_entries(&mut self) {
-        // Without an item 0, `pages[404]` belongs to a map.
-        let indexed = self.entries.iter().filter_map(|entry| first_index(&entry.id));
-        let lists: HashSet<_> = indexed
-            .filter(|(_, index)| matches!(*index, "0" | ""))
-            .map(|(list, _)| list)
-            .collect();
+        let lists = list_ids(&self.entries);
         for (index, entry) in self.entries.iter().enumerate() {
-            let mut path = self.path_of(entry);
+            let path = self.path_of(entry);
             let Content::Values(values) = &entry.content else {
                 self.sections.entry(path).or_default().push(index);
                 continue;
             };
-            let name = match first_index(&entry.name) {
-                Some((list, _)) if lists.contains(&*canonical(list)) => list,
-                _ => &entry.name,
-            };
-            let item = path.id.split_off(canonical(name).len());
-            let place = *self.places.entry(path.clone()).or_insert(self.keys.len());
-            if place == self.keys.len() {
+            let (name, id) = key_of(entry, &lists);
+            let place = *self.places.entry(path.with_id(id)).or_insert_with_key(|path| {
                 self.keys.push(Key {
-                    path,
+                    path: path.clone(),
                     name: name.to_owned(),
                     entries: Vec::new(),
                     values: BTreeMap::new(),
                 });
-            }
+                self.keys.len() - 1
+            });
             let key = &mut self.keys[place];
             // A later document replaces a list as a whole.
-            if key
-                .entries
-                .last()
-                .is_some_and(|last| self.entries[*last].document != entry.document)
-            {
+            let previous_document = key.entries.last().map(|last| self.entries[*last].document);
+            if previous_document != Some(entry.document) {
                 key.values.clear();
             }
             key.entries.push(index);
-            key.values.extend(
-                values
-                    .iter()
-                    .map(|(suffix, value)| (format!("{item}{suffix}"), value.clone())),
-            );
+            let item = &entry.id[id.len()..];
+            for (suffix, value) in values {
+                key.values.insert(format!("{item}{suffix}"), value.clone());
+            }
         }
     }
 
@@ -258,6 +245,21 @@ impl Listing {
             Some(Lock::Inline) => KeyProblem::Inline { key: key.label() },
         };
         Err(self.lines.error(entry.key.start, problem))
+    }
+}
+
+/// Returns the lists that are written as `hosts[0]`. Without an item 0, `pages[404]` belongs to a map.
+fn list_ids(entries: &[Entry]) -> HashSet<&str> {
+    let indexed = entries.iter().filter_map(|entry| first_index(&entry.id));
+    let first_items = indexed.filter(|(_, index)| matches!(*index, "0" | ""));
+    first_items.map(|(list, _)| list).collect()
+}
+
+/// Returns the name and the id of the key that an entry belongs to: those of its list, or else its own.
+fn key_of<'a>(entry: &'a Entry, lists: &HashSet<&str>) -> (&'a str, &'a str) {
+    match (first_index(&entry.name), first_index(&entry.id)) {
+        (Some((name, _)), Some((id, _))) if lists.contains(id) => (name, id),
+        _ => (&entry.name, &entry.id),
     }
 }
 
