@@ -217,13 +217,16 @@ impl Masker {
                 whole
             }
             Extent::Block { comment } => {
-                self.open_block(indent, assignment, comment);
+                let block = self.open_block(indent, assignment.name);
+                let Some(comment) = comment else {
+                    return 0..0;
+                };
                 // A comment in place of the value can be an earlier secret.
-                if comment.is_some() && !self.in_prose {
-                    whole
-                } else {
-                    0..0
+                if self.in_prose || !describes_feature(block, assignment, comment) {
+                    return whole;
                 }
+                self.in_prose = true;
+                0..0
             }
             Extent::Rest if value.ends_with('\\') => {
                 self.open = Some(Open::NextLine);
@@ -236,17 +239,20 @@ impl Masker {
         }
     }
 
-    /// Begins a block, and decides whether the comment behind its name is prose, as in `sa-token: # how users log in`.
-    fn open_block(&mut self, indent: usize, assignment: &Assignment<'_>, comment: Option<&str>) {
+    fn open_block(&mut self, indent: usize, name: &str) -> Block {
         // Inside a list of secrets, every name stands for a secret.
         let may_be_feature = self.blocks.last().is_none_or(|outer| outer.is_feature);
-        let is_feature = may_be_feature && is_feature(assignment.name);
-        self.blocks.push(Block { indent, is_feature });
-
-        let is_sentence = comment.is_some_and(|it| it.contains(' ') || !it.is_ascii());
-        let describes_feature = is_sentence && is_feature && assignment.separator == ":";
-        self.in_prose = describes_feature && !self.in_prose;
+        let is_feature = may_be_feature && is_feature(name);
+        let block = Block { indent, is_feature };
+        self.blocks.push(block);
+        block
     }
+}
+
+/// Whether the comment behind the name of a block is prose, as in `sa-token: # how users log in`.
+fn describes_feature(block: Block, assignment: &Assignment<'_>, comment: &str) -> bool {
+    let is_sentence = comment.contains(' ') || !comment.is_ascii();
+    is_sentence && block.is_feature && assignment.separator == ":"
 }
 
 /// Finds the secret in `password hunter2`: properties can have a space in place of `=`.

@@ -93,21 +93,35 @@ pub(super) fn opens_block(value: &str) -> bool {
 
 /// Returns the length of a parameter's value in an address. It can contain the separator, so only a following `name=` ends it.
 fn parameter_length(value: &str, separator: char) -> usize {
-    let mut in_braces = value.starts_with('{');
-    let end = value.char_indices().find(|&(at, character)| {
-        in_braces &= character != '}';
-        let rest = &value[at + character.len_utf8()..];
-        let next = || rest.strip_prefix("amp;").unwrap_or(rest).trim_start_matches(' ');
-        match character {
-            _ if in_braces => false,
-            '"' => rest.is_empty() || rest.starts_with([',', ' ', '}', '/', '>']),
-            '&' | ';' if character == separator || rest.starts_with("amp;") => {
-                rest.is_empty() || next().trim_start_matches(is_in_name).starts_with('=')
-            }
-            _ => false,
-        }
-    });
-    end.map_or(value.len(), |(at, _)| at)
+    // SQL Server quotes a value with braces.
+    let quoted = match value.starts_with('{') {
+        true => value.find('}').unwrap_or(value.len()),
+        false => 0,
+    };
+    let mut candidates = value[quoted..]
+        .match_indices(['"', '&', ';'])
+        .map(|(at, _)| quoted + at);
+    candidates
+        .find(|at| ends_parameter(&value[*at..], separator))
+        .unwrap_or(value.len())
+}
+
+/// Whether the text begins with the quote that closes an address, or with the separator before its end or its next parameter.
+fn ends_parameter(text: &str, separator: char) -> bool {
+    if let Some(rest) = text.strip_prefix('"') {
+        return rest.is_empty() || rest.starts_with([',', ' ', '}', '/', '>']);
+    }
+    let is_parameter = |next: &str| {
+        next.trim_start_matches(' ')
+            .trim_start_matches(is_in_name)
+            .starts_with('=')
+    };
+    // XML writes `&` as `&amp;`.
+    if let Some(next) = text[1..].strip_prefix("amp;") {
+        return is_parameter(next);
+    }
+    text.strip_prefix(separator)
+        .is_some_and(|next| next.is_empty() || is_parameter(next))
 }
 
 /// Returns the length of the text between the quotes that `value` starts with.
