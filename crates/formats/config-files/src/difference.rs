@@ -1,6 +1,6 @@
 //! The lines in which two contents differ.
 
-use crate::secrets::mask;
+use crate::secrets::{RARE_BREAKS, mask};
 use similar::{DiffOp, DiffTag, TextDiff};
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -77,7 +77,7 @@ pub fn diff(old: &str, new: &str, secrets: Secrets) -> Diff {
             change: line.change,
             old: line.old,
             new: line.new,
-            text: line.text.to_owned(),
+            text: with_visible_breaks(line.text),
         });
     });
     found
@@ -114,7 +114,7 @@ impl UnifiedHunk {
             Change::Removed => "-",
             Change::Added => "+",
         };
-        self.lines.extend([sign, line.text, "\n"]);
+        self.lines.extend([sign, &with_visible_breaks(line.text), "\n"]);
     }
 
     fn write(self, text: &mut String) {
@@ -146,7 +146,7 @@ fn compare(old: &str, new: &str, secrets: Secrets, search: Search, mut visit: im
         [(old, &shown[0]), (new, &shown[1])].map(|(content, shown)| (1..).zip(lines(content).zip(lines(shown))));
     // The unchanged lines that the next change gets as context, and the number of all since the last change.
     let (mut context, mut unchanged) = (VecDeque::new(), usize::MAX);
-    align(old, new, search, |change| {
+    align(&terminated(old, new), &terminated(new, old), search, |change| {
         let old = (change != Change::Added).then(|| old_lines.next()).flatten();
         let new = (change != Change::Removed).then(|| new_lines.next()).flatten();
         // An unchanged line can be part of a secret in only one of the contents.
@@ -176,6 +176,26 @@ fn compare(old: &str, new: &str, secrets: Secrets, search: Search, mut visit: im
         }
         context.push_back(line);
     });
+}
+
+/// Ends the last line, which has not changed just because `other` goes on below it. If both end with it, its line break is a change.
+fn terminated<'a>(content: &'a str, other: &str) -> Cow<'a, str> {
+    let [last, other_last] = [content, other].map(|it| it.lines().next_back().map(str::trim_end));
+    let gains_only_break = other.ends_with('\n') && last == other_last;
+    if content.is_empty() || content.ends_with('\n') || gains_only_break {
+        return Cow::Borrowed(content);
+    }
+    let has_crlf = content.contains("\r\n") || other.contains("\r\n");
+    Cow::Owned([content, if has_crlf { "\r\n" } else { "\n" }].concat())
+}
+
+/// An application begins a new line at these characters, but terminals and browsers show nothing, or overwrite the text before them.
+fn with_visible_breaks(line: &str) -> String {
+    let mut shown = line.to_owned();
+    for rare in RARE_BREAKS.into_iter().filter(|it| line.contains(*it)) {
+        shown = shown.replace(rare, &format!("<U+{:04X}>", u32::from(rare)));
+    }
+    shown
 }
 
 /// Says for each line of both contents what has happened to it.
@@ -252,6 +272,24 @@ mod tests {
         assert_eq!(unified_diff(old, new, Secrets::Masked), expected);
         assert!(diff(old, new, Secrets::Masked).has_masks && !diff(old, new, Secrets::Shown).has_masks);
         assert!(unified_diff(old, new, Secrets::Shown).ends_with("+password: c\n"));
+    }
+
+    #[test]
+    fn rare_line_breaks_are_visible_and_an_open_last_line_is_no_change() {
+        for (old, new, end) in [
+            (
+                "",
+                "pwd=x\rurl=y\u{2028}z\r\n",
+                "@@\n+pwd=******<U+000D>url=y<U+2028>z\n",
+            ),
+            ("a", "a\nb", "@@\n a\n+b\n"),
+            ("a\r\nb", "a", "@@\n a\n-b\n"),
+            ("a", "a\n", "@@\n-a\n+a\n"),
+        ] {
+            let found = unified_diff(old, new, Secrets::Masked);
+            assert!(found.ends_with(end), "{found}");
+        }
+        assert_eq!(diff("", "#\ra", Secrets::Shown).hunks[0][0].text, "#<U+000D>a");
     }
 
     #[test]

@@ -3,14 +3,17 @@
 //! A secret is recognized by the name in front of it, as the password in an address, or as a private key in PEM. In doubt, too much is hidden.
 
 mod addresses;
+mod anchors;
 mod blocks;
 mod names;
 mod values;
 
 use blocks::{Block, BlockLine, Verdict, could_be_secret, entry};
-use names::{is_feature, is_in_name, is_secret, is_setting};
+use names::{is_below_secret, is_feature, is_in_name, is_secret, is_setting};
 use std::ops::Range;
-use values::{Assignment, Extent};
+use values::{Assignment, Extent, is_continued, property_value};
+
+pub(crate) use names::{is_harmless, may_tell_secret};
 
 pub(crate) const MASK: &str = "******";
 
@@ -19,31 +22,62 @@ pub(crate) const MASK: &str = "******";
 enum Open {
     /// In lines that are indented more than this.
     Text(usize),
+    /// The same behind a `=`, as in INI. In properties, such a line is a setting of its own, so its name is shown.
+    Property(usize),
     /// In the next line, after a backslash.
     NextLine,
     /// Up to the line that contains this.
     Until(&'static str),
 }
 
+/// What ends a line for YAML, beside LF. For properties, a lone CR does too.
+pub(crate) const RARE_BREAKS: [char; 4] = ['\r', '\u{85}', '\u{2028}', '\u{2029}'];
+
 /// Returns the content with each secret replaced by stars. The number of lines stays the same.
 pub fn mask(content: &str) -> String {
-    let (mut masker, mut masked) = (Masker::default(), String::with_capacity(content.len()));
-    for line in content.split_inclusive('\n') {
-        let text = line.trim_end_matches(['\r', '\n']);
-        let mut secrets = addresses::passwords(text);
-        secrets.extend(masker.secrets(text));
-        secrets.retain(|secret| !secret.is_empty());
-        secrets.sort_unstable_by_key(|secret| secret.start);
-        let mut end = None;
-        for secret in secrets {
-            if end.is_none_or(|end| end < secret.start) {
-                masked.extend([&line[end.unwrap_or(0)..secret.start], MASK]);
-            }
-            end = end.max(Some(secret.end));
-        }
-        masked.push_str(&line[end.unwrap_or(0)..]);
+    let mut masked = String::with_capacity(content.len());
+    let mut copied = 0;
+    for secret in hidden_spans(content) {
+        masked.extend([&content[copied..secret.start], MASK]);
+        copied = secret.end;
     }
-    masked
+    masked + &content[copied..]
+}
+
+/// Returns the places of the secrets in order. They do not touch each other, and contain no line break.
+pub(crate) fn hidden_spans(content: &str) -> Vec<Range<usize>> {
+    let mut masker = Masker::default();
+    let mut spans = Vec::new();
+    for (offset, line) in lines(content) {
+        let found = addresses::passwords(line).into_iter().chain(masker.secrets(line));
+        spans.extend(
+            found
+                .filter(|it| !it.is_empty())
+                .map(|it| offset + it.start..offset + it.end),
+        );
+    }
+    spans.extend(anchors::shared_values(content, &spans));
+    spans.sort_unstable_by_key(|span| span.start);
+    spans.dedup_by(|next, previous| {
+        let touches = next.start <= previous.end;
+        if touches {
+            previous.end = previous.end.max(next.end);
+        }
+        touches
+    });
+    spans
+}
+
+/// Returns the lines that are not blank, with their offsets. Whatever ends a line for an application must end a secret, or its mask
+/// would hide the next setting from a reviewer.
+fn lines(content: &str) -> impl Iterator<Item = (usize, &str)> {
+    let is_break = |it: char| it == '\n' || RARE_BREAKS.contains(&it);
+    let mut end = 0;
+    content.split_inclusive(is_break).filter_map(move |line| {
+        let start = end;
+        end += line.len();
+        (!line.trim().is_empty()).then(|| (start, line.trim_end_matches(is_break)))
+    })
 }
 
 #[derive(Default)]
@@ -61,12 +95,12 @@ impl Masker {
     /// Returns the places of the secrets in the next line, except those in addresses.
     fn secrets(&mut self, line: &str) -> Vec<Range<usize>> {
         let text = line.trim_start();
-        if text.is_empty() {
-            return Vec::new();
-        }
         let indent = line.len() - text.len();
         let verdict = if self.continues_secret(indent, text) {
-            Verdict::HideEnd(text)
+            match self.open {
+                Some(Open::Property(_)) => Verdict::HideEnd(property_value(text).unwrap_or(text)),
+                _ => Verdict::HideEnd(text),
+            }
         } else if let Some(comment) = text.strip_prefix('#') {
             self.judge_comment(indent, comment)
         } else {
@@ -81,10 +115,10 @@ impl Masker {
     /// Whether the line belongs to the value of a secret in an earlier line.
     fn continues_secret(&mut self, indent: usize, text: &str) -> bool {
         let (continues, stays_open) = match self.open {
-            Some(Open::Text(outer)) if indent > outer => (true, true),
-            Some(Open::NextLine) => (true, text.ends_with('\\')),
+            Some(Open::Text(outer) | Open::Property(outer)) if indent > outer => (true, true),
+            Some(Open::NextLine) => (true, is_continued(text)),
             Some(Open::Until(end)) => (true, !text.contains(end)),
-            Some(Open::Text(_)) | None => (false, false),
+            Some(Open::Text(_) | Open::Property(_)) | None => (false, false),
         };
         if !stays_open {
             self.open = None;
@@ -141,10 +175,10 @@ impl Masker {
 
     /// Searches a line that does not belong to an earlier secret.
     fn scan(&mut self, line: &str) -> Vec<Range<usize>> {
-        if let Some(secret) = secret_after_space(line) {
-            return vec![secret];
-        }
-        let mut secrets = self.assigned_secrets(line);
+        let mut secrets = match secret_after_space(line) {
+            Some(secret) => vec![secret],
+            None => self.assigned_secrets(line),
+        };
         secrets.extend(self.private_key(line));
         secrets
     }
@@ -154,11 +188,19 @@ impl Masker {
         let indent = line.len() - line.trim_start_matches([' ', '\t', '-']).len();
         let mut secrets = Vec::new();
         let mut position = 0;
+        let comment_start = if line[indent..].starts_with('#') {
+            Some(0)
+        } else {
+            line.find(" #")
+        };
         self.in_prose = false;
         while let Some(separator) = line[position..].find([':', '=', '>']) {
             let (head, tail) = line[position..].split_at(separator + 1);
-            let assignment = Assignment::new(head, tail);
             position += head.len();
+            let assignment = Assignment {
+                in_comment: comment_start.is_some_and(|start| start < position),
+                ..Assignment::new(head, tail)
+            };
             if !self.names_secret(&assignment) {
                 continue;
             }
@@ -202,7 +244,7 @@ impl Masker {
             }
         }
         let is_closing_tag = assignment.lead.ends_with("</");
-        is_secret(assignment.name) && !is_closing_tag
+        (is_secret(assignment.name) && !is_closing_tag) || is_below_secret(assignment.path, assignment.value)
     }
 
     /// Returns the part of a secret's value that is hidden, and notes how the value goes on in the next lines.
@@ -228,8 +270,12 @@ impl Masker {
                 self.in_prose = true;
                 0..0
             }
-            Extent::Rest if value.ends_with('\\') => {
+            Extent::Rest if is_continued(value) => {
                 self.open = Some(Open::NextLine);
+                whole
+            }
+            Extent::Rest if assignment.separator == "=" && !value.starts_with(['"', '\'', '{', '[', '<']) => {
+                self.open = Some(Open::Property(indent));
                 whole
             }
             Extent::Rest => {
@@ -259,7 +305,10 @@ fn describes_feature(block: Block, assignment: &Assignment<'_>, comment: &str) -
 fn secret_after_space(line: &str) -> Option<Range<usize>> {
     let (name, value) = line.trim_start().split_once([' ', '\t'])?;
     let has_separator = value.trim_start().starts_with([':', '=']);
-    if has_separator || !name.chars().all(is_in_name) || !is_secret(name) {
+    if has_separator
+        || !name.chars().all(|it| is_in_name(it) || "[]".contains(it))
+        || !(is_secret(name) || is_below_secret(name, value))
+    {
         return None;
     }
     Some(line.len() - value.len()..line.len())
@@ -284,6 +333,11 @@ mod tests {
             "url: redis://:§@cache:6379/0",
             "credentials:\n  ann: §\n  §\nport: 1",
             "passwords:\n§\nport: 1",
+            "tokens.ann: §\napi-keys.partner=§\ntokens[bob]=§\nkeys[0].a §\ntokens.eu:\n  eve: §\nport: 1",
+            "sa-token.timeout=30\nsa-token.http-basic=§\nurl=http://token.example.com:80/a",
+            "db.password=§\rdb.url=a",
+            "pwd: §\u{85}a: 1\npwd: §\u{2028}b: 1\npwd: §\u{2029}c: 1",
+            "db: {password: §, url: a}",
         ] {
             let secret = if template.starts_with("passwords") {
                 "- hunter2"
@@ -339,6 +393,25 @@ mod tests {
             {
                 assert_eq!(mask(&template.replace('§', secret)), template.replace('§', MASK));
             }
+        }
+    }
+
+    #[test]
+    fn a_mask_covers_the_value_of_a_secret_and_not_the_next_key() {
+        for (content, masked) in [
+            (
+                r#"{"keys":["a],\"b\":",{"c":1,"d":2}],"url":"u"}"#,
+                r#"{"keys":§,"url":"u"}"#,
+            ),
+            ("pwd=a\\\\\nurl=u", "pwd=§\nurl=u"),
+            ("pwd=a\n  url=u\n  YQ==", "pwd=§\n  url=§\n  §"),
+            ("pwd: a,b:c # d, old: e", "pwd: §"),
+            ("# pwd: a, old: b", "# pwd: §"),
+            ("passwords: {ann: a, bob: b}", "passwords: §"),
+            ("passwords: ann: a, bob: b", "passwords: §"),
+            ("a: &p x\nb: &q y\npwd: *p", "a: &p §\nb: &q y\npwd: §"),
+        ] {
+            assert_eq!(mask(content), masked.replace('§', MASK));
         }
     }
 

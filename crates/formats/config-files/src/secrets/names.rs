@@ -32,7 +32,75 @@ pub(super) fn is_secret(name: &str) -> bool {
 /// Whether a block with this name has the settings of one token or key, as `sa-token` does. `passwords` lists secrets under any names.
 pub(super) fn is_feature(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    (name.ends_with("token") || name.ends_with("key")) && !PARTS.iter().any(|part| name.contains(part))
+    let is_singular = |part: &str| part.ends_with("token") || part.ends_with("key");
+    secret_parts(&name).all(is_singular)
+        && secret_parts(&name).next().is_some()
+        && !PARTS.iter().any(|part| name.contains(part))
+}
+
+fn secret_parts(path: &str) -> impl Iterator<Item = &str> {
+    let parts = path
+        .split(['.', '[', ']'])
+        .map(|part| part.trim_end_matches(|it: char| it.is_ascii_digit()));
+    parts.filter(|part| is_secret(part))
+}
+
+/// Judges `tokens.ann: x` as the entry `ann: x` in the block `tokens`. `rest` is the line from the value on.
+pub(super) fn is_below_secret(path: &str, rest: &str) -> bool {
+    /// A line can have many keys, so reading all its rest for each would be quadratic.
+    const SETTING_BYTES_MAX: usize = 500;
+    let Some((sections, name)) = path.trim_end_matches(']').rsplit_once(['.', '[']) else {
+        return false;
+    };
+    if secret_parts(sections).next().is_none() {
+        return false;
+    }
+    let is_heading = rest.is_empty() || rest.starts_with('#');
+    is_heading || rest.len() > SETTING_BYTES_MAX || !is_setting(name, rest, is_feature(sections))
+}
+
+/// Whether a value that a mask hides in doubt can be no secret: a placeholder without a default, a switch, or an amount by its name.
+pub(crate) fn is_harmless(path: &str, value: &str) -> bool {
+    if let Some(variable) = value.strip_prefix("${").and_then(|it| it.strip_suffix('}')) {
+        return variable.trim_end_matches(':').chars().all(is_in_name);
+    }
+    let name = path.rsplit('.').next().unwrap_or_default();
+    match Shape::of(value) {
+        Shape::Boolean => true,
+        // These are also names of people.
+        Shape::Amount if ["max", "min"].contains(&name) => false,
+        Shape::Amount if ends_with_word(name, "tokens") => name.starts_with("max"),
+        // A longer number can be a PIN.
+        Shape::Amount if ends_with_one_of(name, "num number limit times errors") => value.len() <= 3,
+        Shape::Amount => ends_with_one_of(name, AMOUNTS),
+        Shape::Word | Shape::Compound => false,
+    }
+}
+
+/// Whether prose names a secret, and has another word that could be its value.
+pub(crate) fn may_tell_secret(comment: &str) -> bool {
+    /// Password (twice), key (twice) and token.
+    const CHINESE: [&str; 5] = [
+        "\u{5bc6}\u{7801}",
+        "\u{53e3}\u{4ee4}",
+        "\u{5bc6}\u{94a5}",
+        "\u{79d8}\u{94a5}",
+        "\u{4ee4}\u{724c}",
+    ];
+    let comment = comment.to_ascii_lowercase();
+    let words = || {
+        comment
+            .split(|it: char| !it.is_ascii_graphic())
+            .filter(|word| word.len() >= 3)
+    };
+    if CHINESE.iter().any(|name| comment.contains(name)) {
+        return words().next().is_some();
+    }
+    if PARTS.iter().chain(&["pwd"]).any(|name| comment.contains(name)) {
+        return words().count() > 1;
+    }
+    // Many harmless sentences speak of a key or a token.
+    words().any(is_secret) && words().any(|word| word.contains(|it: char| it.is_ascii_digit()))
 }
 
 /// Whether an entry in the block of a secret can be shown. Its name and its value must both look harmless.

@@ -8,6 +8,9 @@ pub(super) struct Assignment<'a> {
     /// The text before the name. Its last character shows the syntax.
     pub(super) lead: &'a str,
     pub(super) name: &'a str,
+    /// The whole key, such as `tokens[ann]`. Empty if the name is no key, but a host or a tag.
+    pub(super) path: &'a str,
+    pub(super) in_comment: bool,
     pub(super) separator: &'a str,
     /// The number of blank bytes between the separator and the value.
     pub(super) gap: usize,
@@ -39,6 +42,8 @@ impl<'a> Assignment<'a> {
         Self {
             lead,
             name: &up_to_name[lead.len()..],
+            path: if separator == ">" { "" } else { key_at_end(before) },
+            in_comment: false,
             separator,
             gap: tail.len() - value.len(),
             value,
@@ -59,6 +64,10 @@ impl<'a> Assignment<'a> {
         let comment = self.comment();
         if comment.is_some() || opens_block(value) {
             return Extent::Block { comment };
+        }
+        let may_be_member = self.separator == ":" && (self.gap > 0 || self.lead.ends_with('"')) && !self.in_comment;
+        if may_be_member && let Some(length) = member_length(value) {
+            return Extent::Part(0..length);
         }
         Extent::Rest
     }
@@ -85,6 +94,57 @@ impl<'a> Assignment<'a> {
         let is_yaml = self.separator == ":" && self.gap > 0 && !self.value.ends_with('\\');
         if is_yaml { self.value.strip_prefix('#') } else { None }
     }
+}
+
+fn key_at_end(text: &str) -> &str {
+    let text = text.trim_end().trim_end_matches(['"', '\'']);
+    let lead = text.trim_end_matches(|it: char| is_in_name(it) || it.is_alphanumeric() || "[]".contains(it));
+    let before_quote = lead.trim_end_matches(['"', '\'']).trim_end();
+    let is_key = before_quote.is_empty() || before_quote.ends_with(['-', '#', '!', '{', ',', '\u{feff}']);
+    if is_key { &text[lead.len()..] } else { "" }
+}
+
+/// Returns the length of a value inside braces, if another member follows in its line, as in `x, url: y}` or `["x"],"url":"y"}`.
+fn member_length(value: &str) -> Option<usize> {
+    let bytes = value.as_bytes();
+    let (mut at, mut depth) = (0, 0_usize);
+    while let Some(byte) = bytes.get(at) {
+        let begins_word = at == 0 || b" [{,:".contains(&bytes[at - 1]);
+        match byte {
+            b'"' | b'\'' if begins_word => at += quoted_length(&value[at..])? + 1,
+            b'{' | b'[' => depth += 1,
+            b'}' | b']' => depth = depth.saturating_sub(1),
+            b',' if depth == 0 && begins_member(&value[at + 1..]) => return Some(at),
+            b'#' if begins_word => return None,
+            // No value in YAML has this, so the line is a property such as `passwords: ann: x, bob: y`.
+            b':' if depth == 0 && value[at..].starts_with(": ") => return None,
+            _ => {}
+        }
+        at += 1;
+    }
+    None
+}
+
+fn begins_member(text: &str) -> bool {
+    let name = text.trim_start().trim_start_matches(['"', '\'']);
+    let rest = name.trim_start_matches(is_in_name);
+    let has_colon = match rest.strip_prefix(['"', '\'']) {
+        Some(after_quote) => after_quote.trim_start().starts_with(':'),
+        None => rest.trim_start().starts_with(": "),
+    };
+    rest.len() < name.len() && has_colon
+}
+
+/// Whether the line ends with a backslash that is not itself escaped.
+pub(super) fn is_continued(line: &str) -> bool {
+    !(line.len() - line.trim_end_matches('\\').len()).is_multiple_of(2)
+}
+
+/// Returns the value of `name=value`. Base64 with its padding has none.
+pub(super) fn property_value(line: &str) -> Option<&str> {
+    let (name, value) = line.split_once('=')?;
+    let is_property = name.trim_end().chars().all(is_in_name) && value.contains(char::is_alphanumeric);
+    is_property.then_some(value)
 }
 
 pub(super) fn opens_block(value: &str) -> bool {
