@@ -1,11 +1,14 @@
 //! The keys of two contents side by side. The command line and the console choose an action for each row.
 
+use super::comments::without_secret_comments;
 use super::edit::{Edit, with_values};
 use super::error::{KeyError, Side};
 use super::listing::{Key, KeyFormat, Listing, Path};
+use super::names::Twins;
 use crate::difference::Secrets;
 use crate::secrets::MASK;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, serde::Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -26,7 +29,14 @@ pub struct KeyRow {
     pub is_secret: bool,
     /// Whether [`KeyAction::Set`] can give it another value.
     pub is_editable: bool,
+    /// Whether it is missing in a profile, which so far gets another value from a document of the target that it shares.
+    pub overrides: bool,
+    /// Whether the value of the source can really be a secret.
+    pub(super) brings_secret: bool,
     pub(super) path: Path,
+    /// The suffixes of the values on both sides, such as `[0].password`.
+    pub(super) suffixes: Vec<String>,
+    pub(super) twins: Arc<Twins>,
     source: Option<String>,
     target: Option<String>,
 }
@@ -67,10 +77,18 @@ pub struct KeyComparison {
 impl KeyComparison {
     /// `target` is `None` if the configuration does not exist there.
     pub fn new(format: KeyFormat, source: &str, target: Option<&str>) -> Result<Self, KeyError> {
-        let source = Listing::read(format, source, Side::Source)?;
-        let target = target
+        let mut source = Listing::read(format, source, Side::Source)?;
+        let mut target = target
             .map(|text| Listing::read(format, text, Side::Target))
             .transpose()?;
+        let mut twins = Twins::default();
+        for side in target.iter().chain([&source]) {
+            twins.find(side.entries.iter().map(|entry| (entry.document, &*entry.name)));
+        }
+        let twins = Arc::new(twins);
+        for side in target.iter_mut().chain([&mut source]) {
+            side.tell_apart(&twins);
+        }
         let rows = match &target {
             Some(target) => rows(&source, target),
             None => source.keys.iter().map(|key| missing_row(&source, key)).collect(),
@@ -109,12 +127,29 @@ impl KeyComparison {
         } else {
             &with_values(&self.source, &typed)?
         };
+        // The source as it is comes first, so that a refusal has its line numbers.
+        let content = self.edited(source, &copied, &removed)?;
+        if content.is_some()
+            && let Some(cleaned) = without_secret_comments(source)?
+        {
+            return self.edited(&cleaned, &copied, &removed);
+        }
+        Ok(content)
+    }
+
+    fn edited(
+        &self,
+        source: &Listing,
+        copied: &HashSet<&Path>,
+        removed: &HashSet<&Path>,
+    ) -> Result<Option<String>, KeyError> {
         let Some(target) = &self.target else {
-            return new_file(source, &copied);
+            return new_file(source, copied);
         };
         let edit = Edit {
             source,
             target,
+            is_new_file: false,
             copied: source.keys.iter().filter(|key| copied.contains(&key.path)).collect(),
             removed: target.keys.iter().filter(|key| removed.contains(&key.path)).collect(),
         };
@@ -132,13 +167,23 @@ fn new_file(source: &Listing, copied: &HashSet<&Path>) -> Result<Option<String>,
     let edit = Edit {
         source,
         target: source,
+        is_new_file: true,
         copied: Vec::new(),
         removed,
     };
-    edit.result().map(Some)
+    Ok(Some(edit.result()?).filter(|content| !content.trim().is_empty()))
 }
 
 fn rows(source: &Listing, target: &Listing) -> Vec<KeyRow> {
+    let mut by_profile = HashMap::new();
+    for key in target.keys.iter().filter(|key| !key.is_activation()) {
+        by_profile.extend(
+            key.path
+                .profile
+                .split(',')
+                .map(|profile| ((profile, &*key.path.id), key)),
+        );
+    }
     let mut rows = Vec::new();
     for key in &source.keys {
         let row = missing_row(source, key);
@@ -149,23 +194,30 @@ fn rows(source: &Listing, target: &Listing) -> Vec<KeyRow> {
                 } else {
                     KeyState::Differs
                 },
-                is_secret: row.is_secret || target.is_secret(present),
+                is_secret: row.is_secret || target.is_masked(present),
+                suffixes: key.values.keys().chain(present.values.keys()).cloned().collect(),
                 target: Some(target.written(present)),
                 ..row
             }),
             None if is_placeholder(key, source, target) => {}
-            None => rows.push(row),
+            None => {
+                let profiles = key.path.profile.split(',').chain([""]);
+                let mut in_effect = profiles.filter_map(|profile| by_profile.get(&(profile, &*key.path.id)));
+                // Without a document for the profile, the key is refused for that reason.
+                let has_document = !target.sections(&key.path.with_id("")).is_empty();
+                let overrides = has_document && in_effect.any(|present| present.values != key.values);
+                rows.push(KeyRow { overrides, ..row });
+            }
         }
     }
     let is_extra = |key: &&Key| source.key(&key.path).is_none() && !is_placeholder(key, target, source);
     rows.extend(target.keys.iter().filter(is_extra).map(|key| KeyRow {
-        name: key.label(),
         state: KeyState::Extra,
-        is_secret: target.is_secret(key),
         is_editable: false,
-        path: key.path.clone(),
+        brings_secret: false,
         source: None,
         target: Some(target.written(key)),
+        ..missing_row(target, key)
     }));
     rows
 }
@@ -179,7 +231,11 @@ fn missing_row(source: &Listing, key: &Key) -> KeyRow {
     KeyRow {
         name: key.label(),
         state: KeyState::Missing,
-        is_secret: source.is_secret(key),
+        is_secret: source.is_masked(key),
+        brings_secret: source.is_secret(key),
+        overrides: false,
+        suffixes: key.values.keys().cloned().collect(),
+        twins: Arc::clone(&source.twins),
         is_editable: source.whole_entry(key).is_some_and(|entry| entry.lock.is_none()),
         path: key.path.clone(),
         source: Some(source.written(key)),

@@ -2,11 +2,11 @@
 
 use super::error::{KeyError, KeyProblem};
 use super::insertion::{after_key, insert};
-use super::listing::{Key, Listing, Path};
-use super::outline::{Content, Entry, EntryId};
+use super::listing::{Key, KeyFormat, Listing, Path};
+use super::outline::{Content, Entry, EntryId, Lock};
 use super::splices::{Splice, apply};
 use crate::bundle::CONTENT_BYTES_MAX;
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 pub(super) struct Edit<'a> {
     pub(super) source: &'a Listing,
@@ -15,6 +15,8 @@ pub(super) struct Edit<'a> {
     pub(super) copied: Vec<&'a Key>,
     /// Keys of the target.
     pub(super) removed: Vec<&'a Key>,
+    /// Then nobody can edit the target by hand, so a key may leave an anchor. All keys that share it must be removed too.
+    pub(super) is_new_file: bool,
 }
 
 /// The changes of an edit, by what they do to the text.
@@ -41,8 +43,9 @@ impl Edit<'_> {
             (None, None) => return Ok(target.content()),
         };
         let checked = |text: &str| {
-            let result = Listing::read(target.format, text, target.lines.side).map_err(|_| unreadable.clone())?;
+            let result = target.reread(text).map_err(|_| unreadable.clone())?;
             self.verify(&result)?;
+            self.verify_profiles(&result)?;
             Ok([&target.mark, text].concat())
         };
         let text = apply(&target.lines, self.splices()?).ok_or_else(|| unreadable.clone())?;
@@ -77,7 +80,11 @@ impl Edit<'_> {
         }
         splices.extend(insertions.splices);
         let vanishing = vanishing.into_iter().map(|entry| &target.entries[entry]);
-        splices.extend(vanishing.map(|entry| removal(target, entry)));
+        splices.extend(
+            vanishing
+                .filter(|entry| !entry.is_inherited)
+                .map(|entry| removal(target, entry)),
+        );
         Ok(splices)
     }
 
@@ -105,7 +112,9 @@ impl Edit<'_> {
 
     fn check_removable(&self, key: &Key) -> Result<(), KeyError> {
         for entry in key.entries.iter().map(|it| &self.target.entries[*it]) {
-            self.target.check_unlocked(entry, key)?;
+            if !(self.is_new_file && matches!(entry.lock, Some(Lock::Anchor))) {
+                self.target.check_unlocked(entry, key)?;
+            }
         }
         Ok(())
     }
@@ -134,10 +143,31 @@ impl Edit<'_> {
             // The comment behind the value stays.
             return new_value(old, source.lines.get(&new.value));
         }
+        let text = after_key(source, new, target.lines.column(old.key.start));
         Splice::Replace {
             span: old.key.end..target.lines.end(old.end),
-            text: after_key(source, new, target.lines.column(old.key.start)),
+            text: match own_comment(target, old) {
+                Some(comment) => with_comment(&text, comment),
+                None => text,
+            },
         }
+    }
+
+    /// A copied key without a profile must not override a value that a profile of the target has had in effect.
+    fn verify_profiles(&self, result: &Listing) -> Result<(), KeyError> {
+        let [before, after] = [self.target, result].map(Listing::first_profile_documents);
+        let overrides = |listing: &Listing, profiles: &HashMap<&str, EntryId>, path: &Path| {
+            let both = listing.key(path).zip(profiles.get(&*path.id));
+            both.is_some_and(|(key, profile)| listing.document_of(key) > *profile)
+        };
+        for key in self.copied.iter().filter(|key| key.path.profile.is_empty()) {
+            if overrides(result, &after, &key.path) && !overrides(self.target, &before, &key.path) {
+                return Err(self
+                    .source
+                    .error(key.entries[0], KeyProblem::Overrides { key: key.label() }));
+            }
+        }
+        Ok(())
     }
 
     /// The result must have the copied keys with the values of the source, the other keys of the target with their own, and no more.
@@ -146,16 +176,15 @@ impl Edit<'_> {
         let mut expected = HashSet::new();
         for key in &self.copied {
             let copy = same_key(result, key).ok_or_else(|| unverified(source, key))?;
-            // Otherwise the preview would show it.
-            if source.is_secret(key) && !result.is_secret(copy) {
-                return Err(source.error(key.entries[0], KeyProblem::Unmasked { key: key.label() }));
-            }
+            check_masked(source, key, result, copy)?;
             expected.insert(&key.path);
         }
         let changed: HashSet<_> = self.copied.iter().chain(&self.removed).map(|key| &key.path).collect();
         for key in target.keys.iter().filter(|key| !changed.contains(&key.path)) {
-            if same_key(result, key).is_none() && !result.fills(key) {
-                return Err(unverified(target, key));
+            match same_key(result, key) {
+                Some(kept) => check_masked(target, key, result, kept)?,
+                None if result.fills(key) => {}
+                None => return Err(unverified(target, key)),
             }
             expected.insert(&key.path);
         }
@@ -168,6 +197,49 @@ impl Edit<'_> {
             None => unverified(result, surplus),
         })
     }
+}
+
+/// Returns the comment behind the colon of an entry, or else behind its value, with the blanks before it.
+fn own_comment<'a>(listing: &'a Listing, entry: &Entry) -> Option<&'a str> {
+    let rest_of_line = |offset: usize| listing.lines.text[offset..listing.lines.end(offset)].trim_end();
+    let places = [
+        rest_of_line(entry.key.end).trim_start_matches(':'),
+        rest_of_line(entry.end),
+    ];
+    places
+        .into_iter()
+        .find(|it| listing.format == KeyFormat::Yaml && it.trim_start().starts_with('#'))
+}
+
+/// Adds a comment to what follows a key: to its first line if the value begins below that, and else to its last.
+fn with_comment(text: &str, comment: &str) -> String {
+    let (first, rest) = text.split_once('\n').unwrap_or((text, ""));
+    match first.trim_start_matches([':', ' ']).chars().next() {
+        None | Some('#') => format!(":{comment}\n{rest}"),
+        Some('|' | '>') => format!("{first}{comment}\n{rest}"),
+        Some(_) => format!("{}{comment}\n", text.trim_end()),
+    }
+}
+
+/// Whether an application gets the characters that were typed, unless quotes or escapes show that the person writes in the syntax.
+fn is_read_as_typed(format: KeyFormat, typed: &str, read: &Key) -> bool {
+    let Some(value) = read.values.get("").filter(|value| !value.is_empty()) else {
+        return ["''", "\"\""].contains(&typed);
+    };
+    match format {
+        _ if typed.contains('\n') => true,
+        KeyFormat::Yaml if typed.starts_with(['\'', '"']) => !value.contains(|it: char| it.is_control() && it != '\n'),
+        KeyFormat::Yaml => value == typed,
+        KeyFormat::Properties => value.replace('\\', "\\\\") == typed,
+    }
+}
+
+/// The preview must not show a secret. The value of an anchor, for example, is masked only as long as a secret refers to it.
+fn check_masked(origin: &Listing, key: &Key, result: &Listing, found: &Key) -> Result<(), KeyError> {
+    if origin.is_secret(key) && !result.is_masked(found) {
+        return Err(origin.error(key.entries[0], KeyProblem::Unmasked { key: key.label() }));
+    }
+    Ok(())
 }
 
 fn same_key<'a>(listing: &'a Listing, key: &Key) -> Option<&'a Key> {
@@ -229,8 +301,7 @@ pub(super) fn with_values(original: &Listing, typed: &[(&Key, &str)]) -> Result<
         splices.push(new_value(entry, value));
     }
     let text = apply(&original.lines, splices).ok_or_else(|| refusal(typed[0].0))?;
-    let text = original.mark.clone() + &text;
-    let result = Listing::read(original.format, &text, original.lines.side).map_err(|error| {
+    let result = original.reread(&text).map_err(|error| {
         // The original is valid, so the mistake comes from a typed value at or above its line.
         let line_of = |key: &Key| original.lines.number(original.entries[key.entries[0]].key.start);
         let culprit = typed.iter().rfind(|(key, _)| line_of(key) <= error.line);
@@ -238,9 +309,14 @@ pub(super) fn with_values(original: &Listing, typed: &[(&Key, &str)]) -> Result<
     })?;
     for (key, value) in typed {
         // Of the password `a #b`, YAML reads only `a`, and a masked preview would not show that.
-        let read_back = result.key(&key.path).map(|found| result.written(found));
-        if read_back.as_deref().map(str::trim) != Some(value.trim()) {
+        let read = result.key(&key.path).ok_or_else(|| refusal(key))?;
+        if result.written(read).trim() != value.trim() {
             return Err(refusal(key));
+        }
+        // Nor would it show that `012345` is an octal number.
+        let is_one_secret = key.values.contains_key("") && (original.is_masked(key) || result.is_masked(read));
+        if is_one_secret && !is_read_as_typed(original.format, value, read) {
+            return Err(original.error(key.entries[0], KeyProblem::Misread { key: key.label() }));
         }
     }
     let changed: HashSet<&Path> = typed.iter().map(|(key, _)| &key.path).collect();

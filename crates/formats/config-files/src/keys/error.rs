@@ -39,8 +39,14 @@ pub enum KeyProblem {
     Inline { key: String },
     #[error("{key} has a value on one side, and keys below it on the other")]
     Shape { key: String },
-    #[error("the target has no document for the profile of {key}, or several")]
-    Unpaired { key: String },
+    #[error("the target needs exactly one document for the profile {profile}")]
+    Unpaired { profile: String },
+    #[error("{key} would override the value of a profile, whose document comes first in the target")]
+    Overrides { key: String },
+    #[error(
+        "an application would not read the secret {key} as it is typed; use single quotes in YAML, and two backslashes for one in properties"
+    )]
+    Misread { key: String },
     #[error("the new text of {key} is not one value; check its quotes and its indentation")]
     NotOneValue { key: String },
     #[error("the secret {key} would not be masked in the target")]

@@ -2,7 +2,9 @@
 
 use super::comparison::KeyComparison;
 use super::error::{KeyError, KeyProblem, Side};
-use super::listing::KeyFormat;
+use super::listing::{KeyFormat, Listing};
+use crate::syntax::yaml_tree::{Tree, Value};
+use crate::syntax::{check_syntax, format_of};
 use muster_model::{ConfigDraft, ConfigKey};
 
 /// Whether Dubbo's applications publish to this group when they start. They name one after the MD5 of their metadata.
@@ -50,7 +52,12 @@ impl FileComparison {
         let whole = Self::Whole {
             is_equal: present.is_some_and(|text| text.lines().eq(source.content.lines())),
         };
-        let Some(format) = KeyFormat::of(key, sides().filter_map(|draft| draft.format.as_deref())) else {
+        let declared = || sides().filter_map(|draft| draft.format.as_deref());
+        let format = match KeyFormat::is_undeclared(key, declared()) {
+            true => guessed(&source.content).filter(|it| present.is_none_or(|text| guessed(text) == Some(*it))),
+            false => KeyFormat::of(key, declared()),
+        };
+        let Some(format) = format else {
             return whole;
         };
         match KeyComparison::new(format, &source.content, present) {
@@ -60,8 +67,47 @@ impl FileComparison {
                 side: Side::Source,
                 problem: KeyProblem::NoKeys,
                 ..
-            }) => whole,
+            }) if !has_mapping(&source.content) => whole,
             Err(error) => Self::Unreadable(error),
         }
     }
+}
+
+impl KeyFormat {
+    /// Whether neither an extension nor a type says what a content is. Spring loads it in the format that the application names.
+    pub fn is_undeclared<'a>(key: &ConfigKey, mut declared: impl Iterator<Item = &'a str>) -> bool {
+        format_of(key.id.as_str()) == "text" && declared.all(|it| it.is_empty() || it.eq_ignore_ascii_case("text"))
+    }
+}
+
+fn guessed(content: &str) -> Option<KeyFormat> {
+    // JSON is also YAML, but would not stay JSON.
+    if content.trim_start().starts_with(['{', '[', '<']) {
+        return None;
+    }
+    if is_properties(content) {
+        return Some(KeyFormat::Properties);
+    }
+    has_mapping(content).then_some(KeyFormat::Yaml)
+}
+
+/// Any text is valid as properties, so each line must have a `=`. The padding of Base64 is not enough.
+fn is_properties(content: &str) -> bool {
+    let Ok(listing) = Listing::read(KeyFormat::Properties, content, Side::Source) else {
+        return false;
+    };
+    let properties = || listing.entries.iter().filter(|entry| entry.parent.is_some());
+    properties().all(|entry| listing.lines.text[entry.key.end..entry.value.start].contains('='))
+        && properties().any(|entry| listing.lines.get(&entry.value).contains(|it| it != '='))
+}
+
+/// Whether it is YAML with keys in at least one document.
+fn has_mapping(content: &str) -> bool {
+    let text = content.trim_start_matches('\u{feff}');
+    let Ok(tree) = check_syntax("yaml", text).and_then(|()| Tree::read(text)) else {
+        return false;
+    };
+    tree.documents
+        .iter()
+        .any(|root| matches!(tree.nodes[*root].value, Value::Mapping(_)))
 }

@@ -45,6 +45,7 @@ pub(super) fn insert(
         target,
         removed,
         indent: indent_of(target).or(indent_of(source)).unwrap_or(USUAL_INDENT),
+        profile_documents: target.first_profile_documents(),
         predecessors: HashMap::new(),
         last_insertions: HashMap::new(),
         bytes: 0,
@@ -78,6 +79,7 @@ struct Inserter<'a> {
     target: &'a Listing,
     removed: &'a HashSet<EntryId>,
     indent: usize,
+    profile_documents: HashMap<&'a str, EntryId>,
     /// For a section of the target, its entry that the walk through the source has passed last.
     predecessors: HashMap<EntryId, EntryId>,
     /// For a section of the target, where its last new key went, and the ids of the new sections around that key.
@@ -182,20 +184,33 @@ impl<'a> Inserter<'a> {
     fn section_for(&self, key: &Key) -> Result<EntryId, KeyError> {
         let document = match self.target.sections(&key.path.with_id("")) {
             [only] => *only,
-            // Documents without a profile only divide a long file. The first one overrides no profile.
+            // Documents without a profile only divide a long file.
             [first, ..] if key.path.profile.is_empty() => *first,
             _ => {
-                return Err(self
-                    .source
-                    .error(key.entries[0], KeyProblem::Unpaired { key: key.label() }));
+                return Err(self.source.error(
+                    key.entries[0],
+                    KeyProblem::Unpaired {
+                        profile: key.path.profile.clone(),
+                    },
+                ));
             }
         };
+        // A key without a profile must stand before the profiles that set it, because the last document wins.
+        let limit = self
+            .profile_documents
+            .get(&*key.path.id)
+            .filter(|_| key.path.profile.is_empty());
+        let is_early = |entry: &EntryId| limit.is_none_or(|limit| entry < limit);
         for prefix in prefixes(&key.path.id) {
             let path = key.path.with_id(prefix);
-            if let Some(section) = self.target.sections(&path).last() {
+            let sections = self.target.sections(&path);
+            if let Some(section) = sections[..sections.partition_point(is_early)].last() {
                 return Ok(*section);
             }
-            if let Some(empty) = self.key_only_in_target(&path).filter(|it| self.source.fills(it)) {
+            if let Some(empty) = self.key_only_in_target(&path)
+                && self.source.fills(empty)
+                && is_early(&empty.entries[0])
+            {
                 return Ok(empty.entries[0]);
             }
         }
@@ -263,13 +278,8 @@ impl<'a> Inserter<'a> {
         if is_title_of_both {
             return comment;
         }
-        let mut offset = entry.comment.start;
-        for line in written.split_inclusive('\n') {
-            // A password that is commented out must not travel with the key below it.
-            if !lines.has_secret(&(offset..offset)) {
-                comment.extend([&" ".repeat(column), line.trim(), "\n"]);
-            }
-            offset += line.len();
+        for line in written.lines() {
+            comment.extend([&" ".repeat(column), line.trim(), "\n"]);
         }
         comment
     }
@@ -280,7 +290,7 @@ pub(super) fn after_key(source: &Listing, entry: &Entry, column: usize) -> Strin
     let lines = &source.lines;
     let up_to_line_of = |offset| &lines.text[entry.key.end..lines.end(offset)];
     let text = match entry.content {
-        Content::Section { .. } if entry.lock.is_some() || lines.has_secret(&entry.key) => ":",
+        Content::Section { .. } if entry.lock.is_some() => ":",
         Content::Section { .. } => up_to_line_of(entry.key.end),
         Content::Values(_) if entry.has_own_lines => up_to_line_of(entry.end),
         Content::Values(_) => &format!(": {}", lines.get(&entry.value)),

@@ -1,30 +1,25 @@
 //! A text that finds the line of an offset without scanning, because one line can have thousands of keys.
 
 use super::error::{KeyError, KeyProblem, Side};
-use crate::secrets::mask;
+use crate::secrets::hidden_spans;
 use std::ops::Range;
 
 pub(super) struct Lines {
     pub(super) text: String,
     pub(super) side: Side,
     starts: Vec<usize>,
-    /// The numbers of the lines in which [`mask`] hides something, sorted.
-    masked: Vec<usize>,
+    /// What a mask hides, in order.
+    hidden: Vec<Range<usize>>,
 }
 
 impl Lines {
     pub(super) fn new(text: &str, side: Side) -> Self {
         let later_starts = text.match_indices('\n').map(|(at, _)| at + 1);
-        let shown = mask(text);
-        let pairs = (1..).zip(text.lines().zip(shown.lines()));
         Self {
             text: text.to_owned(),
             side,
             starts: std::iter::once(0).chain(later_starts).collect(),
-            masked: pairs
-                .filter(|(_, (line, shown))| line != shown)
-                .map(|(number, _)| number)
-                .collect(),
+            hidden: hidden_spans(text),
         }
     }
 
@@ -50,11 +45,10 @@ impl Lines {
         offset - self.start(offset)
     }
 
-    /// Whether one of the lines that the span touches has a secret.
+    /// Whether a mask hides a part of the span.
     pub(super) fn has_secret(&self, span: &Range<usize>) -> bool {
-        let first = self.number(span.start);
-        let next_masked = self.masked.get(self.masked.partition_point(|line| *line < first));
-        next_masked.is_some_and(|line| *line <= self.number(span.end))
+        let next = self.hidden.partition_point(|it| it.end <= span.start);
+        self.hidden.get(next).is_some_and(|it| it.start < span.end)
     }
 
     /// Returns the comment lines directly above the line of `offset`. Lines that begin before `floor` belong to an earlier value.

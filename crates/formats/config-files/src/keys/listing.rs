@@ -5,13 +5,15 @@
 
 use super::error::{KeyError, KeyProblem, Side};
 use super::lines::Lines;
-use super::names::first_index;
+use super::names::{Twins, first_index};
 use super::outline::{Content, Entry, EntryId, Lock, Outline};
 use super::{properties, yaml};
+use crate::secrets::{RARE_BREAKS, is_harmless};
 use crate::syntax::yaml_tree::Tree;
 use crate::syntax::{SyntaxError, check_syntax, format_of};
 use muster_model::ConfigKey;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
 
 /// The canonical names of the keys that say when a document counts. The last one is that of Spring Boot before 2.4.
 const ACTIVATIONS: [&str; 3] = [
@@ -78,6 +80,10 @@ impl Key {
         }
     }
 
+    pub(super) fn is_activation(&self) -> bool {
+        ACTIVATIONS.contains(&&*self.path.id)
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.values
             .iter()
@@ -97,6 +103,7 @@ pub(super) struct Listing {
     sections: HashMap<Path, Vec<EntryId>>,
     places: HashMap<Path, usize>,
     profiles: HashMap<EntryId, String>,
+    pub(super) twins: Arc<Twins>,
 }
 
 impl Listing {
@@ -123,9 +130,48 @@ impl Listing {
             keys: Vec::new(),
             sections: HashMap::new(),
             places: HashMap::new(),
+            twins: Arc::default(),
         };
         listing.group_entries();
         Ok(listing)
+    }
+
+    /// Reads an edited form of this text.
+    pub(super) fn reread(&self, text: &str) -> Result<Self, KeyError> {
+        let mut listing = Self::read(self.format, &[&self.mark, text].concat(), self.lines.side)?;
+        listing.tell_apart(&self.twins);
+        Ok(listing)
+    }
+
+    /// Groups the entries again, with a key for each twin.
+    pub(super) fn tell_apart(&mut self, twins: &Arc<Twins>) {
+        if twins.is_empty() {
+            return;
+        }
+        self.twins = Arc::clone(twins);
+        for entry in &mut self.entries {
+            entry.id = twins.id(&entry.name);
+        }
+        self.keys.clear();
+        self.sections.clear();
+        self.places.clear();
+        self.group_entries();
+    }
+
+    /// Returns the document whose value of a key counts.
+    pub(super) fn document_of(&self, key: &Key) -> EntryId {
+        self.entries[key.entries[key.entries.len() - 1]].document
+    }
+
+    /// Returns for each id the first document that gives it the value of a profile. A later document without a profile overrides that.
+    pub(super) fn first_profile_documents(&self) -> HashMap<&str, EntryId> {
+        let mut documents = HashMap::new();
+        for key in self.keys.iter().filter(|key| !key.path.profile.is_empty()) {
+            let document = self.document_of(key);
+            let first = documents.entry(&*key.path.id).or_insert(document);
+            *first = document.min(*first);
+        }
+        documents
     }
 
     fn group_entries(&mut self) {
@@ -224,13 +270,20 @@ impl Listing {
         items.join("\n")
     }
 
+    pub(super) fn is_masked(&self, key: &Key) -> bool {
+        // The value stands elsewhere if the entry has an alias.
+        let entries = key.entries.iter().map(|it| &self.entries[*it]);
+        let mut spans = entries.flat_map(|entry| [entry.key.start..entry.end, entry.value.clone()]);
+        !key.is_empty() && spans.any(|span| self.lines.has_secret(&span))
+    }
+
+    /// A mask also hides `${DB_PASSWORD}` and `max-tokens: 100`, which may travel unasked.
     pub(super) fn is_secret(&self, key: &Key) -> bool {
-        // Key and value are apart if the value is an alias.
-        let mut spans = key
-            .entries
-            .iter()
-            .flat_map(|it| [&self.entries[*it].key, &self.entries[*it].value]);
-        !key.is_empty() && spans.any(|span| self.lines.has_secret(span))
+        self.is_masked(key)
+            && !key
+                .values
+                .iter()
+                .all(|(suffix, value)| is_harmless(&[&*key.name, suffix].concat(), value))
     }
 
     pub(super) fn error(&self, entry: EntryId, problem: KeyProblem) -> KeyError {
@@ -265,9 +318,9 @@ fn key_of<'a>(entry: &'a Entry, lists: &HashSet<&str>) -> (&'a str, &'a str) {
 
 fn outline(format: KeyFormat, lines: &Lines) -> Result<Outline, KeyError> {
     let text = &*lines.text;
-    // Masks and differences know only LF and CRLF, so they would take other lines for secrets than the parser does.
+    // Splices know only LF and CRLF, so they would see other lines than the parser does.
     let rare_breaks: &[char] = match format {
-        KeyFormat::Yaml => &['\r', '\u{85}', '\u{2028}', '\u{2029}'],
+        KeyFormat::Yaml => &RARE_BREAKS,
         KeyFormat::Properties => &['\r'],
     };
     if let Some((at, _)) = text

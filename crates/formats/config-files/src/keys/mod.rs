@@ -6,6 +6,7 @@
 //! The invariant: a result has exactly the keys and values of the target, plus the chosen changes. `edit` reads each result again to
 //! check that. So a layout that the splices get wrong leads to a refusal, and never to a wrong content.
 
+mod comments;
 mod comparison;
 mod edit;
 mod error;

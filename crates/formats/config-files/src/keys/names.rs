@@ -1,24 +1,111 @@
 //! The names of keys, such as `spring.datasource.url` or `routes[0].id`.
 
+use std::collections::{HashMap, HashSet};
+
 /// Each begins a further part of a name.
 const SEPARATORS: [char; 2] = ['.', '['];
 
-/// Returns the same text for all spellings that Spring binds alike: `max-size`, `maxSize` and `max_size`. Brackets keep a part exact.
+/// Returns the same text for all spellings that Spring binds alike: `max-size`, `maxSize` and `max_size`, or `m[a]` and `m.a`.
 pub(super) fn canonical(name: &str) -> String {
-    let mut id = String::with_capacity(name.len());
-    let mut in_brackets = false;
-    for character in name.chars() {
-        match character {
-            '[' | ']' => {
-                in_brackets = character == '[';
-                id.push(character);
+    Twins::default().id(name)
+}
+
+/// The parts of names that one document divides into words in two ways, as `t_order_1` and `t_order1`. These are two entries of a map,
+/// so their words count on both sides.
+#[derive(Default)]
+pub(super) struct Twins(HashSet<String>);
+
+impl Twins {
+    /// Each name comes with the number of its document.
+    pub(super) fn find<'a>(&mut self, names: impl Iterator<Item = (usize, &'a str)>) {
+        let mut first_spellings = HashMap::new();
+        for (document, name) in names {
+            let first = *first_spellings.entry((document, canonical(name))).or_insert(name);
+            for pair in parts(first).zip(parts(name)) {
+                if let (Part::Words(one), Part::Words(other)) = pair
+                    && one != other
+                    && dashed(one) != dashed(other)
+                {
+                    self.0.insert(squeezed(one));
+                }
             }
-            _ if in_brackets => id.push(character),
-            '-' | '_' => {}
-            _ => id.push(character.to_ascii_lowercase()),
         }
     }
-    id
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// As [`canonical`], but different for twins.
+    pub(super) fn id(&self, name: &str) -> String {
+        let mut id = String::with_capacity(name.len());
+        for (place, part) in parts(name).enumerate() {
+            match part {
+                Part::Exact(text) => id.push_str(text),
+                Part::Words(words) => {
+                    let short = squeezed(words);
+                    let spelled = if self.0.contains(&short) { dashed(words) } else { short };
+                    id.extend([if place == 0 { "" } else { "." }, &spelled]);
+                }
+            }
+        }
+        id
+    }
+}
+
+enum Part<'a> {
+    Words(&'a str),
+    /// An index, or a text that needs its brackets. It includes them.
+    Exact(&'a str),
+}
+
+fn parts(name: &str) -> impl Iterator<Item = Part<'_>> {
+    let next_separator = |text: &str, from: usize| text[from..].find(SEPARATORS).map_or(text.len(), |at| from + at);
+    let (first, mut rest) = name.split_at(next_separator(name, 0));
+    let later = std::iter::from_fn(move || {
+        let search_from = match rest.chars().next()? {
+            '[' => rest.find(']').unwrap_or(rest.len()),
+            _ => 1,
+        };
+        let (text, after) = rest.split_at(next_separator(rest, search_from));
+        rest = after;
+        Some(
+            text.strip_prefix('.')
+                .or_else(|| needlessly_bracketed(text))
+                .map_or(Part::Exact(text), Part::Words),
+        )
+    });
+    std::iter::once(Part::Words(first)).chain(later)
+}
+
+fn needlessly_bracketed(text: &str) -> Option<&str> {
+    let inner = text.strip_prefix('[')?.strip_suffix(']')?;
+    let is_plain = inner.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it));
+    (is_plain && inner.contains(char::is_alphabetic)).then_some(inner)
+}
+
+/// Joins the words of a part. Two numbers stay apart: `db-1-12` is not `db-11-2`.
+fn squeezed(part: &str) -> String {
+    let mut short = String::with_capacity(part.len());
+    for word in part.split(['-', '_']) {
+        if short.ends_with(char::is_numeric) && word.starts_with(char::is_numeric) {
+            short.push('-');
+        }
+        short.push_str(word);
+    }
+    short.to_ascii_lowercase()
+}
+
+/// Returns `max-size` for `maxSize` and `max_size`.
+pub(super) fn dashed(part: &str) -> String {
+    let mut words = String::new();
+    for character in part.chars() {
+        if character.is_ascii_uppercase() && words.ends_with(char::is_lowercase) {
+            words.push('-');
+        }
+        words.push(if character == '_' { '-' } else { character });
+    }
+    words.to_ascii_lowercase()
 }
 
 pub(super) fn joined(parent: &str, key: &str) -> String {

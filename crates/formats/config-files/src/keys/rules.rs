@@ -1,50 +1,111 @@
 //! What `--take`, `--leave` and `--remove` mean for each key.
 
 use super::comparison::{KeyAction, KeyRow, KeyState};
-use super::names::{canonical, joined};
+use super::names::{canonical, dashed, joined};
 use muster_model::matches_wildcards;
 
-/// `KEY`, `PROFILE:KEY` or `ID/KEY`, in which `*` is any text. All spellings of a key match.
+/// `[[[NAMESPACE/]GROUP/]ID/][PROFILE:]KEY`, in which `*` is any text. All spellings of a key match.
+///
+/// Its functions take a `file` as `NAMESPACE/GROUP/ID`, or as the end of that.
 #[derive(Clone, Debug)]
 pub struct KeyPattern {
     pub text: String,
-    canonical: String,
-    /// The id and the canonical rest, if it has a slash.
-    in_file: Option<(String, String)>,
 }
 
 impl From<String> for KeyPattern {
     fn from(text: String) -> Self {
-        let id_of = |name: &str| canonical(&joined("", name));
-        Self {
-            canonical: id_of(&text),
-            in_file: text.split_once('/').map(|(file, key)| (file.to_owned(), id_of(key))),
-            text,
-        }
+        Self { text }
     }
 }
 
 impl KeyPattern {
-    /// `file` is the id of the configuration.
+    /// Whether it names this key.
     pub fn matches(&self, file: &str, row: &KeyRow) -> bool {
-        // A key can itself contain a slash or a colon, so each reading of the pattern is tried.
-        let matches_key = |pattern: &str| {
-            let with_profile = pattern.contains(':') && matches_wildcards(pattern, &canonical(&row.name));
-            with_profile || matches_wildcards(pattern, &row.path.id)
-        };
-        match &self.in_file {
-            Some((id, key)) if matches_wildcards(id, file) && matches_key(key) => true,
-            _ => matches_key(&self.canonical),
-        }
+        self.keys_in(file, row).any(|key| names(key, row))
+    }
+
+    /// Whether it names this key, a section around it, or something in its list. That is the reach of `--leave`.
+    pub fn touches(&self, file: &str, row: &KeyRow) -> bool {
+        self.keys_in(file, row).any(|key| {
+            let (pattern, id) = comparable(key, row);
+            let below = format!("{pattern}.*");
+            let inner = row
+                .suffixes
+                .iter()
+                .flat_map(|suffix| [dotted(suffix), without_indexes(suffix)]);
+            let mut ids = inner.map(|suffix| format!("{id}{suffix}"));
+            names(key, row) || ids.any(|id| matches_wildcards(&pattern, &id) || matches_wildcards(&below, &id))
+        })
+    }
+
+    /// Whether it names this key with the same words. Otherwise a second run of `--remove t_order1` would remove `t_order_1`.
+    pub fn matches_words(&self, file: &str, row: &KeyRow) -> bool {
+        let words = |name: &str| dashed(&dotted(&joined("", name)));
+        let without_profile = row.name[row.path.profile.len()..].trim_start_matches(':');
+        self.keys_in(file, row)
+            .any(|key| names(key, row) && matches_wildcards(&words(key), &words(without_profile)))
     }
 
     /// Whether it names everything in a configuration: `ID/*` or `*`.
     pub fn covers(&self, file: &str) -> bool {
-        match &self.in_file {
-            Some((id, key)) => key == "*" && matches_wildcards(id, file),
-            None => self.text == "*",
-        }
+        self.without_file(file).any(|rest| rest == "*")
     }
+
+    /// Returns the namespace of the longest form.
+    pub fn namespace(&self) -> Option<&str> {
+        let before_brackets = self.text.split('[').next()?;
+        let (namespace, rest) = before_brackets.split_once('/')?;
+        (rest.matches('/').count() == 2 && !namespace.contains(['.', '*'])).then_some(namespace)
+    }
+
+    /// A key can itself contain a slash, so this returns the rest for each reading that fits the file.
+    fn without_file(&self, file: &str) -> impl Iterator<Item = &str> {
+        let rests = self.text.match_indices('/').take(3).filter_map(move |(at, _)| {
+            let mut own = file.rsplit('/');
+            let mut wanted = self.text[..at].rsplit('/');
+            let fits = wanted.all(|pattern| own.next().is_some_and(|part| matches_wildcards(pattern, part)));
+            fits.then_some(&self.text[at + 1..])
+        });
+        rests.chain([&*self.text])
+    }
+
+    /// The same for a colon and the profile.
+    fn keys_in(&self, file: &str, row: &KeyRow) -> impl Iterator<Item = &str> {
+        let own = &row.path.profile;
+        let fits = move |profile: &str| !own.is_empty() && matches_wildcards(&canonical(profile), &canonical(own));
+        self.without_file(file).flat_map(move |rest| {
+            let in_profile = rest.split_once(':').filter(|(profile, _)| fits(profile));
+            in_profile.map(|(_, key)| key).into_iter().chain([rest])
+        })
+    }
+
+    fn spells_out(&self, file: &str, row: &KeyRow) -> bool {
+        self.keys_in(file, row).any(|key| !key.contains('*') && names(key, row))
+    }
+}
+
+fn names(key: &str, row: &KeyRow) -> bool {
+    let (pattern, id) = comparable(key, row);
+    matches_wildcards(&pattern, &id)
+}
+
+/// Returns a pattern and the id of a row in the same spelling. A part with a wildcard cannot tell twins apart.
+fn comparable(key: &str, row: &KeyRow) -> (String, String) {
+    let key = joined("", key);
+    let has_partial_word = key.split('.').any(|part| part != "*" && part.contains('*'));
+    match has_partial_word {
+        true => (dotted(&canonical(&key)), dotted(&canonical(&row.path.id))),
+        false => (dotted(&row.twins.id(&key)), dotted(&row.path.id)),
+    }
+}
+
+fn dotted(id: &str) -> String {
+    id.replace('[', ".").replace(']', "")
+}
+
+/// Returns `.password` for `[0].password`.
+fn without_indexes(suffix: &str) -> String {
+    suffix.split(['[', ']']).step_by(2).collect()
 }
 
 #[derive(Clone, Default)]
@@ -55,15 +116,23 @@ pub struct KeyRules {
 }
 
 impl KeyRules {
-    /// Returns `None` for a new secret that no rule names. `leave` beats `remove`, which beats `take`.
+    /// `*password` is meant for new secrets. The loss of an existing one would not show in a masked preview.
+    fn takes(&self, file: &str, row: &KeyRow) -> bool {
+        let replaces_secret = row.is_secret && (row.state == KeyState::Differs || row.overrides);
+        match replaces_secret {
+            true => self.take.iter().any(|it| it.spells_out(file, row)),
+            false => self.take.iter().any(|it| it.matches(file, row)),
+        }
+    }
+
+    /// Returns `None` for a new key that needs a rule: a secret, or one that overrides a value. `leave` beats `remove`, which beats `take`.
     ///
     /// Applied to their own result, the same rules change nothing. So a key that `remove` names is not added either.
     pub fn action(&self, file: &str, row: &KeyRow) -> Option<KeyAction> {
-        let is_in = |patterns: &[KeyPattern]| patterns.iter().any(|it| it.matches(file, row));
-        if is_in(&self.leave) {
+        if self.leave.iter().any(|it| it.touches(file, row)) {
             return Some(KeyAction::Keep);
         }
-        if is_in(&self.remove) {
+        if self.remove.iter().any(|it| it.matches_words(file, row)) {
             return Some(if row.state == KeyState::Missing {
                 KeyAction::Keep
             } else {
@@ -71,8 +140,8 @@ impl KeyRules {
             });
         }
         match row.state {
-            KeyState::Missing | KeyState::Differs if is_in(&self.take) => Some(KeyAction::Copy),
-            KeyState::Missing if row.is_secret => None,
+            KeyState::Missing | KeyState::Differs if self.takes(file, row) => Some(KeyAction::Copy),
+            KeyState::Missing if row.brings_secret || row.overrides => None,
             KeyState::Missing => Some(KeyAction::Copy),
             KeyState::Differs | KeyState::Extra | KeyState::Equal => Some(KeyAction::Keep),
         }

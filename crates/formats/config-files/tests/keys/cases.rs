@@ -1,10 +1,17 @@
 //! One row for each rule.
 
 use muster_config_files::KeyFormat::{self, Properties, Yaml};
-use muster_config_files::{KeyAction, KeyComparison, KeyError, KeyRules, KeyState, Secrets, Side};
+use muster_config_files::{
+    FileComparison, KeyAction, KeyComparison, KeyError, KeyProblem, KeyRules, KeyState, Secrets, Side,
+};
+use muster_model::{ConfigDraft, ConfigKey};
 
 /// `rules` are words such as `take=a.b`.
 pub(crate) fn brought(format: KeyFormat, source: &str, target: &str, rules: &str) -> Result<String, KeyError> {
+    Ok(applied(format, source, Some(target), rules)?.unwrap_or(target.to_owned()))
+}
+
+fn applied(format: KeyFormat, source: &str, target: Option<&str>, rules: &str) -> Result<Option<String>, KeyError> {
     let named = |option| {
         rules
             .split(' ')
@@ -16,9 +23,8 @@ pub(crate) fn brought(format: KeyFormat, source: &str, target: &str, rules: &str
         leave: named("leave="),
         remove: named("remove="),
     };
-    let comparison = KeyComparison::new(format, source, Some(target))?;
-    let result = comparison.apply(|row| rules.action("app.yaml", row).expect("a rule names each secret"))?;
-    Ok(result.unwrap_or(target.to_owned()))
+    let comparison = KeyComparison::new(format, source, target)?;
+    comparison.apply(|row| rules.action("prod/G/app.yaml", row).expect(source))
 }
 
 /// Format, source, target, rules and result.
@@ -37,7 +43,7 @@ pub(crate) const EDITS: &[(KeyFormat, &str, &str, &str, &str)] = &[
     (Yaml, "a: 1\n# password: old\n# why\nb: 2\n", "a: 1\n", "", "a: 1\n# why\nb: 2\n"),
     (Yaml, "a: 1\n# why\nb: 2\nc: 3\n", "a: 1\n\n# why\nc: 3\n", "", "a: 1\n\n# why\nb: 2\nc: 3\n"),
     (Yaml, "a: 1\n", "# empty\n", "", "# empty\na: 1\n"),
-    (Yaml, "a: 1\n---\nspring.profiles: x\n---\nspring.profiles: y\na: 2\n", "a: 0\n---\nspring.profiles: y\n---\nspring.profiles: x\n", "",
+    (Yaml, "a: 1\n---\nspring.profiles: x\n---\nspring.profiles: y\na: 2\n", "a: 0\n---\nspring.profiles: y\n---\nspring.profiles: x\n", "take=y:a",
         "a: 0\n---\nspring.profiles: y\na: 2\n---\nspring.profiles: x\n"),
     (Yaml, "a: 1\n---\nspring.profiles: x\na: 2\n", "b: 1\n", "leave=x:*", "b: 1\na: 1\n"),
     (Yaml, "z: 1", "a:\n  b: 1\n  bc: 2\nz: 1\n", "remove=a.b", "a:\n  bc: 2\nz: 1\n"),
@@ -46,11 +52,27 @@ pub(crate) const EDITS: &[(KeyFormat, &str, &str, &str, &str)] = &[
     (Yaml, "a:\n  b: 1\n", "a: 5\n", "remove=a", "a:\n  b: 1\n"),
     (Yaml, "maxSize: 1\nl:\n- a\nz: 1\n", "max-size: 2 # why\nl: [b, c]\nz: 2\n", "take=* leave=z", "max-size: 1 # why\nl:\n- a\nz: 2\n"),
     (Yaml, "a: 1\nb: 1\n", "a: 2\nb: 2\n", "take=app.yaml/a take=other.yaml/b", "a: 1\nb: 2\n"),
+    (Yaml, "db:\n  url: test", "a: 1\n---\nspring.profiles: prod\ndb.url: prod\n---\ndb:\n  pool: 5", "leave=a",
+        "a: 1\ndb:\n  url: test\n---\nspring.profiles: prod\ndb.url: prod\n---\ndb:\n  pool: 5"),
+    (Yaml, "db.l:\n- password: a\n", "db.l:\n- password: b\n", "take=db.l leave=*password", "db.l:\n- password: b\n"),
+    (Yaml, "l:\n- url: a\n", "l:\n- url: b\n", "take=* leave=l.url", "l:\n- url: b\n"),
+    (Yaml, "a.pwd: t\nb.pwd: t\nc.pwd: t\n", "a.pwd: p\nb.pwd: p\n", "take=*pwd take=b.pwd", "a.pwd: p\nb.pwd: t\nc.pwd: t\n"),
+    (Yaml, "password: # hunter2\n# \u{5bc6}\u{7801} SEC2\n# \u{5bc6}\u{7801}\nb: 1 # the password is x\n", "a: 1\n", "",
+        "a: 1\npassword:\n# \u{5bc6}\u{7801}\nb: 1\n"),
+    (Yaml, "password: ${DB} # hunter2\nmax-tokens: 100\nmaxPasswordErrorNum: 5\n", "a: 1\n", "",
+        "a: 1\npassword: ${DB}\nmax-tokens: 100\nmaxPasswordErrorNum: 5\n"),
+    (Yaml, "f: {u: a, password: S, v: b}\n", "a: 1\n", "take=f.*", "a: 1\nf:\n  u: a\n  password: S\n  v: b\n"),
+    (Yaml, "db.a: 1\ndbs: 1\nb: 1\nc: 1\n", "a: 1\n", "leave=db leave=G/app.yaml/b leave=prod/G/app.yaml/c leave=H/app.yaml/*", "a: 1\ndbs: 1\n"),
+    (Yaml, "l:\n- a\n- b\n", "l: [a] # ours\n", "take=l", "l: # ours\n- a\n- b\n"),
+    (Yaml, "l: [b]\n", "l: # ours\n- a\n", "take=l", "l: [b] # ours\n"),
+    (Yaml, "t_1:\n  a: 1\nt1:\n  a: 2\n", "t_1:\n  a: 3\n", "take=t1.*", "t_1:\n  a: 3\nt1:\n  a: 2\n"),
+    (Properties, "z=1", "t_order_1=a\nt_order1=b\nz=1\n", "remove=t_order1", "t_order_1=a\nz=1\n"),
+    (Properties, "db-1-12=a\nm[a]=1\n", "db-11-2=b\nm.a=2\n", "take=db*", "db-11-2=b\nm.a=2\ndb-1-12=a\n"),
     (Properties, "a=1\n! why\nb : x\\\n  y\n", "a 2\r\nz=1", "", "a 2\r\n! why\r\nb : x\\\r\n  y\r\nz=1"),
     (Properties, "l[0]=a\nl[1]=b\np[404]=x\n", "l[0]=c\np[500]=y\n", "", "l[0]=c\np[404]=x\np[500]=y\n"),
     (Properties, "l[0]=a\nz=1\n", "l[0]=c\nl[1]=d\nz\n", "take=*", "l[0]=a\nz=1\n"),
     (Properties, "z=1", "a=1\nz=1\na=2\n", "remove=a", "z=1\n"),
-    (Properties, "a=1\n#---\nspring.profiles=x\na=2\n", "a=0\n#---\nspring.profiles=x\n", "", "a=0\n#---\nspring.profiles=x\na=2\n"),
+    (Properties, "a=1\n#---\nspring.profiles=x\na=2\n", "a=0\n#---\nspring.profiles=x\n", "take=x:a", "a=0\n#---\nspring.profiles=x\na=2\n"),
 ];
 
 #[test]
@@ -104,7 +126,9 @@ fn a_change_that_could_mean_something_else_is_refused_with_its_line() {
         ("d.b: 2", "a: &x\n  b: 1\nd:\n  <<: *x", "take=*", "line 2 of the target: d.b is part of an anchor"),
         ("", "a: &x\n  b: 1\nd:\n  <<: *x\n  c: 1\n  b: 2", "remove=d.b", "line 6 of the target: after the edit, d.b"),
         ("a.c: 1", "a: {b: 1}", "", "line 1 of the target: a.c is inside braces"),
-        ("a: 1\n---\nspring.profiles: x", "a: 1", "", "line 3 of the source: the target has no document"),
+        ("a: 1\n---\nspring.profiles: x", "a: 1", "", "line 3 of the source: the target needs exactly one document for the profile x"),
+        ("a: 1", "spring.profiles: x\na: 2\n---\nb: 1", "", "line 1 of the source: a would override"),
+        ("a: &p x\npwd: *p", "b: 1", "take=a leave=pwd", "line 1 of the source: the secret a"),
         ("", "a: 1\n---\nspring.profiles: x\na: 2", "remove=spring.*", "line 1 of the target: after the edit, a"),
         ("pwd: &x y\nb: *x", "pwd: z", "take=b", "line 2 of the source: the secret b"),
         ("a: 1", "a: 1\na: 2", "", "line 2 of the target: this key occurs twice"),
@@ -123,6 +147,11 @@ fn a_new_secret_is_masked_and_needs_a_rule() {
         "url: redis://:x@cache",
         "users:\n- name: a\n  pwd: x",
         "tokens:\n  ann: x",
+        "tokens.ann: x",
+        "password: 123456",
+        "passwords.max: 1234",
+        "password: ${DB:x}",
+        "common: &p x\npassword: *p",
         "key: |\n  x",
     ] {
         let comparison = KeyComparison::new(Yaml, source, None).unwrap();
@@ -166,5 +195,86 @@ fn aliases_cannot_expand_without_bound() {
                 .to_string()
                 .contains("too many keys")
         );
+    }
+}
+
+#[test]
+fn a_new_key_of_a_profile_needs_a_rule_if_it_overrides_a_value_of_the_target() {
+    for (shared, expected) in [
+        ("a: 2", None),
+        ("spring.profiles: x,y\na: 2", None),
+        ("a: 1", Some(KeyAction::Copy)),
+        ("b: 2", Some(KeyAction::Copy)),
+    ] {
+        let target = format!("{shared}\n---\nspring.profiles: x");
+        let comparison = KeyComparison::new(Yaml, "a: 1\nspring.profiles: x", Some(&target)).unwrap();
+        assert_eq!(
+            KeyRules::default().action("app.yaml", &comparison.rows()[0]),
+            expected,
+            "{shared}"
+        );
+    }
+}
+
+#[test]
+fn a_new_file_has_neither_the_keys_that_are_left_nor_secrets_in_comments() {
+    #[rustfmt::skip]
+    let cases = [
+        (Yaml, "# why\n# pwd: x\nl:\n- a\n# - pwd: x\n- '# the secret one'\n", "# why\nl:\n- a\n- '# the secret one'\n"),
+        (Yaml, "a: &a\n  u: 1\n  pwd: x\nb:\n  <<: *a\n", "a: &a\n  u: 1\nb:\n  <<: *a\n"),
+        (Properties, "a=1\r\n!pwd=x\r\n#pwd=x", "a=1\r\n"),
+    ];
+    for (format, source, expected) in cases {
+        assert_eq!(
+            applied(format, source, None, "leave=*pwd take=l").unwrap().unwrap(),
+            expected
+        );
+    }
+    assert!(applied(Yaml, "a: &p x\npwd: *p", None, "take=a leave=pwd").is_err());
+    assert!(applied(Yaml, "a: &a\n  u: 1\n  v: 1\nb: *a", None, "leave=a.u").is_err());
+}
+
+#[test]
+fn a_typed_secret_that_spring_would_read_differently_is_refused() {
+    for (format, value, is_refused) in [
+        (Yaml, "012345", true),
+        (Yaml, " ", true),
+        (Yaml, "[x]", true),
+        (Yaml, "'012345'", false),
+        (Yaml, "12345", false),
+        (Properties, r"a\b", true),
+        (Properties, " ", true),
+        (Properties, r"a\\b", false),
+    ] {
+        let comparison = KeyComparison::new(format, "pwd: x\n", None).unwrap();
+        let error = comparison.apply(|_| KeyAction::Set(value.to_owned())).err();
+        let expected = is_refused.then(|| KeyProblem::Misread { key: "pwd".to_owned() });
+        assert_eq!(error.map(|it| it.problem), expected, "{value}");
+    }
+}
+
+#[test]
+fn a_content_with_keys_is_compared_by_key_whatever_its_name() {
+    for (id, source, target, expected) in [
+        ("orders", "a: 1\nb: 2", "a: 1", "by key"),
+        ("orders", "a=1\nb=2", "a=1", "by key"),
+        ("orders", "a=1", "a:\n  b: 1", "whole"),
+        ("orders", "{\"a\": 1}", "{}", "whole"),
+        ("orders", "YQ==", "Yg==", "whole"),
+        ("a.yaml", "- a", "- b", "whole"),
+        ("a.yaml", "a: 1\nnew: 2\n---\npool:5", "a: 1", "unreadable"),
+    ] {
+        let [source, target] = [source, target].map(|it| ConfigDraft {
+            content: it.to_owned(),
+            ..ConfigDraft::default()
+        });
+        let key = ConfigKey::parse("prod", "G", id).unwrap();
+        let found = match FileComparison::new(&key, &source, Some(&target)) {
+            FileComparison::ByKey(_) => "by key",
+            FileComparison::Whole { .. } => "whole",
+            FileComparison::Unreadable(_) => "unreadable",
+            FileComparison::Exempt(_) => "exempt",
+        };
+        assert_eq!(found, expected, "{}", source.content);
     }
 }

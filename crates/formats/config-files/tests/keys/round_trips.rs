@@ -2,7 +2,6 @@
 //!
 //! `KEY_SAMPLES` names a folder with zip exports or SQL dumps, whose contents replace the generated texts.
 
-use crate::cases::brought;
 use muster_config_files::KeyFormat::{self, Properties, Yaml};
 use muster_config_files::{KeyAction, KeyComparison, KeyError, KeyState, Limits, format_of, read};
 use std::collections::BTreeSet;
@@ -144,13 +143,21 @@ fn round_trip(format: KeyFormat, original: &str, random: &mut Random) -> Result<
         Vec::from_iter(chosen),
         "{original}"
     );
-    let restored = brought(format, original, &reduced, "take=*")?;
+    let restored = with_all_keys(format, original, &reduced)?;
     Ok(Some(RoundTrip {
         format,
         original: original.to_owned(),
         reduced,
         restored,
     }))
+}
+
+fn with_all_keys(format: KeyFormat, source: &str, target: &str) -> Result<String, KeyError> {
+    let result = KeyComparison::new(format, source, Some(target))?.apply(|row| match row.state {
+        KeyState::Missing | KeyState::Differs => KeyAction::Copy,
+        KeyState::Extra | KeyState::Equal => KeyAction::Keep,
+    })?;
+    Ok(result.unwrap_or(target.to_owned()))
 }
 
 pub(crate) fn differences(format: KeyFormat, source: &str, target: &str) -> Vec<String> {
@@ -233,9 +240,11 @@ pub(crate) fn damaged_pair(random: &mut Random) -> (KeyFormat, [String; 2]) {
 #[test]
 fn odd_texts_get_all_keys_of_the_source_or_are_refused() {
     let mut random = Random(2);
+    let mut accepted = 0;
     for _ in 0..300 {
         let (format, [source, target]) = damaged_pair(&mut random);
-        if let Ok(result) = brought(format, &source, &target, "take=*") {
+        if let Ok(result) = with_all_keys(format, &source, &target) {
+            accepted += 1;
             let after = KeyComparison::new(format, &source, Some(&result)).unwrap();
             let lacks = after
                 .rows()
@@ -243,5 +252,29 @@ fn odd_texts_get_all_keys_of_the_source_or_are_refused() {
                 .any(|row| matches!(row.state, KeyState::Missing | KeyState::Differs));
             assert!(!lacks, "{source:?}\n{target:?}");
         }
+    }
+    assert!(accepted >= 100, "{accepted}");
+}
+
+#[test]
+fn a_new_file_can_leave_out_its_passwords() {
+    let is_password = |name: &str| name.trim_end_matches(char::is_numeric).ends_with("password");
+    for (format, original) in originals(&mut Random(3)).iter().take(100) {
+        let Ok(comparison) = KeyComparison::new(*format, original, None) else {
+            continue;
+        };
+        let created = comparison.apply(|row| {
+            if is_password(&row.name) {
+                KeyAction::Keep
+            } else {
+                KeyAction::Copy
+            }
+        });
+        let left = differences(*format, original, &created.expect(original).unwrap_or_default());
+        assert!(left.iter().all(|name| is_password(name)), "{original}");
+        assert_eq!(
+            left.len(),
+            comparison.rows().iter().filter(|row| is_password(&row.name)).count()
+        );
     }
 }
