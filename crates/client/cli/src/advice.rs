@@ -22,12 +22,22 @@ pub(crate) async fn advice(error: &anyhow::Error, connection: &Connection) -> Op
     match error.downcast_ref()? {
         // The reason says what is wrong with the certificates.
         Error::Unreachable { tried } if tried.iter().any(|it| sentences::mentions_tls(it)) => None,
-        Error::Unreachable { tried } => {
-            other_port(&connection.server, &tried.concat()).or_else(|| Some(no_answer(connection)))
-        }
-        Error::OutcomeUnknown { reason, .. } => other_port(&connection.server, reason),
+        Error::Unreachable { tried } => wrong_port(connection, &tried.concat())
+            .await
+            .or_else(|| Some(no_answer(connection))),
+        Error::OutcomeUnknown { reason, .. } => wrong_port(connection, reason).await,
         error if error.is_not_found() => wrong_path(connection).await,
         error if error.is_denied() => log_in(error.kind()?, connection),
+        _ => None,
+    }
+}
+
+/// A node that is killed also resets its connections. Unlike the port of another protocol, it does not do so twice.
+async fn wrong_port(connection: &Connection, reasons: &str) -> Option<String> {
+    other_port(&connection.server, reasons)?;
+    match connection.client().ok()?.namespaces().await.err()? {
+        Error::Unreachable { tried } => other_port(&connection.server, &tried.concat()),
+        Error::OutcomeUnknown { reason, .. } => other_port(&connection.server, &reason),
         _ => None,
     }
 }
