@@ -163,6 +163,7 @@ fn the_keys_of_a_test_cluster_are_proposed_in_another_context() {
     assert!(!says(bob, "config get a.properties", 0, "hush1").contains("pool"));
     let said = String::from_utf8(ended.stdout).unwrap();
     let (_, advised) = said.trim_end().rsplit_once(": muster ").expect(&said);
+    let advised = advised.strip_suffix(" --context prod").expect(&said);
     says(bob, advised, 0, "+pool=5");
     says(bob, "config get a.properties", 0, "password=hush1\npool=5");
 }

@@ -183,6 +183,10 @@ fn a_check_fails_for_what_the_target_lacks_and_with_values_for_any_drift() {
     let check = format!("{COMPARE} --check");
     desk.set("test/mapping/com.shop.Orders", "orders");
     desk.set("test/G/cipher-db", "c2VjcmV0");
+    desk.says(&check, 2, "missing    prod/G/cipher-db");
+    desk.set("prod/G/cipher-db", "b3RoZXI=");
+    desk.says(&check, 1, "add --leave 'prod/G/cipher-db/*'");
+    let check = format!("{check} --leave prod/G/cipher-db/*");
     desk.says(&check, 0, "1 different value");
     desk.says(&check, 0, "Dubbo");
     desk.says(&format!("{ADD} --yes"), 0, "1 unchanged, 2 skipped");
@@ -193,6 +197,7 @@ fn a_check_fails_for_what_the_target_lacks_and_with_values_for_any_drift() {
     desk.says(&format!("{check} typo"), 1, "no configuration to compare");
     desk.says("config compare -n test --to-namespace test --check", 1, "both");
 
+    desk.run("config delete prod/G/cipher-db", 0);
     desk.run("config export git -n prod", 0);
     fs::write(desk.home.path().join("git").join("README.md"), "Ours").unwrap();
     let drift = "config compare --folder git -n prod --check --values";
@@ -249,4 +254,52 @@ fn a_file_that_the_login_may_not_read_is_neither_missing_nor_replaced() {
         "may not read it in the source",
     );
     desk.says(&format!("{ADD} --yes"), 1, "may not read it in the target");
+}
+
+#[test]
+fn a_slip_in_the_options_changes_nothing() {
+    let desk = Desk::with("password: test\n", "password: prod\n");
+    desk.set("test/G/b.yaml", "db.url: test\n");
+    let clone = "config clone -n test --policy add-keys --yes";
+    for (options, code, said) in [
+        ("--remove password", 1, "both source and target"),
+        (
+            "--to-namespace prdo --take password",
+            1,
+            "the target has no namespace prdo",
+        ),
+        (
+            "--to-namespace prod --leave test/G/b.yaml/*",
+            1,
+            "a namespace of the target",
+        ),
+        ("--to-namespace prod --leave db", 0, "all its keys are left out"),
+        (
+            "--to-namespace prod --leave G/b.yaml/* --take *password",
+            0,
+            "keeps its secret password",
+        ),
+    ] {
+        desk.says(&format!("{clone} {options}"), code, said);
+    }
+    assert_eq!(desk.get("prod/G/a.yaml"), "password: prod\n");
+    desk.says(&format!("{COMPARE} --check"), 2, "lacks 1 file");
+    desk.says(&format!("{COMPARE} --check --leave db"), 0, "all its keys are left out");
+    desk.set("test/G/a.yaml", "a: 1\n---\nspring.profiles: test\na: 2\n");
+    desk.says(ADD, 1, "--leave 'test:*' skips the profile");
+}
+
+#[test]
+fn a_dump_is_compared_with_no_other_namespace_and_creates_none_unasked() {
+    let desk = Desk::with("a: 1", "b: 1");
+    let dump = "INSERT INTO config_info (data_id, group_id, content, tenant_id) VALUES ('a.yaml', 'G', 'a: 1', 'test');\n\
+        INSERT INTO tenant_info (kp, tenant_id, tenant_name, tenant_desc) VALUES ('1', 'spare', 'spare', 'unused');\n";
+    fs::write(desk.home.path().join("test.sql"), dump).unwrap();
+    desk.says(
+        "config compare --folder test.sql --to-namespace prod --check",
+        1,
+        "names its own namespace",
+    );
+    desk.says("config import test.sql --policy add-keys", 0, "1 unchanged");
+    assert!(!desk.run("namespace list", 0).contains("spare"));
 }

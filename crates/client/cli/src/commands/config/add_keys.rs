@@ -10,10 +10,11 @@ use crate::Format;
 use crate::output::{Output, agrees, counted, note};
 use crate::progress::Progress;
 use anyhow::{bail, ensure};
-use muster_config_files::{Bundle, Item, Side};
+use muster_config_files::{Bundle, Item, Namespace, Side};
 use muster_model::NamespaceId;
 use muster_sdk::Client;
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal};
 
 pub(super) async fn run(
@@ -44,12 +45,17 @@ pub(super) async fn run(
         counted(refused, "refused file")
     );
 
+    check_namespaces(&plans, &bundle.namespaces, client).await?;
+
     for plan in plans {
         if let Some((item, revision)) = plan.write {
             preview.revisions.insert(plan.name, revision);
             bundle.items.push(item);
         }
     }
+    // The consent is for the files, so only their namespaces are created.
+    let filled: BTreeSet<_> = bundle.items.iter().map(namespace_of).collect();
+    bundle.namespaces.retain(|it| filled.contains(&it.id));
     // A proposal replaces nothing, and its reviewer sees the same difference.
     let writes = !options.dry_run && !options.writing.options().propose;
     let needs_consent = writes && !options.keys.yes && !bundle.items.is_empty();
@@ -67,11 +73,34 @@ pub(super) async fn run(
     Ok(())
 }
 
+fn namespace_of(item: &Item) -> NamespaceId {
+    item.key(&NamespaceId::public()).namespace
+}
+
+/// With a typo in its namespace, a pipeline would succeed and leave production without the keys. A source can declare new namespaces.
+async fn check_namespaces(plans: &[FilePlan], declared: &[Namespace], client: &Client) -> anyhow::Result<()> {
+    let creations = plans.iter().filter(|plan| plan.effect == Effect::Create);
+    let writes = creations.filter_map(|plan| plan.write.as_ref());
+    let mut needed: BTreeSet<_> = writes.map(|(item, _)| namespace_of(item)).collect();
+    needed.retain(|id| *id != NamespaceId::public() && declared.iter().all(|it| it.id != *id));
+    if needed.is_empty() {
+        return Ok(());
+    }
+    let existing = client.namespace_summaries().await?;
+    for id in needed {
+        ensure!(
+            existing.iter().any(|it| it.id == id.as_str()),
+            "nothing is written, because the target has no namespace {id}; if it is meant, run `muster namespace create {id}` there"
+        );
+    }
+    Ok(())
+}
+
 /// A release must not go on without the keys of a file that cannot be read.
 fn check_source(bundle: &Bundle, options: &ImportArgs) -> anyhow::Result<()> {
     for skipped in &bundle.skipped {
         let id = skipped.name.rsplit('/').next().unwrap_or_default();
-        let is_wanted = skipped.is_configuration() && !options.keys.leave.iter().any(|it| it.covers(id));
+        let is_wanted = skipped.is_configuration() && !options.keys.leave.iter().any(|it| it.covers(&skipped.name));
         ensure!(
             !is_wanted && !bundle.items.is_empty(),
             "nothing is written, because of {}: {} (--leave '{id}/*' skips the file)",
@@ -95,12 +124,26 @@ async fn plan(items: Vec<Item>, options: &ImportArgs, client: &Client) -> anyhow
         if let Stored::Present(main) = target {
             note_ignored_grays(Side::Target, &key, &main.grays);
         }
-        plans.push(planner.plan(key, item.draft, target));
+        let plan = planner.plan(key, item.draft, target);
+        for secret in &plan.kept_secrets {
+            note(format!(
+                "{} keeps its secret {secret}; only --take with this exact name replaces it",
+                plan.name
+            ));
+        }
+        plans.push(plan);
         progress.advance();
     }
-    // No error, because a script with --remove runs again after the key is gone.
     for pattern in planner.unused_patterns() {
-        note(format!("no key matches {pattern}; the keys below a name are NAME.*"));
+        let text = &pattern.text;
+        if let Some(namespace) = pattern.namespace() {
+            ensure!(
+                targets.keys().any(|key| key.namespace.as_str() == namespace),
+                "nothing is written, because {text} does not begin with a namespace of the target"
+            );
+        }
+        // No error, because a script with --remove runs again after the key is gone.
+        note(format!("no key matches {text}; the keys below a name are NAME.*"));
     }
     Ok(plans)
 }

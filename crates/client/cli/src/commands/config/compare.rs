@@ -46,10 +46,14 @@ pub(super) async fn run(
             let is_default = connection.is_namespace_from_context
                 && namespace == connection.namespace
                 && arguments.to.to_namespace.is_none();
+            let wanted = destination.namespace.as_ref().unwrap_or(&namespace);
             if !(is_default && bundle.names_namespaces()) {
-                bundle.place(destination.namespace.as_ref().unwrap_or(&namespace));
+                bundle.place(wanted);
             }
             let source = selected_files(bundle, &filter, &arguments.leave, &mut report);
+            if arguments.to.to_namespace.is_some() || *wanted != NamespaceId::public() {
+                check_reaches(&source, wanted, arguments.to.to_namespace.is_some())?;
+            }
             let target = destination
                 .explained(read_target(&source, &filter, &destination.client).await)
                 .await?;
@@ -82,6 +86,19 @@ pub(super) async fn run(
     report.verdict(&arguments)
 }
 
+/// Files that name their namespace are compared with that one. A check must not pass without a look at the namespace that is meant.
+fn check_reaches(source: &Configurations, wanted: &NamespaceId, is_only_target: bool) -> anyhow::Result<()> {
+    let Some(stray) = source.keys().find(|key| key.namespace != *wanted) else {
+        return Ok(());
+    };
+    ensure!(
+        !is_only_target && source.keys().any(|key| key.namespace == *wanted),
+        "{stray} names its own namespace, and would not be compared with {wanted}; use an export of one namespace, or \
+         only --namespace public to compare each file with its own"
+    );
+    Ok(())
+}
+
 /// Without any option for a second side, the only argument is the folder.
 fn take_folder(arguments: &mut CompareArgs) -> anyhow::Result<Option<PathBuf>> {
     if arguments.folder.is_some() || arguments.to.to_namespace.is_some() || arguments.to.to_context.is_some() {
@@ -109,7 +126,7 @@ fn selected_files(bundle: Bundle, filter: &ConfigFilter, leave: &[KeyPattern], r
         let mut parts = skipped.name.rsplit('/');
         let id = parts.next().unwrap_or_default();
         let group = parts.next().unwrap_or("DEFAULT_GROUP");
-        if !skipped.is_configuration() || leave.iter().any(|it| it.covers(id)) {
+        if !skipped.is_configuration() || leave.iter().any(|it| it.covers(&skipped.name)) {
             note(format!("left out {}: {}", skipped.name, skipped.reason));
         } else if selects(filter, group, id) {
             report.add(FileReport::unreadable(&skipped.name, &skipped.reason));

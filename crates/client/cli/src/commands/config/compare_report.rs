@@ -2,10 +2,11 @@
 
 use super::command::CompareArgs;
 use super::environments::Stored;
+use super::key_plan::ALL_KEYS_LEFT;
 use crate::frame::CheckFailed;
 use crate::output::{Output, counted};
 use anyhow::ensure;
-use muster_config_files::{Exemption, FileComparison, KeyRow, KeyState, Side, unified_diff};
+use muster_config_files::{Exemption, FileComparison, KeyRow, KeyState, Side, is_dubbo_group, unified_diff};
 use muster_model::{ConfigDraft, ConfigKey};
 use serde::Serialize;
 use std::fmt::Display;
@@ -35,6 +36,9 @@ pub(super) struct FileReport {
     /// For a format without keys.
     #[serde(skip_serializing_if = "Option::is_none")]
     diff: Option<String>,
+    /// The contents differ, and nobody knows whether the target lacks a key.
+    #[serde(skip)]
+    has_unknown_keys: bool,
 }
 
 #[derive(Serialize)]
@@ -49,16 +53,18 @@ struct KeyReport {
 
 impl FileReport {
     pub(super) fn new(key: &ConfigKey, source: &Stored, target: &Stored, arguments: &CompareArgs) -> Self {
-        if arguments.leave.iter().any(|it| it.covers(key.id.as_str())) {
+        if arguments.leave.iter().any(|it| it.covers(&key.to_string())) {
             return Self::skipped(key, "--leave names it");
         }
-        let mut present = source.main().into_iter().chain(target.main());
-        if let Some(exemption) = present.find_map(|main| Exemption::of(key, &main.draft)) {
-            return Self::skipped(key, exemption);
+        if is_dubbo_group(key.group.as_str()) {
+            return Self::skipped(key, Exemption::Dubbo);
         }
         match (source, target) {
             (Stored::Denied, _) => Self::unreadable(key, "you may not read it in the source"),
             (_, Stored::Denied) => Self::unreadable(key, "you may not read it in the target"),
+            (Stored::Present(source), Stored::Absent) if leaves_all_keys(key, &source.draft, arguments) => {
+                Self::skipped(key, ALL_KEYS_LEFT)
+            }
             (_, Stored::Absent) => Self::with_state(key, FileState::Missing),
             (Stored::Absent, _) => Self::with_state(key, FileState::Extra),
             (Stored::Present(source), Stored::Present(target)) => {
@@ -72,21 +78,24 @@ impl FileReport {
             return Self::with_state(key, FileState::Equal);
         }
         match FileComparison::new(key, source, Some(target)) {
-            FileComparison::Exempt(exemption) => Self::skipped(key, exemption),
+            FileComparison::Exempt(exemption) => Self {
+                has_unknown_keys: true,
+                ..Self::skipped(key, exemption)
+            },
             FileComparison::Unreadable(error) => Self::unreadable(key, error),
             FileComparison::Whole { is_equal: true } => Self::with_state(key, FileState::Equal),
             FileComparison::Whole { is_equal: false } => Self {
+                has_unknown_keys: true,
                 diff: arguments
                     .values
                     .then(|| unified_diff(&target.content, &source.content, arguments.masking.secrets())),
                 ..Self::with_state(key, FileState::Differs)
             },
             FileComparison::ByKey(comparison) => {
-                let is_left = |row: &KeyRow| arguments.leave.iter().any(|it| it.matches(key.id.as_str(), row));
                 let rows = comparison
                     .rows()
                     .iter()
-                    .filter(|row| row.state != KeyState::Equal && !is_left(row));
+                    .filter(|row| row.state != KeyState::Equal && !is_left(key, row, arguments));
                 let keys: Vec<_> = rows.map(|row| KeyReport::new(row, arguments)).collect();
                 let state = if keys.is_empty() {
                     FileState::Equal
@@ -108,6 +117,7 @@ impl FileReport {
             reason: None,
             keys: Vec::new(),
             diff: None,
+            has_unknown_keys: false,
         }
     }
 
@@ -146,6 +156,19 @@ impl FileReport {
         }
         Ok(output.text(self.diff.as_deref().unwrap_or_default())?)
     }
+}
+
+fn is_left(key: &ConfigKey, row: &KeyRow, arguments: &CompareArgs) -> bool {
+    arguments.leave.iter().any(|it| it.touches(&key.to_string(), row))
+}
+
+/// `add-keys` does not create such a file, so it is not missing.
+fn leaves_all_keys(key: &ConfigKey, source: &ConfigDraft, arguments: &CompareArgs) -> bool {
+    let FileComparison::ByKey(comparison) = FileComparison::new(key, source, None) else {
+        return false;
+    };
+    let rows = comparison.rows();
+    !rows.is_empty() && rows.iter().all(|row| is_left(key, row, arguments))
 }
 
 impl KeyReport {
@@ -241,6 +264,14 @@ impl Report {
         if arguments.values && drifted > 0 {
             return Err(CheckFailed(format!("source and target differ in {}", counted(drifted, "file"))).into());
         }
+        let unknown = self.files.iter().filter(|file| file.has_unknown_keys);
+        let options: Vec<_> = unknown.map(|file| format!("--leave '{}/*'", file.name)).collect();
+        ensure!(
+            options.is_empty(),
+            "the keys of {} cannot be compared; if the differences are meant, add {}",
+            counted(options.len(), "differing file"),
+            options.join(" ")
+        );
         Ok(())
     }
 }

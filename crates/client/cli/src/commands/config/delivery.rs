@@ -231,9 +231,14 @@ fn note_kept(key: &ConfigKey, gray: Option<&str>, found: &VersionDelivery) {
 
 /// As [`note_kept`], without asking for the clients.
 pub(super) fn note_grays(key: &ConfigKey, grays: &[GrayRelease]) {
+    note_grays_at(key, grays, "");
+}
+
+/// `context_option` ends the advised command.
+pub(super) fn note_grays_at(key: &ConfigKey, grays: &[GrayRelease], context_option: &str) {
     for gray in grays {
         note(format!(
-            "the clients of the gray version {} do not get {key}; --end-gray or `{}` ends it",
+            "the clients of the gray version {} do not get {key}; --end-gray or `{}{context_option}` ends it",
             described(gray),
             end_command(key, gray)
         ));

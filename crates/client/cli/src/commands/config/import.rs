@@ -1,7 +1,7 @@
 //! `muster config import` and `clone`: the servers check all configurations, and only then the first one is written.
 
 use super::command::{ImportArgs, Policy};
-use super::delivery::note_grays;
+use super::delivery::note_grays_at;
 use super::exported_folder::ExportedFolder;
 use super::import_plan::{Plan, Preview, Safeguards, is_refused};
 use super::proposal::proposed_sentence;
@@ -104,13 +104,19 @@ pub(super) async fn run(
             update_baseline(folder, &items, &plan.report.steps, client).await;
         }
     }
-    note_imported_grays(&plan.report.grays, ends_grays, is_written);
+    let context_option = safeguards
+        .to_context
+        .as_ref()
+        .map(|name| format!(" --context {name}"))
+        .unwrap_or_default();
+    note_imported_grays(&plan.report.grays, ends_grays, is_written, &context_option);
     let outcome = Outcome {
         items: &items,
         namespaces: &namespaces,
         left_out: &bundle.skipped,
         preview: safeguards.preview.as_ref(),
         report: &plan.report,
+        context_option: &context_option,
         is_written,
         is_proposed,
     };
@@ -161,6 +167,8 @@ struct Outcome<'a> {
     left_out: &'a [Skipped],
     preview: Option<&'a Preview>,
     report: &'a ImportReport,
+    /// The end of an advised command.
+    context_option: &'a str,
     is_written: bool,
     is_proposed: bool,
 }
@@ -196,7 +204,12 @@ impl Outcome<'_> {
             left_out => format!("{summary}, {left_out} left out"),
         })?;
         if self.is_proposed {
-            output.line(&proposed_sentence(self.report.proposal.as_deref()))?;
+            let arguments = self
+                .report
+                .proposal
+                .as_ref()
+                .map(|id| format!("{id}{}", self.context_option));
+            output.line(&proposed_sentence(arguments.as_deref()))?;
         }
         Ok(())
     }
@@ -252,11 +265,16 @@ pub(crate) async fn check_history(bytes: u64, may_exceed: bool, client: &Client)
 }
 
 /// Says for each gray version that it is ended, or that its clients do not get the import.
-pub(crate) fn note_imported_grays(grays: &BTreeMap<String, Vec<GrayRelease>>, ends_them: bool, is_written: bool) {
+pub(crate) fn note_imported_grays(
+    grays: &BTreeMap<String, Vec<GrayRelease>>,
+    ends_them: bool,
+    is_written: bool,
+    context_option: &str,
+) {
     let verb = if is_written { "ended" } else { "would end" };
     for (name, grays) in grays {
         match (ends_them, ConfigKey::from_name(name)) {
-            (false, Some(key)) => note_grays(&key, grays),
+            (false, Some(key)) => note_grays_at(&key, grays, context_option),
             _ => grays
                 .iter()
                 .for_each(|gray| note(format!("{verb} the gray version {} of {name}", gray.name))),

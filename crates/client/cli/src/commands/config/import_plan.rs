@@ -21,6 +21,8 @@ pub(super) struct Safeguards {
     pub(super) masks: Masks,
     pub(super) folder: Option<ExportedFolder>,
     pub(super) preview: Option<Preview>,
+    /// Advised commands name it, or they would go to the cluster of the source.
+    pub(super) to_context: Option<String>,
 }
 
 /// What `--policy add-keys` has shown. Its items are made from the contents of their targets, and must replace only these.

@@ -3,10 +3,13 @@
 use super::command::ImportArgs;
 use super::environments::Stored;
 use muster_config_files::{
-    FileComparison, Item, KeyAction, KeyComparison, KeyPattern, KeyRules, KeyState, Secrets, mask, unified_diff,
+    FileComparison, Item, KeyAction, KeyComparison, KeyError, KeyPattern, KeyProblem, KeyRules, KeyState, Secrets,
+    mask, unified_diff,
 };
 use muster_model::{ConfigDraft, ConfigKey};
 use serde::Serialize;
+
+pub(super) const ALL_KEYS_LEFT: &str = "all its keys are left out";
 
 #[derive(Clone, Copy, Default, PartialEq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -28,6 +31,9 @@ pub(super) struct FilePlan {
     added: Vec<String>,
     pub(super) replaced: Vec<String>,
     pub(super) removed: Vec<String>,
+    /// The secrets of the target that `--take` matches only with a wildcard.
+    #[serde(skip)]
+    pub(super) kept_secrets: Vec<String>,
     pub(super) diff: String,
     /// With the revision from which its content was made, or 0.
     #[serde(skip)]
@@ -45,25 +51,27 @@ pub(super) struct Planner {
     rules: KeyRules,
     secrets: Secrets,
     /// The patterns that have matched nothing so far.
-    unused: Vec<KeyPattern>,
+    unused: KeyRules,
 }
 
 impl Planner {
     pub(super) fn new(options: &ImportArgs) -> Self {
         let keys = options.keys.clone();
+        let rules = KeyRules {
+            take: keys.take,
+            leave: keys.leave,
+            remove: keys.remove,
+        };
         Self {
-            unused: [&keys.take[..], &keys.leave, &keys.remove].concat(),
-            rules: KeyRules {
-                take: keys.take,
-                leave: keys.leave,
-                remove: keys.remove,
-            },
+            unused: rules.clone(),
+            rules,
             secrets: options.masking.secrets(),
         }
     }
 
-    pub(super) fn unused_patterns(&self) -> impl Iterator<Item = &str> {
-        self.unused.iter().map(|it| &*it.text)
+    pub(super) fn unused_patterns(&self) -> impl Iterator<Item = &KeyPattern> {
+        let KeyRules { take, leave, remove } = &self.unused;
+        take.iter().chain(leave).chain(remove)
     }
 
     pub(super) fn plan(&mut self, key: ConfigKey, source: ConfigDraft, target: &Stored) -> FilePlan {
@@ -110,8 +118,11 @@ impl Planner {
     }
 
     fn decide(&mut self, key: &ConfigKey, source: &ConfigDraft, target: &Stored, plan: &mut FilePlan) -> Decision {
-        let file = key.id.as_str();
-        self.unused.retain(|it| !it.covers(file));
+        let name = key.to_string();
+        let file = name.as_str();
+        for unused in [&mut self.unused.take, &mut self.unused.leave, &mut self.unused.remove] {
+            unused.retain(|it| !it.covers(file));
+        }
         if self.rules.leave.iter().any(|it| it.covers(file)) {
             return Decision::Skip("--leave names it".to_owned());
         }
@@ -123,11 +134,12 @@ impl Planner {
         let has_nothing_to_do = self.rules.remove.is_empty() && present.is_some_and(|it| it.content == source.content);
         match FileComparison::new(key, source, present) {
             FileComparison::Exempt(exemption) => Decision::Skip(exemption.to_string()),
-            FileComparison::ByKey(comparison) => self.decide_keys(file, &comparison, plan),
+            FileComparison::ByKey(comparison) => match self.decide_keys(file, &comparison, plan) {
+                Decision::Unchanged if present.is_none() => Decision::Skip(ALL_KEYS_LEFT.to_owned()),
+                decision => decision,
+            },
             FileComparison::Unreadable(_) if has_nothing_to_do => Decision::Unchanged,
-            FileComparison::Unreadable(error) => {
-                Decision::Refuse(format!("{error} (--leave '{file}/*' skips the file)"))
-            }
+            FileComparison::Unreadable(error) => Decision::Refuse(with_remedy(&error, file)),
             FileComparison::Whole { .. } if present.is_none() => self.decide_new_file(file, &source.content),
             FileComparison::Whole { is_equal: true } => Decision::Unchanged,
             FileComparison::Whole { is_equal: false } => {
@@ -149,10 +161,17 @@ impl Planner {
     /// Also lists the changed keys in `plan`.
     fn decide_keys(&mut self, file: &str, comparison: &KeyComparison, plan: &mut FilePlan) -> Decision {
         let mut unnamed_secrets = Vec::new();
+        let mut overriding = Vec::new();
         for row in comparison.rows() {
-            self.unused.retain(|it| !it.matches(file, row));
+            self.unused.take.retain(|it| !it.matches(file, row));
+            self.unused.leave.retain(|it| !it.touches(file, row));
+            self.unused.remove.retain(|it| !it.matches_words(file, row));
+            let is_wanted = self.rules.take.iter().any(|it| it.matches(file, row))
+                && !self.rules.leave.iter().any(|it| it.touches(file, row));
             let list = match (self.rules.action(file, row), row.state) {
+                (None, _) if row.overrides => &mut overriding,
                 (None, _) => &mut unnamed_secrets,
+                (Some(KeyAction::Keep), KeyState::Differs) if is_wanted => &mut plan.kept_secrets,
                 (Some(KeyAction::Keep), _) => continue,
                 (Some(KeyAction::Remove), _) => &mut plan.removed,
                 (Some(_), KeyState::Missing) => &mut plan.added,
@@ -166,10 +185,25 @@ impl Planner {
                 unnamed_secrets.join(", ")
             ));
         }
+        if !overriding.is_empty() {
+            return Decision::Refuse(format!(
+                "new keys that override a value of the target need --take with their name, or --leave: {}",
+                overriding.join(", ")
+            ));
+        }
         match comparison.apply(|row| self.rules.action(file, row).unwrap_or(KeyAction::Keep)) {
             Ok(Some(content)) => Decision::Write(content),
             Ok(None) => Decision::Unchanged,
-            Err(error) => Decision::Refuse(error.to_string()),
+            Err(error) => Decision::Refuse(with_remedy(&error, file)),
         }
+    }
+}
+
+fn with_remedy(error: &KeyError, file: &str) -> String {
+    match &error.problem {
+        KeyProblem::Unpaired { profile } if !profile.is_empty() => {
+            format!("{error} (--leave '{profile}:*' skips the profile)")
+        }
+        _ => format!("{error} (--leave '{file}/*' skips the file)"),
     }
 }

@@ -1,6 +1,7 @@
 //! The commands that read many configurations.
 
 use super::command::Selection;
+use super::environments::Destination;
 use super::target::described;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
@@ -182,18 +183,24 @@ pub(super) async fn namespaces(client: &Client) -> anyhow::Result<Vec<Namespace>
 /// Returns the selected configurations with the keys of their copies.
 pub(super) async fn copies(
     selection: Selection,
-    namespace: Option<NamespaceId>,
+    destination: &Destination,
     group: Option<String>,
+    edits_keys: bool,
     connection: &Connection,
     client: &Client,
 ) -> anyhow::Result<Bundle> {
     let (source, filter) = scope_of(selection, false, connection, client).await?;
     let source = source.context("name one namespace to copy from")?;
-    let namespace = namespace.unwrap_or_else(|| source.clone());
+    let namespace = destination.namespace.as_ref().unwrap_or(&source);
+    let may_edit_source = edits_keys && destination.is_source(connection, &source);
     let (mut bundle, mut keys) = (Bundle::default(), BTreeSet::new());
     for ListedConfig { main: it, grays, .. } in listed(&source, &filter, client).await? {
         note_ignored_grays(Side::Source, format!("{source}/{}/{}", it.group, it.id), &grays);
         let key = ConfigKey::parse(namespace.as_str(), group.as_ref().unwrap_or(&it.group), &it.id)?;
+        ensure!(
+            !may_edit_source || key.group.as_str() != it.group,
+            "{key} is both source and target; name the target with --to-namespace, --to-context or --to-group"
+        );
         ensure!(
             keys.insert(key.clone()),
             "several groups have {}; choose one with --group",

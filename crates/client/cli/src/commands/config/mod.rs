@@ -138,6 +138,7 @@ pub(crate) async fn run(
                 masks: Masks::of(&source.source, allow_mask),
                 folder,
                 preview: None,
+                to_context: None,
             };
             bring_over(bundle, safeguards, options, client, output).await
         }
@@ -166,8 +167,13 @@ pub(crate) async fn run(
             options,
         } => {
             let destination = Destination::open(&to, intent, connection).await?;
-            let bundle = lists::copies(selection, destination.namespace.clone(), to_group, connection, client).await?;
-            let done = bring_over(bundle, Safeguards::default(), options, &destination.client, output).await;
+            let edits_keys = options.policy == Policy::AddKeys;
+            let bundle = lists::copies(selection, &destination, to_group, edits_keys, connection, client).await?;
+            let safeguards = Safeguards {
+                to_context: to.to_context,
+                ..Safeguards::default()
+            };
+            let done = bring_over(bundle, safeguards, options, &destination.client, output).await;
             destination.explained(done).await
         }
     }

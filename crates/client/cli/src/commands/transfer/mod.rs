@@ -128,7 +128,7 @@ async fn import_configs(
             note(format!("{}: {mask}", step.key));
         }
     }
-    note_imported_grays(&report.grays, options.end_gray, !dry_run);
+    note_imported_grays(&report.grays, options.end_gray, !dry_run, "");
     Ok(report.steps)
 }
 
