@@ -163,6 +163,10 @@ async fn keys_need_the_right_to_read_both_sides_and_replace_only_the_previewed_v
         );
         assert_eq!(post(&rig, "config-keys", &visitor, &form).await.status, 403, "{user}");
     }
+    let grants = [("public:*:*", "r"), ("prod:DEFAULT_GROUP:config/other", "r")];
+    let partial_reader = signed_in(&rig.token_of("joe", &grants).await);
+    let files = body(&rig, "compare-configs?with=prod", &partial_reader).await;
+    assert!(files.contains("you may not read it in prod"), "{files}");
 
     let review = post(&rig, "config-keys", &admin, &form).await;
     assert!(!rows.contains("hush") && !review.body.contains("hush"));

@@ -121,7 +121,20 @@ pub(crate) async fn of_namespaces(call: Visit, Params(query): Params<Query>) -> 
     let counter = KeyCounter::new(call.server.clock.clone());
     let row = |key: &ConfigKey, [here, there]: &[Option<Entry>; 2]| {
         let (from, to) = if here.is_some() { (&own, &other) } else { (&other, &own) };
-        let has_keys = KeyFormat::of(key, there.iter().chain(here).map(|it| &*it.format)).is_some();
+        // A search leaves out what the visitor may not read, which must not count as absent.
+        let counterpart = ConfigKey {
+            namespace: to.clone(),
+            ..key.clone()
+        };
+        if call.configs.query(&call.context, &counterpart).is_err() {
+            return html! { tr {
+                th scope="row" { span.name { (key.id) } " " small { (key.group) } }
+                td { span.warn { (texts.unreadable_in(to.as_str())) } }
+                td.acts-column {}
+            } };
+        }
+        let declared = there.iter().chain(here).map(|it| &*it.format);
+        let has_keys = KeyFormat::of(key, declared.clone()).is_some() || KeyFormat::is_undeclared(key, declared);
         let state = match (here, there) {
             (Some(here), Some(there)) => counter.summary(texts, key, [here, there], &other),
             _ => html! { (texts.only_in(from.as_str())) },

@@ -39,7 +39,10 @@ sentences! {
     key_in_anchor(key: &str) "{key} is part of an anchor, an alias or a merge, which other keys can share. Use the editor." "{key} 属于锚点、别名或合并，可能被其他配置项共用。请使用编辑器修改。"
     key_is_inline(key: &str) "{key} is inside braces or behind a question mark. Use the editor." "{key} 位于花括号内或问号之后。请使用编辑器修改。"
     key_has_two_shapes(key: &str) "{key} has a value on one side, and keys below it on the other." "{key} 在一侧是值，在另一侧却包含下级配置项。"
-    key_is_unpaired(key: &str) "The target has no document for the profile of {key}, or several." "目标中没有与 {key} 的 profile 对应的文档，或者有多个。"
+    profile_is_unpaired(profile: &str) "The target needs exactly one document for the profile {profile}." "目标中必须恰好有一个 profile 为 {profile} 的文档。"
+    key_overrides(key: &str) "{key} would override the value of a profile, whose document comes first in the target. Use the editor." "{key} 会覆盖目标中位于它之前的 profile 的值。请使用编辑器修改。"
+    key_is_misread(key: &str) "An application would not read the secret {key} as it is typed. Use single quotes in YAML, and two backslashes for one in properties." "应用读到的 {key} 将与输入的内容不同。在 YAML 中请使用单引号，在 properties 中请将反斜杠写两次。"
+    unreadable_in(namespace: &str) "you may not read it in {namespace}" "无权在 {namespace} 中读取"
     key_is_not_one_value(key: &str) "The new text of {key} is not one value. Check its quotes and its indentation." "{key} 的新内容不是单个值，请检查引号和缩进。"
     key_is_unmasked(key: &str) "The secret {key} would not be masked in the target. Use the editor." "敏感信息 {key} 在目标中将无法隐藏。请使用编辑器修改。"
     key_is_unverified(key: &str) "After the edit, {key} would not have the intended value. Use the editor." "修改后 {key} 的值将与预期不符。请使用编辑器修改。"
@@ -66,9 +69,11 @@ impl Texts {
             KeyProblem::Anchor { key } => self.key_in_anchor(key),
             KeyProblem::Inline { key } => self.key_is_inline(key),
             KeyProblem::Shape { key } => self.key_has_two_shapes(key),
-            KeyProblem::Unpaired { key } => self.key_is_unpaired(key),
+            KeyProblem::Unpaired { profile } => self.profile_is_unpaired(profile),
+            KeyProblem::Overrides { key } => self.key_overrides(key),
             // The mistake is in a field of the form, and not in a line of either side.
             KeyProblem::NotOneValue { key } => return self.key_is_not_one_value(key),
+            KeyProblem::Misread { key } => return self.key_is_misread(key),
             KeyProblem::Unmasked { key } => self.key_is_unmasked(key),
             KeyProblem::Unverified { key } => self.key_is_unverified(key),
         };

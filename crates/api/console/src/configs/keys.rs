@@ -193,6 +193,7 @@ fn render_row(call: &Visit, texts: Texts, row: &KeyRow, is_writer: bool) -> Mark
     let field = field_of(row);
     let is_ticked = call.form.all("tick").any(|it| it == field);
     let (tone, verb) = match row.state {
+        KeyState::Missing if row.overrides => ("warn", texts.replace_key()),
         KeyState::Missing => ("well", texts.add_key()),
         KeyState::Differs | KeyState::Equal => ("warn", texts.replace_key()),
         KeyState::Extra => ("ill", texts.remove_key()),
