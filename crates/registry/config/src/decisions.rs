@@ -1,11 +1,12 @@
 //! Approves, rejects and withdraws proposals.
 
+use crate::change::Change;
+use crate::commit::{ATTEMPTS_MAX, Attempt, Signature, author_of};
 use crate::options::checked_note;
 use crate::proposal_records::{StoredProposal, account_of};
 use crate::proposals::damaged;
 use crate::review::Clearance;
 use crate::store::resource;
-use crate::writes::{ATTEMPTS_MAX, Attempt, Change, Signature, author_of};
 use crate::{
     ApprovalError, Current, Decision, Error, Gray, Proposal, ProposalEnd, ProposalState, ROLLOUT, Review, Store,
 };

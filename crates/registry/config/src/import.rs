@@ -1,7 +1,7 @@
 //! Publishes many configurations, for imports and clones. Everything is checked before anything is written.
 
+use crate::change::Change;
 use crate::store::{reading, resource};
-use crate::writes::Change;
 use crate::{Entry, Error, Expect, Gray, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigDraft, ConfigKey, ErrorMessage, HasKind};

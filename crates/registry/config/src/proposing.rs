@@ -1,10 +1,11 @@
 //! Turns the writes of a handle in [`WriteMode::Propose`](crate::WriteMode::Propose) into one proposal.
 
+use crate::change::Change;
+use crate::commit::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, author_of};
 use crate::entry::put_of;
 use crate::proposal_records::{FORMAT, StoredProposal, account_of, base_in, creation};
 use crate::write_facts::{act_of, result_of};
 use crate::write_rule::{Act, Verdict, judge};
-use crate::writes::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, Change, author_of};
 use crate::{ApprovalError, Current, Error, Store};
 use muster_access::Context;
 use muster_consensus::Level;

@@ -1,9 +1,9 @@
 //! Goes back to earlier versions. A content that only some clients had returns only to these clients, unless the caller says otherwise.
 
+use crate::change::{Change, Intent};
 use crate::history::{row_of, versions};
 use crate::promotion::base_record;
 use crate::store::resource;
-use crate::writes::{Change, Intent};
 use crate::{Cause, Entry, Error, Expect, Publication, Store, Version, gray};
 use muster_access::Context;
 use muster_config_files::{RollbackStep, RollbackTarget, plan_rollback};

@@ -1,8 +1,8 @@
 //! Finds out what a change would do, in the terms of the rule for protected configurations.
 
+use crate::change::{Change, Intent};
 use crate::history::{row_of, versions};
 use crate::write_rule::{Act, LastChange};
-use crate::writes::{Change, Intent};
 use crate::{Cause, Current, Entry, Operation, Rule};
 use muster_persistent::{KeyValues, StoredConfig};
 
