@@ -42,15 +42,32 @@ impl Store {
             let needed = self.check_protections(context, &table, &protections, change)?;
             review = review_of_both(review, needed);
         }
-        let names = changes.iter().map(|change| &*change.stored.name);
-        // A marked write of a privileged caller is allowed in any state, so programs that write at the same time need not try again.
-        let is_privileged = matches!(review, Some(Review::Exempt | Review::SiteCopy | Review::NacosCopy));
-        let is_unconditional = is_privileged && changes.len() == 1;
-        let protected = names.filter(|name| !is_unconditional && !protections.of(name).is_empty());
+        let guard = if self.holds_in_any_state(context, &protections, changes, review.as_ref()) {
+            table.guard([])
+        } else {
+            let names = changes.iter().map(|change| &*change.stored.name);
+            table.guard(names.filter(|name| protections.cover(name)))
+        };
         Ok(Clearance {
-            guard: Some(table.guard(protected)),
+            guard: Some(guard),
             review,
         })
+    }
+
+    /// Whether a write is allowed, and has the right mark, whatever is written to its configuration meanwhile. Then programs that write
+    /// at the same time need not try again.
+    fn holds_in_any_state(
+        &self,
+        context: &Context,
+        protections: &Protections,
+        changes: &[Change<'_>],
+        review: Option<&Review>,
+    ) -> bool {
+        let [change] = changes else {
+            return false;
+        };
+        let is_of_program = matches!(review, Some(Review::Exempt | Review::SiteCopy | Review::NacosCopy));
+        is_of_program && self.privilege(context, &protections.of(&change.stored.name)).as_ref() == review
     }
 
     /// Checks one change, and returns the review that it gets.

@@ -1,13 +1,11 @@
 //! Lists and shows proposals. A caller sees one only with the permission to read all its configurations.
 
-use crate::entry::draft_of;
-use crate::history::versions;
 use crate::proposal_records::{ProposalEnd, StoredProposal};
 use crate::protections::Protections;
-use crate::{ApprovalError, Entry, Error, Gray, Review, Store, Version};
+use crate::{ApprovalError, Error, ProposedChange, Store};
 use muster_access::Context;
-use muster_model::{ConfigDraft, ConfigKey, Resource};
-use muster_persistent::{ConfigChange, KeyValues, ProposalBase, VersionMark};
+use muster_model::{ConfigKey, Resource};
+use muster_persistent::KeyValues;
 use muster_runtime::long_work;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -76,70 +74,6 @@ impl Proposal {
             account: stored.record.account.clone(),
         }
     }
-}
-
-/// What a proposal does with the main content or one gray version.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ProposedChange {
-    pub key: ConfigKey,
-    /// `None` for the main content.
-    pub gray: Option<Gray>,
-    /// The rule that the gray version had. `None` if it is new.
-    pub gray_before: Option<Gray>,
-    /// What to compare with: the version that is replaced. For a gray version that nobody has approved yet, it is the main content.
-    pub before: Option<Entry>,
-    /// Whether `before` is missing because the history has dropped it. Never true for an open proposal.
-    pub is_before_lost: bool,
-    /// With all details. `None` ends the gray version, or deletes the configuration with its gray versions.
-    pub after: Option<ConfigDraft>,
-}
-
-impl ProposedChange {
-    fn new(table: &KeyValues, bases: &[ProposalBase], key: &ConfigKey, change: ConfigChange) -> Self {
-        let history = versions(table, &change.name);
-        let gray_mark = change
-            .gray
-            .as_ref()
-            .and_then(|gray| mark_in(bases, &change.name, &gray.name));
-        let old_gray = marked_version(&history, gray_mark);
-        let is_approved = old_gray.is_some_and(|old| matches!(old.review, Some(Review::Approved { .. })));
-        let ends_gray = change.gray.is_some() && change.put.is_none();
-
-        // After the approval, any writer may promote the gray version. So even for a new share, the reviewer must see all that nobody has
-        // approved in it.
-        let mark = if is_approved || ends_gray {
-            gray_mark
-        } else {
-            mark_in(bases, &change.name, "")
-        };
-        let before = marked_version(&history, mark).cloned();
-        let gray_before = old_gray.and_then(|old| old.gray.clone());
-        let gray = match &gray_before {
-            // The change has only the name, and not the rule.
-            Some(ended) if ends_gray => Some(ended.clone()),
-            _ => change.gray.map(Gray::from),
-        };
-        Self {
-            key: key.clone(),
-            gray,
-            gray_before,
-            is_before_lost: mark.is_some() && before.is_none(),
-            before,
-            after: change.put.map(draft_of),
-        }
-    }
-}
-
-/// `gray` is empty for the main content.
-fn mark_in<'b>(bases: &'b [ProposalBase], name: &str, gray: &str) -> Option<&'b VersionMark> {
-    let base = bases.iter().find(|base| base.name == name)?;
-    base.versions.iter().find(|mark| mark.gray == gray)
-}
-
-fn marked_version<'h>(history: &'h [Version], mark: Option<&VersionMark>) -> Option<&'h Entry> {
-    let mark = mark?;
-    let mut entries = history.iter().map(|version| &version.entry);
-    entries.find(|entry| entry.version == mark.version && entry.md5 == mark.md5)
 }
 
 pub(crate) fn damaged(id: &str) -> Error {

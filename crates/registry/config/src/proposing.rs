@@ -95,21 +95,32 @@ impl Store {
         if !changes.iter().all(|change| table.allows(&change.stored)) {
             return Err(Error::Changed);
         }
-        let effective = changes.iter().filter(|change| act_of(&table, change) != Act::Nothing);
-        let names: BTreeSet<_> = effective.map(|change| &*change.stored.name).collect();
-        let wanted = changes.iter().filter(|change| names.contains(&*change.stored.name));
-
         let Some(pending) = self.pending() else {
             return Err(Error::Internal("this handle does not propose".to_owned()));
         };
-        let is_refused = |change: &Change<'_>| judge(act_of(&table, change), None) == Verdict::NeedsProposal;
-        let needs_reviewer = changes.iter().any(is_refused);
         let mut pending = pending.lock();
-        pending.needs_reviewer |= needs_reviewer;
-        let replaced = wanted.clone().filter_map(|change| table.get(&change.stored.key()));
-        pending.replaced_bytes += replaced.map(|stored| stored.value.len()).sum::<usize>();
-        pending.changes.extend(wanted.map(|change| spelled_out(&table, change)));
-        pending.bases.extend(names.iter().map(|name| base_in(&table, name)));
+
+        let mut changed_names = BTreeSet::new();
+        for change in changes {
+            let act = act_of(&table, change);
+            if act != Act::Nothing {
+                changed_names.insert(&change.stored.name);
+            }
+            if judge(act, None) == Verdict::NeedsProposal {
+                pending.needs_reviewer = true;
+            }
+        }
+
+        // All changes of such a configuration stay: one that does nothing now can restore what the change before it removes.
+        for change in changes.iter().filter(|it| changed_names.contains(&it.stored.name)) {
+            if let Some(replaced) = table.get(&change.stored.key()) {
+                pending.replaced_bytes += replaced.value.len();
+            }
+            pending.changes.push(spelled_out(&table, change));
+        }
+        for name in changed_names {
+            pending.bases.push(base_in(&table, name));
+        }
         Ok(())
     }
 

@@ -76,6 +76,10 @@ impl Protections {
         self.0.is_empty()
     }
 
+    pub(crate) fn cover(&self, name: &str) -> bool {
+        self.0.iter().any(|it| it.pattern.matches(name))
+    }
+
     /// Returns those that cover `namespace/group/id`.
     pub(crate) fn of(&self, name: &str) -> Vec<&Protection> {
         self.0.iter().filter(|it| it.pattern.matches(name)).collect()

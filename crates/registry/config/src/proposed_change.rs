@@ -1,0 +1,97 @@
+//! One change of a proposal, as its reviewer sees it.
+
+use crate::entry::draft_of;
+use crate::history::versions;
+use crate::{Entry, Gray, Review, Version};
+use muster_model::{ConfigDraft, ConfigKey};
+use muster_persistent::{ConfigChange, KeyValues, ProposalBase, VersionMark};
+
+/// The name of the main content in a [`VersionMark`].
+const MAIN: &str = "";
+
+/// What a proposal does with the main content or one gray version.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ProposedChange {
+    pub key: ConfigKey,
+    /// `None` for the main content.
+    pub gray: Option<Gray>,
+    /// The rule that the gray version had. `None` if it is new.
+    pub gray_before: Option<Gray>,
+    /// What to compare with: the version that is replaced. For a gray version that nobody has approved yet, it is the main content.
+    pub before: Option<Entry>,
+    /// Whether `before` is missing because the history has dropped it. Never true for an open proposal.
+    pub is_before_lost: bool,
+    /// With all details. `None` ends the gray version, or deletes the configuration with its gray versions.
+    pub after: Option<ConfigDraft>,
+}
+
+/// The versions of a configuration from which a proposal was made.
+struct Base<'p> {
+    marks: &'p [VersionMark],
+    history: Vec<Version>,
+}
+
+impl<'p> Base<'p> {
+    fn read(table: &KeyValues, bases: &'p [ProposalBase], name: &str) -> Self {
+        let base = bases.iter().find(|base| base.name == name);
+        Self {
+            marks: base.map_or(&[], |base| &base.versions),
+            history: versions(table, name),
+        }
+    }
+
+    fn mark(&self, name: &str) -> Option<&VersionMark> {
+        self.marks.iter().find(|mark| mark.gray == name)
+    }
+
+    /// Returns `None` if there was no such version, or if the history has dropped it.
+    fn entry(&self, name: &str) -> Option<&Entry> {
+        let mark = self.mark(name)?;
+        let mut entries = self.history.iter().map(|version| &version.entry);
+        entries.find(|entry| entry.version == mark.version && entry.md5 == mark.md5)
+    }
+
+    fn gray(&self, name: &str) -> Option<&Gray> {
+        self.entry(name)?.gray.as_ref()
+    }
+
+    fn is_approved(&self, name: &str) -> bool {
+        let review = self.entry(name).and_then(|gray| gray.review.clone());
+        matches!(review, Some(Review::Approved { .. }))
+    }
+
+    /// Names the version with which the reviewer compares `change`.
+    fn compared_with<'c>(&self, change: &'c ConfigChange) -> &'c str {
+        match &change.gray {
+            Some(ended) if change.put.is_none() => &ended.name,
+            Some(gray) if self.is_approved(&gray.name) => &gray.name,
+            // After the approval, any writer may promote a gray version. So even for a new share, the reviewer must see all that nobody
+            // has approved in it.
+            Some(_) | None => MAIN,
+        }
+    }
+}
+
+impl ProposedChange {
+    pub(crate) fn new(table: &KeyValues, bases: &[ProposalBase], key: &ConfigKey, change: ConfigChange) -> Self {
+        let base = Base::read(table, bases, &change.name);
+        let compared = base.compared_with(&change);
+        let before = base.entry(compared).cloned();
+        let is_before_lost = before.is_none() && base.mark(compared).is_some();
+
+        let gray_before = change.gray.as_ref().and_then(|gray| base.gray(&gray.name)).cloned();
+        let gray = match (&gray_before, &change.put) {
+            // An end has only the name, and not the rule.
+            (Some(ended), None) => Some(ended.clone()),
+            _ => change.gray.map(Gray::from),
+        };
+        Self {
+            key: key.clone(),
+            gray,
+            gray_before,
+            before,
+            is_before_lost,
+            after: change.put.map(draft_of),
+        }
+    }
+}
