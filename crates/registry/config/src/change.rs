@@ -32,6 +32,8 @@ pub(crate) enum Intent {
     Undo {
         newest: u64,
     },
+    /// It undoes the last change of the main content, whatever has happened to gray versions since.
+    UndoOfMain,
     /// A promotion that neither merges nor is forced.
     PlainPromotion,
 }

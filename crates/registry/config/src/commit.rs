@@ -3,7 +3,8 @@
 use crate::change::Change;
 use crate::review::Clearance;
 use crate::store::resource;
-use crate::{Error, Store, WriteMode};
+use crate::write_facts::differs_only_by_default_type;
+use crate::{ApprovalError, Error, Store, WriteMode};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigKey, Principal};
 use muster_persistent::{ConfigChange, ConfigWrite, Rejection, WriteError};
@@ -109,7 +110,12 @@ impl Store {
             return Ok(false);
         }
         for _ in 0..ATTEMPTS_MAX {
-            let clearance = self.clear(context, &changes).await?;
+            let clearance = match self.clear(context, &changes).await {
+                Err(Error::Approval(ApprovalError::Protected { .. })) if self.is_republication(&changes) => {
+                    return Ok(false);
+                }
+                cleared => cleared?,
+            };
             let signature = Signature {
                 author: author_of(&context.caller.principal, author),
                 source: context.source.to_string(),
@@ -120,6 +126,15 @@ impl Store {
             self.persistent().read_barrier(context.deadline).await?;
         }
         Err(Error::Changed)
+    }
+
+    /// Whether an application publishes the stored content again. An operator who names the type `text` means it.
+    fn is_republication(&self, changes: &[Change<'_>]) -> bool {
+        let table = self.persistent().table();
+        self.options().is_none()
+            && changes
+                .iter()
+                .all(|change| differs_only_by_default_type(&table, change))
     }
 
     /// Checks the limits, sends one command to Raft, and records it in the audit.

@@ -32,6 +32,7 @@ mod entry;
 mod error;
 mod existence;
 mod gray;
+mod gray_approval;
 mod history;
 mod homes;
 mod import;

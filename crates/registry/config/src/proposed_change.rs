@@ -1,6 +1,7 @@
 //! One change of a proposal, as its reviewer sees it.
 
 use crate::entry::draft_of;
+use crate::gray_approval::lasting_review;
 use crate::history::versions;
 use crate::{Entry, Gray, Review, Version};
 use muster_model::{ConfigDraft, ConfigKey};
@@ -17,7 +18,7 @@ pub struct ProposedChange {
     pub gray: Option<Gray>,
     /// The rule that the gray version had. `None` if it is new.
     pub gray_before: Option<Gray>,
-    /// What to compare with: the version that is replaced. For a gray version that nobody has approved yet, it is the main content.
+    /// What to compare with: the version that is replaced. For a gray version without a lasting approval, it is the main content.
     pub before: Option<Entry>,
     /// Whether `before` is missing because the history has dropped it. Never true for an open proposal.
     pub is_before_lost: bool,
@@ -56,7 +57,9 @@ impl<'p> Base<'p> {
     }
 
     fn is_approved(&self, name: &str) -> bool {
-        let review = self.entry(name).and_then(|gray| gray.review.clone());
+        let review = self
+            .entry(name)
+            .and_then(|gray| lasting_review(&self.history, gray, self.entry(MAIN)));
         matches!(review, Some(Review::Approved { .. }))
     }
 

@@ -5,7 +5,8 @@ use muster_persistent::{ConfigGuard, ConfigReview};
 /// Why a write was allowed. An ordinary write of an unprotected configuration has none.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Review {
-    /// A reviewer has approved the content. A gray version keeps this when its share changes, and when it is promoted as it is.
+    /// A reviewer has approved the content. A gray version keeps this when its share changes, and when it is promoted as it is,
+    /// until the main content changes.
     Approved {
         proposal: String,
         by: String,

@@ -138,7 +138,8 @@ impl Store {
             RollbackTarget::LastChangeWithoutDeletion => {
                 self.plan_rollback(key, RollbackTarget::LastChange).as_ref() == Ok(plan)
             }
-            RollbackTarget::PreviousMain | RollbackTarget::Version(_) | RollbackTarget::VersionToAll(_) => false,
+            RollbackTarget::PreviousMain => return Intent::UndoOfMain,
+            RollbackTarget::Version(_) | RollbackTarget::VersionToAll(_) => false,
         };
         if undoes_last_change {
             Intent::Undo { newest: plan.newest }

@@ -1,9 +1,10 @@
 //! Finds out what a change would do, in the terms of the rule for protected configurations.
 
 use crate::change::{Change, Intent};
+use crate::gray_approval::lasting_review;
 use crate::history::{row_of, versions};
 use crate::write_rule::{Act, LastChange};
-use crate::{Cause, Current, Entry, Operation, Rule};
+use crate::{Cause, Current, Entry, Operation, Review, Rule};
 use muster_persistent::{KeyValues, StoredConfig};
 
 /// Returns the version that `change` stores. `None` if it removes, or changes nothing.
@@ -22,15 +23,17 @@ pub(crate) fn act_of(table: &KeyValues, change: &Change<'_>) -> Act {
     let Some(new) = result_of(table, change) else {
         return Act::Nothing;
     };
+    let review_of = |gray: &Entry| lasting_review(&versions(table, &change.stored.name), gray, current.version(None));
     // Before the intent: otherwise an unapproved gray version could grow by the undo of a lower share.
-    if let Some(act) = old.and_then(|old| change_of_share(old, &new)) {
+    if let Some(act) = old.and_then(|old| change_of_share(old, &new, review_of)) {
         return act;
     }
     match (change.intent, &new.cause) {
         (Intent::Undo { newest }, _) => last_change(table, &change.stored.name, newest).map_or(Act::Edit, Act::Undo),
+        (Intent::UndoOfMain, _) => last_change_of_main(table, &change.stored.name, &new).map_or(Act::Edit, Act::Undo),
         (Intent::PlainPromotion, Cause::Promoted(name)) => match current.version(Some(name)) {
             Some(gray) if gray.draft() == new.draft() => Act::Promote {
-                content: gray.review.clone(),
+                content: review_of(gray),
             },
             _ => Act::Edit,
         },
@@ -49,7 +52,7 @@ fn removal(current: &Current, gray_name: Option<&str>) -> Act {
 }
 
 /// Returns `None` unless the share is all that differs.
-fn change_of_share(old: &Entry, new: &Entry) -> Option<Act> {
+fn change_of_share(old: &Entry, new: &Entry, review_of: impl Fn(&Entry) -> Option<Review>) -> Option<Act> {
     let (old_gray, new_gray) = old.gray.as_ref().zip(new.gray.as_ref())?;
     let (Rule::Share(from), Rule::Share(to)) = (&old_gray.rule, &new_gray.rule) else {
         return None;
@@ -57,7 +60,7 @@ fn change_of_share(old: &Entry, new: &Entry) -> Option<Act> {
     if old_gray.priority != new_gray.priority || old.draft() != new.draft() {
         return None;
     }
-    let content = old.review.clone();
+    let content = review_of(old);
     Some(if to < from {
         Act::LowerShare { content }
     } else {
@@ -86,4 +89,26 @@ fn last_change(table: &KeyValues, name: &str, newest: u64) -> Option<LastChange>
         return Some(LastChange::EndOfGray);
     }
     Some(LastChange::Other)
+}
+
+/// Says what the last write of the main content was. Returns `None` unless `restored` is what that write has replaced.
+fn last_change_of_main(table: &KeyValues, name: &str, restored: &Entry) -> Option<LastChange> {
+    let last = versions(table, name).into_iter().find(|it| it.entry.gray.is_none())?;
+    if last.before?.draft() != restored.draft() {
+        return None;
+    }
+    Some(match last.entry.cause {
+        Cause::RolledBack(_) => LastChange::Rollback,
+        Cause::Published | Cause::Promoted(_) => LastChange::Other,
+    })
+}
+
+/// Whether `change` publishes what is stored, apart from the type `text`. Nacos's clients send that type if the program names none.
+pub(crate) fn differs_only_by_default_type(table: &KeyValues, change: &Change<'_>) -> bool {
+    let mut untyped = change.stored.clone();
+    let Some(put) = &mut untyped.put else {
+        return false;
+    };
+    put.format.take_if(|format| format == "text");
+    table.allows(&untyped) && table.changed_record(&untyped).is_none()
 }

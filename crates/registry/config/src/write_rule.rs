@@ -5,7 +5,7 @@
 
 use crate::Review;
 
-/// What a change does to one version of a configuration. `content` is the review that the gray version has.
+/// What a change does to one version of a configuration. `content` is the review of the gray version, if it still lasts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Act {
     Nothing,
@@ -55,7 +55,7 @@ fn for_any_writer(act: Act) -> Verdict {
         Act::Nothing => Verdict::Allowed(None),
         // An incident needs no second person.
         Act::EndGray => Verdict::Allowed(None),
-        Act::LowerShare { content } => Verdict::Allowed(content.filter(is_approval)),
+        Act::LowerShare { content } => Verdict::Allowed(content),
         Act::Undo(LastChange::Other) => Verdict::Allowed(Some(Review::Undo)),
         // This would bring back a content that somebody has taken away as harmful.
         Act::Undo(LastChange::Rollback | LastChange::EndOfGray) => Verdict::NeedsProposal,
@@ -89,7 +89,7 @@ mod tests {
         for (act, expected) in [
             (Act::Nothing, Allowed(None)),
             (Act::EndGray, Allowed(None)),
-            (Act::LowerShare { content: draft() }, Allowed(None)),
+            (Act::LowerShare { content: draft() }, Allowed(draft())),
             (Act::LowerShare { content: approved() }, Allowed(approved())),
             (Act::RaiseShare { content: approved() }, Allowed(approved())),
             (Act::RaiseShare { content: draft() }, NeedsProposal),

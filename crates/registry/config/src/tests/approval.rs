@@ -492,3 +492,79 @@ async fn records_of_format_1_are_read() {
     rig.approve("bob", "0000000001", None).await.unwrap();
     assert_eq!(&*rig.main_of("a").content, "new");
 }
+
+#[tokio::test]
+async fn the_approval_of_a_rollout_lasts_only_beside_the_main_content_that_its_reviewer_saw() {
+    let rig = protected().await;
+    rig.review("gray", Some(10)).await;
+    rig.review("mistake", None).await;
+    assert_protected(rig.app_shares(100).await);
+    rig.app_rolls_back(RollbackTarget::LastChange).await.unwrap();
+    rig.app_shares(20).await.unwrap();
+
+    rig.review("fix", None).await;
+    let propose_half = async || {
+        let store = rig.in_mode(WriteMode::Propose);
+        store
+            .set_rule(&rig.by("ann"), &key("a"), ROLLOUT, Gray::rollout(50).rule)
+            .await
+            .unwrap();
+        store.submit(&rig.by("ann")).await.unwrap().unwrap()
+    };
+    let (_, changes) = rig.store.proposal(&rig.by("bob"), &propose_half().await).unwrap();
+    assert_eq!(&*changes[0].before.as_ref().unwrap().content, "fix");
+    rig.app_shares(5).await.unwrap();
+    assert_protected(rig.app_shares(100).await);
+    assert_protected(rig.app_rolls_back(RollbackTarget::LastChange).await);
+    rig.approve("bob", &propose_half().await, None).await.unwrap();
+    rig.app_shares(100).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_smaller_share_keeps_the_mark_of_an_emergency() {
+    let rig = protected().await;
+    let root = rig.by("root");
+    let urgent = rig.in_mode(WriteMode::Emergency);
+    urgent
+        .publish_gray(&root, &key("a"), &Gray::rollout(10), &draft("new"), Expect::Any)
+        .await
+        .unwrap();
+    rig.app_shares(5).await.unwrap();
+    let gray = rig.store.grays(&root, &key("a")).unwrap().remove(0);
+    assert_eq!(gray.review.unwrap().emergency_reason(), Some("why"));
+    assert_protected(rig.app_shares(10).await);
+}
+
+#[tokio::test]
+async fn the_last_change_of_the_main_content_is_undone_once_also_after_the_end_of_a_gray_version() {
+    let rig = protected().await;
+    rig.review("gray", Some(10)).await;
+    rig.review("new", None).await;
+    rig.store.end_gray(&rig.by("app"), &key("a"), ROLLOUT).await.unwrap();
+    rig.app_rolls_back(RollbackTarget::PreviousMain).await.unwrap();
+    assert_eq!(&*rig.main_of("a").content, "old");
+    assert_protected(rig.app_rolls_back(RollbackTarget::PreviousMain).await);
+
+    rig.store.remove(&rig.by("dashboard"), &key("a")).await.unwrap();
+    rig.review("created again", None).await;
+    assert_protected(rig.app_rolls_back(RollbackTarget::PreviousMain).await);
+}
+
+#[tokio::test]
+async fn an_application_publishes_the_stored_content_with_the_default_type_and_changes_nothing() {
+    let rig = protected().await;
+    let publish = async |store: &crate::Store, user: &str, content: &str, format: &str| {
+        let mut typed = draft(content);
+        typed.format = Some(format.to_owned());
+        store.publish(&rig.by(user), &key("a"), &typed, Expect::Any).await
+    };
+    publish(&rig.store, "dashboard", "a: 1", "yaml").await.unwrap();
+    let before = rig.main_of("a");
+    for format in ["", "text"] {
+        assert!(!publish(&rig.store, "app", "a: 1", format).await.unwrap().changed);
+    }
+    assert_protected(publish(&rig.store, "app", "a: 2", "text").await);
+    assert_protected(publish(&rig.store, "app", "a: 1", "json").await);
+    assert_protected(publish(&rig.in_mode(WriteMode::Publish), "app", "a: 1", "text").await);
+    assert_eq!(rig.main_of("a"), before);
+}
