@@ -88,6 +88,7 @@ fn status_of_approval(refusal: &muster_config::ApprovalError) -> (StatusCode, Co
         // Not 403 for a protected configuration: Nacos's clients would log in again, and repeat the write.
         E::Protected { .. }
         | E::ProtectedFromRestore { .. }
+        | E::ProtectionInRestore { .. }
         | E::EmergencyWithoutNote
         | E::NotEnforced
         | E::UnknownRole { .. }

@@ -14,6 +14,10 @@ pub enum ApprovalError {
         "nothing is restored, because it would change {name}, which is protected; --emergency with a --note allows that"
     )]
     ProtectedFromRestore { name: String },
+    #[error(
+        "nothing is restored, because it would change the roles of the protection {pattern}; --emergency with a --note allows that"
+    )]
+    ProtectionInRestore { pattern: String },
     #[error("only an administrator may change protections or declare an emergency")]
     NotAdministrator,
     #[error("an emergency needs a note that says why")]
@@ -59,7 +63,9 @@ pub enum ApprovalError {
 impl HasKind for ApprovalError {
     fn kind(&self) -> ErrorKind {
         match self {
-            Self::Protected { .. } | Self::ProtectedFromRestore { .. } => ErrorKind::ConfigProtected,
+            Self::Protected { .. } | Self::ProtectedFromRestore { .. } | Self::ProtectionInRestore { .. } => {
+                ErrorKind::ConfigProtected
+            }
             Self::NotAdministrator => ErrorKind::ProtectionNeedsAdmin,
             Self::NotEnforced => ErrorKind::ProtectionNeedsLogins,
             Self::UnknownRole { .. } => ErrorKind::ProtectionRoleUnused,

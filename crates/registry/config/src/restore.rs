@@ -37,7 +37,7 @@ impl Store {
         mut names: impl Iterator<Item = &'n str>,
     ) -> Result<Option<Review>, Error> {
         let protections = self.protections_in(&self.persistent().table());
-        let Some(name) = names.find(|name| !protections.of(name).is_empty()) else {
+        let Some(name) = names.find(|name| protections.cover(name)) else {
             return Ok(None);
         };
         match self.emergency(context) {
@@ -53,6 +53,12 @@ impl Store {
         policy: RestorePolicy,
     ) -> Result<Option<Review>, Error> {
         let table = self.persistent().table();
+        if policy == RestorePolicy::Overwrite
+            && self.emergency(context).is_none()
+            && let Some(pattern) = saved.differing_protection(&table)
+        {
+            return Err(ApprovalError::ProtectionInRestore { pattern }.into());
+        }
         let is_written =
             |change: &ConfigChange| policy == RestorePolicy::Overwrite || table.get(&change.key()).is_none();
         let mut changes: Vec<_> = saved.config_changes().filter(is_written).collect();

@@ -41,6 +41,7 @@ mod restore;
 mod retry;
 mod rules;
 mod saved;
+mod saved_approvals;
 mod saved_configs;
 mod saved_diff;
 mod service;

@@ -7,10 +7,12 @@
 //! new version. So what it replaces moves into the history, and no number gets a second content.
 
 use crate::command::Action;
+use crate::config_guard::PROTECTIONS;
 use crate::conflicts::Conflicts;
 use crate::key_values::{Condition, KeyValue, KeyValues, Transaction, Write};
 use crate::proto::{ConfigChange, ConfigCopy, ConfigWrite, config_change::Expect};
 use crate::saved::SavedState;
+use crate::saved_approvals::PROPOSAL_RECORDS;
 use crate::saved_configs::{SavedVersion, copies};
 use crate::{Persistent, PersistentService, Rejection, WriteError, unfinished};
 use futures_util::future::join_all;
@@ -76,6 +78,7 @@ impl Persistent {
         };
         restore.begin().await?;
         restore.write_configs().await?;
+        restore.write_protections().await?;
         restore.write_services().await?;
         let end = unfinished::end(saved.0.stamp.millis(), policy == RestorePolicy::Skip);
         self.transact(end, deadline).await?;
@@ -92,7 +95,7 @@ struct Restore<'a> {
 }
 
 impl Restore<'_> {
-    /// Checks for conflicts, records that the restore has begun, and writes the records that are no configurations.
+    /// Checks for conflicts, records that the restore has begun, and writes the records that are neither configurations nor protections.
     async fn begin(&self) -> Result<(), RestoreError> {
         loop {
             self.persistent.read_barrier(self.deadline).await?;
@@ -108,7 +111,15 @@ impl Restore<'_> {
                 Level::FOURTH
             };
             self.persistent.require(level, self.deadline).await?;
-            let mut transactions = long_work(|| self.transactions(&cluster.0.key_values));
+            let with_proposals = self.saved.has_all_proposals_of(&cluster.0.key_values);
+            let is_wanted = |key: &str| {
+                if key.starts_with(PROPOSAL_RECORDS) {
+                    with_proposals
+                } else {
+                    !key.starts_with(PROTECTIONS)
+                }
+            };
+            let mut transactions = long_work(|| self.transactions(&cluster.0.key_values, is_wanted));
             let only_missing = self.policy == RestorePolicy::Skip;
             let beginning = unfinished::beginning(self.saved.0.stamp.millis(), only_missing, self.signature.at_ms);
             transactions.insert(0, Action::Transact(beginning));
@@ -118,10 +129,24 @@ impl Restore<'_> {
         }
     }
 
-    fn transactions(&self, table: &KeyValues) -> Vec<Action> {
+    /// They follow the configurations. Otherwise they would refuse the repetition of a restore that was interrupted in between.
+    async fn write_protections(&self) -> Result<(), RestoreError> {
+        loop {
+            let table = self.persistent.table();
+            if self.policy == RestorePolicy::Refuse && self.saved.differing_protection(&table).is_some() {
+                return Err(self.refusal());
+            }
+            let transactions = long_work(|| self.transactions(&table, |key| key.starts_with(PROTECTIONS)));
+            if self.write_in_order(transactions).await? {
+                return Ok(());
+            }
+        }
+    }
+
+    fn transactions(&self, table: &KeyValues, is_wanted: impl Fn(&str) -> bool) -> Vec<Action> {
         let is_due = |(key, saved): &(&Arc<str>, &KeyValue)| {
             let may_replace = |held: &KeyValue| self.policy != RestorePolicy::Skip && held.value != saved.value;
-            SavedVersion::read(key, saved).is_none() && table.get(key).is_none_or(may_replace)
+            is_wanted(key) && SavedVersion::read(key, saved).is_none() && table.get(key).is_none_or(may_replace)
         };
         let due = self.saved.0.key_values.starting_with("").filter(is_due);
         let transaction = |records: Vec<(&Arc<str>, &KeyValue)>| {
@@ -191,7 +216,7 @@ impl Restore<'_> {
                 })),
             }
         }
-        // The restore was allowed as a whole before it began, and may have added protections since.
+        // The restore was allowed as a whole before it began.
         let honours_protections = self.persistent.certain_level() >= Level::SIXTH;
         let guard = Some(table.guard([])).filter(|guard| honours_protections && guard.protections > 0);
         let publish = |changes| {

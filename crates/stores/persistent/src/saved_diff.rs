@@ -2,6 +2,7 @@
 
 use crate::config_guard::PROTECTIONS;
 use crate::saved::ACCOUNTS;
+use crate::saved_approvals::PROPOSAL_RECORDS;
 use crate::saved_configs::SavedVersion;
 use crate::state::ReplicatedState;
 use crate::{PersistentService, SavedState};
@@ -52,8 +53,9 @@ impl SavedState {
     }
 
     /// Returns what `other` lacks. Restoring it replaces nothing. It has no switches and no records of access control: a
-    /// deleted user or a revoked permission must not come back. Nor must a gray version or a protection that was ended.
+    /// deleted user or a revoked permission must not come back. Nor must a gray version, protection or proposal that was ended.
     pub fn missing_in(&self, other: &Self) -> Self {
+        let with_proposals = self.has_all_proposals_of(&other.0.key_values);
         let (Self(own), Self(other)) = (self, other);
         let mut missing = ReplicatedState::default();
         missing.stamp = own.stamp;
@@ -77,6 +79,9 @@ impl SavedState {
         }
         for (key, record) in own.key_values.starting_with("") {
             if key.starts_with(ACCOUNTS) || key.starts_with(PROTECTIONS) {
+                continue;
+            }
+            if key.starts_with(PROPOSAL_RECORDS) && !with_proposals {
                 continue;
             }
             let is_missing = match SavedVersion::read(key, record) {

@@ -568,3 +568,54 @@ async fn an_application_publishes_the_stored_content_with_the_default_type_and_c
     assert_protected(publish(&rig.in_mode(WriteMode::Publish), "app", "a: 1", "text").await);
     assert_eq!(rig.main_of("a"), before);
 }
+
+#[tokio::test]
+async fn a_restore_changes_a_protection_only_as_an_emergency() {
+    let rig = protected().await;
+    let root = rig.by("root");
+    let saved = rig.bed.persistent.saved();
+    let stricter = Protection {
+        exempt: Vec::new(),
+        ..protection("*")
+    };
+    rig.store.protect(&root, &stricter).await.unwrap();
+    let prepare = |mode| {
+        rig.in_mode(mode)
+            .prepare_restore(&root, &saved, RestorePolicy::Overwrite)
+    };
+    assert!(matches!(
+        refusal(prepare(WriteMode::Publish)),
+        Refusal::ProtectionInRestore { .. }
+    ));
+    prepare(WriteMode::Emergency).unwrap();
+}
+
+#[tokio::test]
+async fn a_restore_writes_protections_after_their_configurations_so_that_it_can_be_repeated() {
+    let saved = protected().await.bed.persistent.saved();
+    let rig = Rig::team_at(Level::NEWEST);
+    rig.restore(&rig.bed.context(), &saved, RestorePolicy::Refuse)
+        .await
+        .unwrap();
+    let stored = rig.bed.persistent.value("config-protection/*:*:config/*").unwrap();
+    assert!(stored.revision > rig.main_of("a").revision);
+}
+
+#[tokio::test]
+async fn no_restore_opens_a_proposal_whose_rejection_is_forgotten() {
+    let rig = protected().await;
+    let bob = rig.by("bob");
+    let rejected = rig.propose("ann", "a", "harmful").await.unwrap();
+    let saved = rig.bed.persistent.saved();
+    rig.store.reject(&bob, &rejected, "").await.unwrap();
+    // The oldest end is forgotten first.
+    tokio::time::sleep(Duration::from_millis(5)).await;
+    for _ in 0..201 {
+        let id = rig.propose("bob", "a", "new").await.unwrap();
+        rig.store.withdraw(&bob, &id, "").await.unwrap();
+    }
+    for policy in [RestorePolicy::Refuse, RestorePolicy::Skip, RestorePolicy::Overwrite] {
+        rig.restore(&rig.bed.context(), &saved, policy).await.unwrap();
+        assert_eq!(refusal(rig.store.proposal(&bob, &rejected)), Refusal::NoProposal);
+    }
+}
