@@ -94,6 +94,7 @@ fn status_of_approval(refusal: &muster_config::ApprovalError) -> (StatusCode, Co
         | E::UnknownRole { .. }
         | E::TooManyProtections { .. }
         | E::TooManyExemptRoles { .. }
+        | E::TooManyDrafts { .. }
         | E::TooLarge { .. }
         | E::TooManyOfAuthor { .. }
         | E::TooManyProposals { .. }
@@ -102,7 +103,9 @@ fn status_of_approval(refusal: &muster_config::ApprovalError) -> (StatusCode, Co
             (StatusCode::FORBIDDEN, Code::AccessDenied)
         }
         E::NoProtection { .. } | E::NoProposal => (StatusCode::NOT_FOUND, Code::ResourceNotFound),
-        E::Outdated { .. } | E::Ended { .. } | E::RolloutRuns { .. } => (StatusCode::CONFLICT, Code::ResourceConflict),
+        E::Outdated { .. } | E::Ended { .. } | E::RolloutRuns { .. } | E::UpgradeUnfinished => {
+            (StatusCode::CONFLICT, Code::ResourceConflict)
+        }
     }
 }
 

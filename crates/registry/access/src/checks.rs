@@ -35,6 +35,7 @@ impl dyn Rights {
             change,
             resource: resource.to_string(),
             is_done: false,
+            is_discarded: false,
         }
     }
 
@@ -85,6 +86,7 @@ pub struct AuditedChange<'a> {
     change: AuditAction,
     resource: String,
     is_done: bool,
+    is_discarded: bool,
 }
 
 impl AuditedChange<'_> {
@@ -92,10 +94,18 @@ impl AuditedChange<'_> {
     pub fn done(&mut self) {
         self.is_done = true;
     }
+
+    /// Records nothing, because this attempt has certainly changed nothing, and the request makes another one.
+    pub fn discard(mut self) {
+        self.is_discarded = true;
+    }
 }
 
 impl Drop for AuditedChange<'_> {
     fn drop(&mut self) {
+        if self.is_discarded {
+            return;
+        }
         self.rights
             .record_change(self.context, self.change.as_str(), &self.resource, self.is_done);
     }

@@ -42,6 +42,10 @@ pub enum ApprovalError {
         "a cluster can have {count} open or outdated proposals, with {bytes} bytes in all; reject or withdraw some first"
     )]
     TooManyProposals { count: usize, bytes: u64 },
+    #[error("a cluster can have {count} drafts, with {bytes} bytes in all; publish, reject or withdraw some first")]
+    TooManyDrafts { count: usize, bytes: u64 },
+    #[error("until an administrator runs `muster cluster finish-upgrade`, only those who may write can propose")]
+    UpgradeUnfinished,
     #[error("nobody may approve their own proposal")]
     OwnProposal,
     #[error("the proposal was made without a login, so nobody counts as a second person; propose it again")]
@@ -70,6 +74,7 @@ impl HasKind for ApprovalError {
             Self::NotEnforced => ErrorKind::ProtectionNeedsLogins,
             Self::UnknownRole { .. } => ErrorKind::ProtectionRoleUnused,
             Self::EmergencyWithoutNote => ErrorKind::EmergencyWithoutNote,
+            Self::UpgradeUnfinished => ErrorKind::UpgradeNeeded,
             Self::OwnProposal => ErrorKind::OwnProposal,
             Self::AuthorUnknown => ErrorKind::ProposalWithoutAuthor,
             Self::NotReviewer { .. } => ErrorKind::NotReviewer,
@@ -80,6 +85,7 @@ impl HasKind for ApprovalError {
             Self::NoProtection { .. } | Self::NoProposal => ErrorKind::NotFound,
             Self::TooManyProtections { .. }
             | Self::TooManyExemptRoles { .. }
+            | Self::TooManyDrafts { .. }
             | Self::TooLarge { .. }
             | Self::TooManyOfAuthor { .. }
             | Self::TooManyProposals { .. } => ErrorKind::LimitReached,

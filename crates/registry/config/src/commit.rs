@@ -50,8 +50,11 @@ impl Store {
         author: Option<&str>,
         changes: Vec<Change<'_>>,
     ) -> Result<(), Error> {
-        // A protected configuration in the last batch must stop the first one.
-        self.clear(context, &changes).await?;
+        let all_bytes: usize = changes.iter().map(|change| change.stored.encoded_len()).sum();
+        if changes.len() > BATCH_CHANGES_MAX || all_bytes > BATCH_BYTES_MAX {
+            // A protected configuration in the last batch must stop the first one.
+            self.clear(context, &changes).await?;
+        }
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for change in changes {
             let size = change.stored.encoded_len();
@@ -167,7 +170,12 @@ impl Store {
             history_bytes_max: self.limits().history_bytes_max as u64,
         };
         let changed = match self.persistent().configure(write, context.deadline).await {
-            Err(WriteError::Rejected(Rejection::GuardFailed)) => return Ok(Attempt::Overtaken),
+            Err(WriteError::Rejected(Rejection::GuardFailed)) => {
+                for record in records {
+                    record.discard();
+                }
+                return Ok(Attempt::Overtaken);
+            }
             written => written?,
         };
         paths.into_iter().for_each(|path| self.measure(&path.into()));

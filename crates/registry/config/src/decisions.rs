@@ -158,6 +158,7 @@ impl Store {
                     ..proposal
                 });
             }
+            audited.discard();
         }
         Err(Error::Changed)
     }

@@ -4,12 +4,14 @@ use crate::change::Change;
 use crate::commit::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, author_of};
 use crate::entry::put_of;
 use crate::proposal_records::{FORMAT, StoredProposal, account_of, base_in, creation};
+use crate::protections::Protections;
+use crate::store::resource;
 use crate::write_facts::{act_of, result_of};
 use crate::write_rule::{Act, Verdict, judge};
 use crate::{ApprovalError, Current, Error, Store};
 use muster_access::Context;
 use muster_consensus::Level;
-use muster_model::AuditAction;
+use muster_model::{Access, Action, AuditAction, ConfigKey};
 use muster_persistent::{ConfigChange, KeyValues, ProposalBody, ProposalRecord};
 use muster_runtime::long_work;
 use prost::Message;
@@ -30,6 +32,11 @@ const OPEN_OF_AUTHOR: Quota = Quota {
 const OPEN: Quota = Quota {
     count: 1_000,
     bytes: 64 << 20,
+};
+/// A part of `OPEN`. Any reader can save drafts, and no reviewer clears them away.
+const OPEN_DRAFTS: Quota = Quota {
+    count: 500,
+    bytes: 32 << 20,
 };
 const ENDED: Quota = Quota {
     count: 200,
@@ -52,18 +59,34 @@ impl Quota {
     }
 }
 
-fn check_quotas(open: &[StoredProposal], new: &ProposalRecord) -> Result<(), ApprovalError> {
+fn check_quotas(open: &[StoredProposal], new: &ProposalRecord, protections: &Protections) -> Result<(), ApprovalError> {
     let all: Vec<_> = open.iter().map(|it| &it.record).chain([new]).collect();
     let own: Vec<_> = all.iter().copied().filter(|it| it.account == new.account).collect();
     if !OPEN_OF_AUTHOR.holds(&own) {
         let Quota { count, bytes } = OPEN_OF_AUTHOR;
         return Err(ApprovalError::TooManyOfAuthor { count, bytes });
     }
+    let is_draft = |record: &ProposalRecord| !record.bases.iter().any(|base| protections.cover(&base.name));
+    if is_draft(new) {
+        let drafts: Vec<_> = all.iter().copied().filter(|it| is_draft(it)).collect();
+        if !OPEN_DRAFTS.holds(&drafts) {
+            let Quota { count, bytes } = OPEN_DRAFTS;
+            return Err(ApprovalError::TooManyDrafts { count, bytes });
+        }
+    }
     if !OPEN.holds(&all) {
         let Quota { count, bytes } = OPEN;
         return Err(ApprovalError::TooManyProposals { count, bytes });
     }
     Ok(())
+}
+
+fn may_write_all(context: &Context, record: &ProposalRecord) -> bool {
+    let may_write = |key: ConfigKey| context.caller.allows(Access::Naming(Action::Write), resource(&key));
+    record
+        .bases
+        .iter()
+        .all(|base| ConfigKey::from_name(&base.name).is_some_and(may_write))
 }
 
 /// Returns the ended proposals that are not kept any longer.
@@ -184,7 +207,11 @@ impl Store {
         if let Some(same) = open.iter().find(is_repeated) {
             return Ok(same.id.clone());
         }
-        check_quotas(&open, record)?;
+        long_work(|| check_quotas(&open, record, &self.protections_in(&table)))?;
+        // A higher level ends the way back to the earlier release. The permission to read must not be enough for that.
+        if self.persistent().certain_level() < Level::SIXTH && !may_write_all(context, record) {
+            return Err(ApprovalError::UpgradeUnfinished.into());
+        }
 
         let id = format!("{:010x}", RandomState::new().hash_one(record.created_ms) >> 24);
         let mut transaction = creation(&id, record, body);

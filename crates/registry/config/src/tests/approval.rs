@@ -1,6 +1,6 @@
 //! Protections and proposals.
 
-use super::team::protection;
+use super::team::{AUDITED_FAILURES, protection};
 use super::{Rig, draft, key, listen};
 use crate::{
     ApprovalError as Refusal, Decision, Error, Expect, Follow, Gray, Limits, Policy, Protection, ROLLOUT, Review,
@@ -618,4 +618,40 @@ async fn no_restore_opens_a_proposal_whose_rejection_is_forgotten() {
         rig.restore(&rig.bed.context(), &saved, policy).await.unwrap();
         assert_eq!(refusal(rig.store.proposal(&bob, &rejected)), Refusal::NoProposal);
     }
+}
+
+#[tokio::test]
+async fn an_overtaken_attempt_is_no_failure_in_the_audit() {
+    let rig = protected().await;
+    let id = rig.propose("ann", "a", "new").await.unwrap();
+    AUDITED_FAILURES.set(0);
+    rig.bed.group.log.delay_proposals([3, 0]);
+    let (approved, ()) = tokio::join!(rig.approve("bob", &id, None), rig.protect("b"));
+    assert_eq!((approved, AUDITED_FAILURES.get()), (Ok(()), 0));
+}
+
+#[tokio::test]
+async fn a_reader_does_not_raise_the_feature_level() {
+    let rig = Rig::team_at(Level::NEWEST);
+    assert_eq!(
+        refusal(rig.propose("guest", "a", "new").await),
+        Refusal::UpgradeUnfinished
+    );
+    assert!(rig.bed.persistent.certain_level() < Level::SIXTH);
+    rig.propose("ann", "a", "new").await.unwrap();
+    rig.propose("guest", "a", "new").await.unwrap();
+}
+
+#[tokio::test]
+async fn drafts_leave_room_for_proposals_that_need_a_reviewer() {
+    let rig = Rig::team("old").await;
+    rig.protect("a").await;
+    for author in 0..500 {
+        rig.propose(&author.to_string(), "free", "new").await.unwrap();
+    }
+    assert!(matches!(
+        refusal(rig.propose("ann", "free", "new").await),
+        Refusal::TooManyDrafts { .. }
+    ));
+    rig.propose("ann", "a", "new").await.unwrap();
 }

@@ -9,8 +9,13 @@ use muster_access::{Context, Rights};
 use muster_consensus::{Level, MemberLevel};
 use muster_model::{Access, Action, Caller, MemberId, Permission, Permissions, Principal, Resource};
 use muster_naming::testing::{Parts, Testbed};
+use std::cell::Cell;
 use std::sync::Arc;
 use tokio::sync::watch;
+
+thread_local! {
+    pub(super) static AUDITED_FAILURES: Cell<usize> = const { Cell::new(0) };
+}
 
 /// ann and bob are `leads`, and dashboard is one of the `robots`. root is an administrator, guest reads only `a`, and all others write.
 struct Team;
@@ -47,6 +52,10 @@ impl Rights for Team {
     }
 
     fn record(&self, _: &Context, _: Access, _: Resource<'_>) {}
+
+    fn record_change(&self, _: &Context, _: &str, _: &str, is_done: bool) {
+        AUDITED_FAILURES.set(AUDITED_FAILURES.get() + usize::from(!is_done));
+    }
 }
 
 pub(super) fn protection(id: &str) -> Protection {
