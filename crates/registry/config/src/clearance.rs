@@ -1,7 +1,7 @@
 //! The one check of protections, which every write passes. It gathers the facts, and `write_rule` decides.
 
 use crate::change::Change;
-use crate::protections::Protections;
+use crate::protections::{Protections, is_administrator};
 use crate::review::Clearance;
 use crate::store::Origin;
 use crate::write_facts::act_of;
@@ -14,9 +14,16 @@ use muster_persistent::KeyValues;
 impl Store {
     /// Whether this caller has to propose a new content of `key`, as far as this member knows.
     pub fn needs_proposal(&self, context: &Context, key: &ConfigKey) -> bool {
+        self.any_needs_proposal(context, &[key])
+    }
+
+    /// As [`Store::needs_proposal`], and reads the protections only once.
+    pub fn any_needs_proposal(&self, context: &Context, keys: &[&ConfigKey]) -> bool {
         let protections = self.protections_in(&self.persistent().table());
-        let covering = protections.of(&key.to_string());
-        !covering.is_empty() && self.privilege(context, &covering).is_none()
+        keys.iter().any(|key| {
+            let covering = protections.of(&key.to_string());
+            !covering.is_empty() && self.privilege(context, &covering).is_none()
+        })
     }
 
     /// Checks that the protections allow all `changes`.
@@ -111,7 +118,7 @@ impl Store {
 
     /// Returns the mark of an emergency, if an administrator has declared one.
     pub(crate) fn emergency(&self, context: &Context) -> Option<Review> {
-        if self.mode() != WriteMode::Emergency || !context.caller.permissions.is_admin() {
+        if self.mode() != WriteMode::Emergency || !is_administrator(context) {
             return None;
         }
         Some(Review::Emergency {

@@ -37,6 +37,13 @@ impl ConfigPattern {
         (ConfigKey::from_name(&example)?.to_string() == example).then(|| Self(parts.map(str::to_owned)))
     }
 
+    /// Also accepts `namespace:group:*`, with which a permission covers services too, and no namespace for `public`.
+    pub fn of_permission(text: &str) -> Option<Self> {
+        let namespace = if text.starts_with(':') { "public" } else { "" };
+        let text = format!("{namespace}{text}");
+        Self::parse(&text).or_else(|| Self::parse(&format!("{}:config/*", text.strip_suffix(":*")?)))
+    }
+
     /// Whether it selects `namespace/group/id`. A wildcard never selects the groups of Dubbo.
     pub fn matches(&self, name: &str) -> bool {
         let parts = name.splitn(3, '/');

@@ -20,6 +20,7 @@
 mod approval_error;
 mod barriers;
 mod cache;
+mod caution;
 mod change;
 mod changes;
 mod cipher_text;
@@ -66,6 +67,7 @@ mod tests;
 
 pub use approval_error::ApprovalError;
 pub use barriers::Barrier;
+pub use caution::Caution;
 pub use change::Expect;
 pub use changes::Changes;
 pub use current::{Current, ServedVersion};
@@ -85,7 +87,7 @@ pub use proposal_events::ProposalEvents;
 pub use proposal_records::{Decision, ProposalEnd};
 pub use proposals::{Proposal, ProposalState};
 pub use proposed_change::ProposedChange;
-pub use protections::{Protection, ProtectionPlan, RecentWriter};
+pub use protections::{Protection, ProtectionPlan, RecentWriter, is_administrator};
 pub use review::Review;
 pub use rollback::{Rollback, RollbackChange};
 pub use rules::check_key;

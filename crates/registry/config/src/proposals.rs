@@ -16,6 +16,8 @@ pub struct Proposal {
     pub id: String,
     /// Empty without a login.
     pub author: String,
+    /// The author's address.
+    pub source: String,
     pub note: String,
     pub created_ms: u64,
     pub keys: Vec<ConfigKey>,
@@ -66,6 +68,7 @@ impl Proposal {
         Self {
             id: stored.id.clone(),
             author: stored.record.author.clone(),
+            source: stored.record.source.clone(),
             note: stored.record.note.clone(),
             created_ms: stored.record.created_ms,
             keys: stored.keys.clone(),
@@ -97,6 +100,14 @@ impl Store {
         }))
     }
 
+    /// Counts the open and outdated proposals that the caller sees, without reading their configurations. Returns `None` if the caller
+    /// sees no ended one either.
+    pub fn undecided_proposals(&self, context: &Context) -> Option<usize> {
+        let mut all = long_work(|| StoredProposal::all(&self.persistent().table()));
+        all.retain(|it| self.shows_all(context, &it.keys));
+        (!all.is_empty()).then(|| all.iter().filter(|it| it.end.is_none()).count())
+    }
+
     /// Returns a proposal with its contents, which are not masked.
     ///
     /// # Errors
@@ -105,8 +116,7 @@ impl Store {
         let table = self.persistent().table();
         let stored = self.find_proposal(context, &table, id)?;
         let changes = stored.changes(&table).ok_or_else(|| damaged(id))?;
-        let shown = |(key, change)| ProposedChange::new(&table, &stored.record.bases, key, change);
-        let changes = long_work(|| changes.into_iter().map(shown).collect());
+        let changes = long_work(|| ProposedChange::all(&table, &stored.record.bases, &changes));
         Ok((Proposal::new(&stored, &table, &self.protections_in(&table)), changes))
     }
 

@@ -1,5 +1,6 @@
 //! One change of a proposal, as its reviewer sees it.
 
+use crate::caution::{Caution, cautions_of};
 use crate::entry::draft_of;
 use crate::gray_approval::lasting_review;
 use crate::history::versions;
@@ -24,6 +25,7 @@ pub struct ProposedChange {
     pub is_before_lost: bool,
     /// With all details. `None` ends the gray version, or deletes the configuration with its gray versions.
     pub after: Option<ConfigDraft>,
+    pub cautions: Vec<Caution>,
 }
 
 /// The versions of a configuration from which a proposal was made.
@@ -63,6 +65,11 @@ impl<'p> Base<'p> {
         matches!(review, Some(Review::Approved { .. }))
     }
 
+    fn grays_except(&self, changed: &[&str]) -> Vec<&Gray> {
+        let others = self.marks.iter().filter(|mark| !changed.contains(&&*mark.gray));
+        others.filter_map(|mark| self.gray(&mark.gray)).collect()
+    }
+
     /// Names the version with which the reviewer compares `change`.
     fn compared_with<'c>(&self, change: &'c ConfigChange) -> &'c str {
         match &change.gray {
@@ -76,8 +83,22 @@ impl<'p> Base<'p> {
 }
 
 impl ProposedChange {
-    pub(crate) fn new(table: &KeyValues, bases: &[ProposalBase], key: &ConfigKey, change: ConfigChange) -> Self {
-        let base = Base::read(table, bases, &change.name);
+    pub(crate) fn all(table: &KeyValues, bases: &[ProposalBase], changes: &[(&ConfigKey, ConfigChange)]) -> Vec<Self> {
+        let mut all = Vec::new();
+        for (key, change) in changes {
+            let base = Base::read(table, bases, &change.name);
+            let of_same_key = changes.iter().filter(|(other, _)| other == key);
+            let changed_grays: Vec<_> = of_same_key
+                .filter_map(|(_, it)| Some(&*it.gray.as_ref()?.name))
+                .collect();
+            let mut shown = Self::new(&base, key, change.clone());
+            shown.cautions = cautions_of(&shown, &base.grays_except(&changed_grays));
+            all.push(shown);
+        }
+        all
+    }
+
+    fn new(base: &Base<'_>, key: &ConfigKey, change: ConfigChange) -> Self {
         let compared = base.compared_with(&change);
         let before = base.entry(compared).cloned();
         let is_before_lost = before.is_none() && base.mark(compared).is_some();
@@ -95,6 +116,7 @@ impl ProposedChange {
             before,
             is_before_lost,
             after: change.put.map(draft_of),
+            cautions: Vec::new(),
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::store::reading;
 use crate::{ApprovalError, ConfigPattern, Error, Store};
 use muster_access::Context;
 use muster_consensus::Level;
-use muster_model::{AuditAction, Resource};
+use muster_model::{AuditAction, Principal, Resource};
 use muster_persistent::{KeyValues, PROTECTIONS, ProtectionRecord, Transaction, Write, config_name};
 use muster_runtime::long_work;
 use prost::Message;
@@ -132,9 +132,14 @@ fn recent_writers(table: &KeyValues, names: &BTreeSet<&str>, since_ms: u64) -> V
     writers
 }
 
-/// The permission for `cluster` is not enough, and the mode `observe` makes no exception.
+/// Whether the caller has logged in as an administrator. In the mode `open`, everybody else has all permissions too.
+pub fn is_administrator(context: &Context) -> bool {
+    context.caller.permissions.is_admin() && context.caller.principal != Principal::Anonymous
+}
+
+/// The permission for `cluster` is not enough, and no mode of access control makes an exception.
 pub(crate) fn check_administrator(context: &Context) -> Result<(), Error> {
-    if context.caller.permissions.is_admin() {
+    if is_administrator(context) {
         return Ok(());
     }
     Err(ApprovalError::NotAdministrator.into())
@@ -171,15 +176,20 @@ impl Store {
         Ok(all)
     }
 
+    /// Whether nobody has the reviewers' role any more.
+    pub fn lacks_reviewers(&self, protection: &Protection) -> bool {
+        !self.rights().is_role_given(&protection.reviewers)
+    }
+
     /// Checks a protection, and returns what it would affect. Writes nothing.
     ///
     /// # Errors
     /// [`Error::Approval`] unless an administrator asks, access control is enforced, and somebody has each role.
     pub async fn plan_protection(&self, context: &Context, protection: &Protection) -> Result<ProtectionPlan, Error> {
-        check_administrator(context)?;
         if !self.rights().is_enforced() {
             return Err(ApprovalError::NotEnforced.into());
         }
+        check_administrator(context)?;
         self.persistent().read_barrier(context.deadline).await?;
         self.check_roles(protection)?;
         let table = self.persistent().table();

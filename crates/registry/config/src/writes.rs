@@ -83,6 +83,11 @@ impl Store {
         self.write_published(context, draft, None, change).await
     }
 
+    /// The priority of a running gray version, for a publisher who names none.
+    pub fn priority_of(&self, key: &ConfigKey, name: &str) -> Option<i32> {
+        Some(self.read_current(key).version(Some(name))?.gray.as_ref()?.priority)
+    }
+
     /// Replaces the rule of a gray version, for example to enlarge the share of a rollout.
     ///
     /// # Errors
@@ -161,6 +166,8 @@ impl Store {
         match self.mode() {
             WriteMode::Publish => self.rights().check_write(context, resource(key))?,
             WriteMode::Propose => self.check_read(context, resource(key))?,
+            // Then it passes nothing, so the mode `open` needs no login.
+            WriteMode::Emergency if context.caller.permissions.is_admin() && !self.has_protections() => {}
             WriteMode::Emergency => check_administrator(context)?,
         }
         self.check_home([key])

@@ -10,7 +10,7 @@ use futures_util::future::try_join_all;
 use muster_admin_model::migration::{MissingKind, Side};
 use muster_config::{Expect, Gray, Review};
 use muster_link::GrpcTls;
-use muster_model::{ConfigDraft, ConfigKey, Kind, MemberId, ServiceSettings};
+use muster_model::{Caller, ConfigDraft, ConfigKey, Kind, MemberId, Principal, ServiceSettings};
 use muster_naming::testing::{instance, key, service_in};
 use muster_persistent::{PROTECTIONS, Transaction};
 use serde_json::json;
@@ -73,7 +73,13 @@ impl Stage {
             "the copy is not marked"
         );
         let pattern = muster_config::ConfigPattern::parse("*:*:config/*").expect("it is valid");
-        Ok(core.configs.unprotect(&self.cluster.context(), &pattern).await?)
+        let mut administrator = self.cluster.context();
+        administrator.caller = Caller {
+            principal: Principal::User("root".into()),
+            ..Caller::unrestricted()
+        }
+        .into();
+        Ok(core.configs.unprotect(&administrator, &pattern).await?)
     }
 
     async fn keep_conflicts(&self) -> anyhow::Result<()> {

@@ -3,8 +3,8 @@
 use super::team::{AUDITED_FAILURES, protection};
 use super::{Rig, draft, key, listen};
 use crate::{
-    ApprovalError as Refusal, Decision, Error, Expect, Follow, Gray, Limits, Policy, Protection, ROLLOUT, Review,
-    RollbackTarget, WriteMode,
+    ApprovalError as Refusal, Caution, ConfigPattern, Decision, Error, Expect, Follow, Gray, Limits, Policy,
+    Protection, ROLLOUT, Review, RollbackTarget, WriteMode,
 };
 use muster_consensus::{Level, ProposeError};
 use muster_model::{Bearer, ConfigKey, Principal};
@@ -654,4 +654,75 @@ async fn drafts_leave_room_for_proposals_that_need_a_reviewer() {
         Refusal::TooManyDrafts { .. }
     ));
     rig.propose("ann", "a", "new").await.unwrap();
+}
+
+#[tokio::test]
+async fn all_permissions_without_a_login_neither_remove_nor_pass_a_protection() {
+    let rig = protected().await;
+    let anybody = rig.bed.context();
+    let removed = rig.store.unprotect(&anybody, &protection("*").pattern).await;
+    let passed = rig.in_mode(WriteMode::Emergency).remove(&anybody, &key("a")).await;
+    assert_eq!(refusal(removed), Refusal::NotAdministrator);
+    assert_eq!(refusal(passed), Refusal::NotAdministrator);
+}
+
+#[test]
+fn the_pattern_of_a_permission_selects_its_configurations() {
+    for (text, expected) in [
+        ("test:*:*", Some("test:*:config/*")),
+        (":G:*", Some("public:G:config/*")),
+        ("test:*:config/a:*", Some("test:*:config/a:*")),
+        ("test:*:naming/*", None),
+        ("test:*", None),
+    ] {
+        let pattern = ConfigPattern::of_permission(text).map(|it| it.to_string());
+        assert_eq!(pattern.as_deref(), expected, "{text}");
+    }
+}
+
+#[tokio::test]
+async fn a_reviewer_is_told_what_the_difference_does_not_show() {
+    let rig = protected().await;
+    let ann = rig.by("ann");
+    rig.review("gray", Some(10)).await;
+    let cautions = |id: &str| rig.store.proposal(&ann, id).unwrap().1.pop().unwrap().cautions;
+    for (name, content, expected) in [
+        ("b.json", "{}", None),
+        ("b.json", "{", Some(Caution::SyntaxError { line: 1 })),
+        ("b.properties", "password=******", Some(Caution::PastedMask { line: 1 })),
+        (
+            "a",
+            "new",
+            Some(Caution::OverriddenBy {
+                gray: ROLLOUT.to_owned(),
+            }),
+        ),
+    ] {
+        let id = rig.propose("ann", name, content).await.unwrap();
+        assert_eq!(cautions(&id), Vec::from_iter(expected), "{content}");
+    }
+
+    let store = rig.in_mode(WriteMode::Propose);
+    store.promote(&ann, &key("a"), ROLLOUT).await.unwrap();
+    assert_eq!(cautions(&store.submit(&ann).await.unwrap().unwrap()), []);
+    assert_eq!(rig.store.undecided_proposals(&ann), Some(5));
+
+    let zone = |priority| Gray {
+        name: "zone".to_owned(),
+        priority,
+        rule: crate::Rule::parse("labels", "zone=a").unwrap(),
+    };
+    rig.store
+        .publish_gray(&rig.by("dashboard"), &key("c"), &zone(100), &draft("1"), Expect::Any)
+        .await
+        .unwrap();
+    assert_eq!(rig.store.priority_of(&key("c"), "zone"), Some(100));
+    store
+        .publish_gray(&ann, &key("c"), &zone(0), &draft("1"), Expect::Any)
+        .await
+        .unwrap();
+    assert_eq!(
+        cautions(&store.submit(&ann).await.unwrap().unwrap()),
+        [Caution::PriorityChanges { from: 100, to: 0 }, Caution::FreePromotion]
+    );
 }

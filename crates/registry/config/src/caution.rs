@@ -1,0 +1,76 @@
+//! The effects of a proposed change that its difference does not show. The command line and the console both list them.
+
+use crate::{Gray, ProposedChange};
+use muster_config_files::{check_masks, check_syntax, format_of};
+use std::fmt;
+
+/// Something that a reviewer must know. It quotes no content, which can be secret.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Caution {
+    SyntaxError {
+        line: usize,
+    },
+    /// In a masked difference, it looks like any new secret.
+    PastedMask {
+        line: usize,
+    },
+    OverriddenBy {
+        gray: String,
+    },
+    PriorityChanges {
+        from: i32,
+        to: i32,
+    },
+    FreePromotion,
+}
+
+impl fmt::Display for Caution {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::SyntaxError { line } => write!(f, "line {line} has a syntax error"),
+            Self::PastedMask { line } => write!(f, "line {line} has the stars of a mask in place of a secret"),
+            Self::OverriddenBy { gray } => write!(f, "the clients of the gray version {gray} do not get this change"),
+            Self::PriorityChanges { from, to } => write!(f, "the priority changes from {from} to {to}"),
+            Self::FreePromotion => f.write_str("once it is approved, any writer can give this content to all clients"),
+        }
+    }
+}
+
+/// `staying` are the gray versions that the proposal leaves as they are.
+pub(crate) fn cautions_of(change: &ProposedChange, staying: &[&Gray]) -> Vec<Caution> {
+    let mut cautions = Vec::new();
+    let Some(after) = &change.after else {
+        return cautions;
+    };
+
+    // Clients that publish without a type get `text`, and applications go by the extension.
+    let format = after.format.as_deref().filter(|format| *format != "text");
+    let format = format.unwrap_or_else(|| format_of(change.key.id.as_str()));
+    if let Err(error) = check_syntax(format, &after.content) {
+        cautions.push(Caution::SyntaxError { line: error.line });
+    }
+    let before = change.before.as_ref().map_or("", |before| &before.content);
+    if let Err(mask) = check_masks(before, &after.content) {
+        cautions.push(Caution::PastedMask { line: mask.line });
+    }
+
+    for other in staying {
+        if change.gray.as_ref().is_none_or(|own| other.order() < own.order()) {
+            cautions.push(Caution::OverriddenBy {
+                gray: other.name.clone(),
+            });
+        }
+    }
+    if let (Some(old), Some(new)) = (&change.gray_before, &change.gray)
+        && old.priority != new.priority
+    {
+        cautions.push(Caution::PriorityChanges {
+            from: old.priority,
+            to: new.priority,
+        });
+    }
+    if change.gray.is_some() {
+        cautions.push(Caution::FreePromotion);
+    }
+    cautions
+}
