@@ -19,7 +19,7 @@ use bytes::Bytes;
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
 use maud::{Markup, html};
-use muster_config::{Effect, Error, Plan, Policy, Step};
+use muster_config::{Effect, Error, Plan, Policy, Step, Store};
 use muster_config_files::{
     Bundle, Dialect, Item, Limits, Namespace, Skipped, ZipFormat, check_masks, read_as, write_zip,
 };
@@ -231,7 +231,49 @@ impl TransferParams {
         check_may_change(call, Resource::AnyConfig(Some(&self.namespace(call)?)))?;
         // Until it is written, because the unpacked file is in memory.
         let _turn = call.server.budget.turn_in_time(context, Work::Transfer).await?;
-        let batch = long_work(|| match source {
+        let mut batch = self.batch(call, source, file)?;
+
+        let plan = self.plan_of(call, source, &batch).await?;
+        let outcome = long_work(|| outcome_of(call, &plan));
+        let store = self.options.store(call, &outcome)?;
+        // A proposal changes nothing yet. An emergency does only what the preview of the proposal has shown.
+        if outcome.is_proposal() || self.options.proposes(&outcome) {
+            batch.namespaces.clear();
+        }
+
+        let digest = long_work(|| digest(&batch, &plan, self.overwrite));
+        let exceeds_history = plan.history_bytes > store.history_room();
+        let lacks_consent = exceeds_history && !self.options.exceed_history;
+        if self.confirmed() != Some(&*digest) || plan.is_refused() || lacks_consent {
+            let texts = frame(call).texts();
+            let shown = html! {
+                @if exceeds_history { (self.options.history_warning(texts)) }
+                (long_work(|| self.plan(call, texts, source, &batch, &plan, &digest)))
+            };
+            return Ok(self.render(call, source, &shown)?.with_status(self.status_of_plan()));
+        }
+        self.write(call, &store, batch, &plan).await
+    }
+
+    /// A plan in the place of a confirmed write is a conflict.
+    fn status_of_plan(&self) -> StatusCode {
+        if self.confirmed().is_some() {
+            StatusCode::CONFLICT
+        } else {
+            StatusCode::OK
+        }
+    }
+
+    fn policy(&self) -> Policy {
+        if self.overwrite {
+            Policy::Overwrite
+        } else {
+            Policy::Skip
+        }
+    }
+
+    fn batch(&self, call: &Visit, source: Source<'_>, file: &[u8]) -> Result<Batch, Failure> {
+        let bundle = long_work(|| match source {
             Source::File => self.uploaded(call, file),
             Source::Namespace => self.cloned(call),
             Source::Keys(keys, draft) => Ok(Bundle {
@@ -239,51 +281,33 @@ impl TransferParams {
                 ..Bundle::default()
             }),
         })?;
-        let mut batch = Batch::from(batch);
-        let policy = if self.overwrite {
-            Policy::Overwrite
-        } else {
-            Policy::Skip
-        };
+        Ok(Batch::from(bundle))
+    }
+
+    async fn plan_of(&self, call: &Visit, source: Source<'_>, batch: &Batch) -> Result<Plan, Failure> {
         // To a store that publishes, a protected item is invalid.
         let of_all_items = long_work(|| Outcome::of(call, batch.items.iter().map(|(key, _)| key)));
         let planner = self.options.store(call, &of_all_items)?;
-        let plan = planner.plan(context, &batch.items, policy).await?;
-        let outcome = long_work(|| outcome_of(call, &plan));
-        let store = self.options.store(call, &outcome)?;
-        // A proposal changes nothing yet. An emergency does only what the preview of the proposal has shown.
-        if outcome.is_proposal() || self.options.proposes(&outcome) {
-            batch.namespaces.clear();
-        }
+        let plan = planner.plan(&call.context, &batch.items, self.policy()).await?;
         // The new content was made from that revision, and would undo a later one.
         if let Source::Keys(keys, _) = source
             && plan.steps[0].revision != keys.target_revision
         {
             return Err(Error::Changed.into());
         }
-        let digest = long_work(|| digest(&batch, &plan, self.overwrite));
-        let exceeds_history = plan.history_bytes > store.history_room();
-        let lacks_consent = exceeds_history && !self.options.exceed_history;
-        if self.confirmed() != Some(&*digest) || plan.is_refused() || lacks_consent {
-            let status = if self.confirmed().is_some() {
-                StatusCode::CONFLICT
-            } else {
-                StatusCode::OK
-            };
-            let texts = frame(call).texts();
-            let shown = html! {
-                @if exceeds_history { (self.options.history_warning(texts)) }
-                (long_work(|| self.plan(call, texts, source, &batch, &plan, &digest)))
-            };
-            return Ok(self.render(call, source, &shown)?.with_status(status));
-        }
+        Ok(plan)
+    }
+
+    /// Writes or proposes `batch`, if its configurations are still as `plan` has shown them.
+    async fn write(&self, call: &Visit, store: &Store, batch: Batch, plan: &Plan) -> Result<Reply, Failure> {
+        let context = &call.context;
         for Namespace { id, name, description } in batch.namespaces {
             call.naming
                 .create_namespace(context, &id, NamespaceInfo { name, description })
                 .await?;
         }
         let shown: Vec<_> = plan.steps.iter().map(|step| Some(step.revision)).collect();
-        let done = store.import_if(context, &batch.items, policy, &shown).await?;
+        let done = store.import_if(context, &batch.items, self.policy(), &shown).await?;
         if done.is_refused() {
             return Err(Error::Changed.into());
         }
@@ -292,7 +316,7 @@ impl TransferParams {
             .first()
             .map_or(self.namespace(call)?, |step| step.key.namespace.clone());
         let list = link_in("configs", &into, &[("written", &written.len().to_string())]);
-        finish(call, &store, &list).await
+        finish(call, store, &list).await
     }
 
     fn render(&self, call: &Visit, source: Source<'_>, review: &Markup) -> Result<Reply, Failure> {
