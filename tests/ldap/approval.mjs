@@ -83,7 +83,7 @@ async function review(ann, bob) {
 
   const phone = await signIn('bob', { locale: 'zh-CN', colorScheme: 'dark', viewport: { width: 390, height: 760 } })
   for (const [name, address, text] of [
-    ['configs', `${ui}configs`, '2 个待审批'],
+    ['configs', `${ui}configs`, '2 个待处理'],
     ['list', `${ui}proposals`, 'orders.yaml'],
     ['protections', `${ui}proposals?tab=protections`, 'public:*:config/*'],
     ['proposal', wanted, '尚未发布'],
@@ -94,7 +94,7 @@ async function review(ann, bob) {
   }
 
   await bob.goto(`${ui}configs`)
-  await follow(bob, 'Proposals 2 open')
+  await follow(bob, 'Proposals 2 undecided')
   await sees(bob, 'for the <b>sale</b>')
   await inspect(bob, 'list')
   await bob.getByRole('row', { name: 'sale' }).getByRole('link').click()

@@ -20,6 +20,8 @@ pub(crate) struct Output {
     /// Whether the command ends when nobody reads its output any more, as in `muster export | head`. All other commands finish their
     /// work, and their exit code says how it went.
     pub(crate) ends_with_reader: bool,
+    /// Whether files and pipes get no control characters either.
+    pub(crate) always_escapes: bool,
     to: Box<dyn Write + Send>,
 }
 
@@ -28,6 +30,7 @@ impl Output {
         Self {
             format,
             ends_with_reader: false,
+            always_escapes: false,
             to: Box::new(io::stdout()),
         }
     }
@@ -36,9 +39,9 @@ impl Output {
         self.write(&printable(text))
     }
 
-    /// Prints a text with its own line breaks. Files and pipes get it unchanged.
+    /// Prints a text with its own line breaks. Files and pipes usually get it unchanged.
     pub(crate) fn text(&mut self, text: &str) -> io::Result<()> {
-        if !io::stdout().is_terminal() {
+        if !self.always_escapes && !io::stdout().is_terminal() {
             return self.write_exactly(text);
         }
         text.lines()
@@ -265,6 +268,7 @@ mod tests {
             let mut output = Output {
                 format,
                 ends_with_reader: false,
+                always_escapes: false,
                 to: Box::new(Closed),
             };
             let error = output.secret(&"x", "the secret is x").unwrap_err();

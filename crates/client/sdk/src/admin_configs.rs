@@ -4,6 +4,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
 use hyper::Method;
+use muster_admin_model::approval::ProtectionVerdict;
 use muster_admin_model::configs::{
     AnnotatedHistory, ConfigChanged, ConfigCounts, ConfigDelivery, ConfigHistory, ConfigItem, ConfigLimits,
     ConfigListing, ConfigOutcome, ConfigPage, ConfigPublication, ConfigValue, ConfigVersion, GrayRelease, ImportPlan,
@@ -23,6 +24,7 @@ const HISTORY: &str = "/v3/admin/muster/config/history";
 const VERSION: &str = "/v3/admin/muster/config/version";
 const ROLLBACK: &str = "/v3/admin/muster/config/rollback";
 const UNDO: &str = "/v3/admin/muster/config/undo";
+const VERDICT: &str = "/v3/admin/muster/config/verdict";
 const CLIENTS: &str = "/v3/admin/muster/config/clients";
 const ROLLOUT: &str = "/v3/admin/muster/config/rollout";
 const PROMOTE: &str = "/v3/admin/muster/config/gray/promote";
@@ -66,6 +68,9 @@ pub struct ConfigWriteOptions {
     pub history_bytes_used: u64,
     /// Allows [`ConfigWriter::undo`] to delete a main content that the last change has created. Version 0.4.0 always allows that.
     pub delete: bool,
+    /// Makes [`ConfigWriter::undo`] undo the last change of the main content. Servers before version 0.5.0 ignore it, so also pass the
+    /// number of the version before that change.
+    pub keep_gray: bool,
     /// Makes each write a proposal, and publishes nothing. The result has its id. Servers before version 0.5.0 refuse with status 404.
     pub propose: bool,
     /// Writes in spite of protections. It needs an administrator and a note.
@@ -193,6 +198,7 @@ impl Client {
             ("plainText", options.plain_text),
             ("force", options.force),
             ("delete", options.delete),
+            ("keepGray", options.keep_gray),
             ("emergency", options.emergency),
         ];
         let flags = flags.into_iter().filter(|(_, is_set)| *is_set);
@@ -309,6 +315,29 @@ impl ConfigWriter<'_> {
         let mut parameters = named(key, [("newest", newest.to_string()), ("toAll", to_all.to_string())]);
         parameters.extend(version.map(|version| ("version", version.to_string())));
         self.change(Method::POST, UNDO, parameters).await?.json()
+    }
+
+    /// Whether a protection would refuse [`ConfigWriter::undo`]. Servers before version 0.5.0 refuse with status 404.
+    pub async fn undo_needs_proposal(
+        &self,
+        key: &ConfigKey,
+        version: Option<u64>,
+        to_all: bool,
+    ) -> Result<bool, Error> {
+        let mut parameters = named(key, [("toAll", to_all.to_string())]);
+        parameters.extend(version.map(|version| ("version", version.to_string())));
+        self.needs_proposal(parameters).await
+    }
+
+    /// Whether a protection would refuse [`ConfigWriter::promote`]. Servers before version 0.5.0 refuse with status 404.
+    pub async fn promotion_needs_proposal(&self, key: &ConfigKey, name: &str) -> Result<bool, Error> {
+        self.needs_proposal(named(key, [("grayName", name.to_owned())])).await
+    }
+
+    async fn needs_proposal(&self, mut parameters: Parameters) -> Result<bool, Error> {
+        parameters.extend_from_slice(&self.options);
+        let verdict: ProtectionVerdict = self.client.get(VERDICT, &parameters).await?.json()?;
+        Ok(verdict.needs_proposal)
     }
 
     /// As [`Client::set_rollout`].

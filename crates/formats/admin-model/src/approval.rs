@@ -16,6 +16,8 @@ pub struct ConfigProtection {
     pub reviewers: String,
     /// The roles that write without a proposal.
     pub exempt: Vec<String>,
+    /// Whether nobody has the reviewers' role any more.
+    pub lacks_reviewers: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -66,6 +68,8 @@ pub struct Proposal {
     /// open, outdated, approved, rejected or withdrawn.
     pub state: String,
     pub author: String,
+    /// The author's address.
+    pub source: String,
     pub note: String,
     pub created_ms: u64,
     /// NAMESPACE/GROUP/ID of each configuration.
@@ -114,10 +118,20 @@ pub struct ProposedChange {
     pub gray: Option<GrayRelease>,
     /// The rule that the gray version had. Null if it is new.
     pub gray_before: Option<GrayRelease>,
-    /// The version that is replaced. For a gray version that nobody has approved yet, the main content.
+    /// The version that is replaced. For a gray version without a lasting approval, the main content.
     pub before: Option<ConfigValue>,
     /// Whether before is null because the history has dropped it.
     pub is_before_lost: bool,
     /// Null ends the gray version, or deletes the configuration with its gray versions.
     pub after: Option<ConfigValue>,
+    /// A sentence for each effect that the difference does not show.
+    pub cautions: Vec<String>,
+}
+
+/// Says whether a protection would refuse a write of this caller.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct ProtectionVerdict {
+    pub needs_proposal: bool,
 }

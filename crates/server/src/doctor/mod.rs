@@ -11,6 +11,7 @@ mod ldap;
 mod migration;
 mod nodes;
 mod pods;
+mod protections;
 mod restores;
 mod switches;
 mod symptoms;

@@ -2,7 +2,7 @@
 
 use super::answers::{Failure, Node, NodeReport, cluster_id, parse};
 use super::diagnosis::{is_unsettled, problems, reports};
-use super::{backups, disabled, ldap, pods, restores, switches};
+use super::{backups, disabled, ldap, pods, protections, restores, switches};
 use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
 use muster_sdk::Client;
@@ -55,6 +55,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     }
     let switches = switches::examine(&client).await;
     found.extend(switches.unwrap_or_else(|error| vec![format!("the switches cannot be examined: {error:#}")]));
+    found.extend(protections::examine(&client).await);
     found.extend(restores::examine(&client, now_ms).await);
     let client_of = |id: u64| (id, clients.get(&id).unwrap_or(&client).clone());
     let clients: Vec<_> = ready.into_iter().map(client_of).collect();

@@ -80,7 +80,7 @@ fn a_change_is_proposed_reviewed_with_masked_secrets_and_undone() {
     }
     says(
         ann,
-        &format!("config proposal show {id} --content a.properties"),
+        &format!("config proposal show {id} --content a.properties --show-secrets"),
         0,
         "hush2",
     );
@@ -190,4 +190,64 @@ async fn a_grpc_client_is_refused_with_the_code_of_an_invalid_write_and_keeps_li
     let id = proposes(ann, "config set a.properties --content a=2");
     says(bob, &format!("config proposal approve {id}"), 0, "approved");
     assert_eq!(*watch.changed().await.unwrap(), "a=2");
+}
+
+#[test]
+fn a_reviewer_sees_hidden_effects_and_a_writer_learns_which_way_back_is_free() {
+    let node = node();
+    let [_, ann, bob] = &team(&node);
+    let id = proposes(ann, "config set a.properties --content a=1\r\u{1b}[2K --percent 10");
+    says(
+        bob,
+        &format!("config proposal show {id} --content a.properties"),
+        2,
+        "--show-secrets",
+    );
+    let shown = says(
+        bob,
+        &format!("config proposal approve {id}"),
+        0,
+        "caution: once it is approved",
+    );
+    assert!(
+        shown.contains("by ann from ") && !shown.contains(['\r', '\u{1b}']),
+        "{shown:?}"
+    );
+    assert!(!says(ann, "config promote a.properties --dry-run", 0, "dry run").contains("would fail"));
+
+    let id = proposes(ann, "config set a.properties --content a=2");
+    says(
+        bob,
+        &format!("config proposal approve {id}"),
+        0,
+        "rollout do not get this change",
+    );
+    says(ann, "config rollout a.properties 100", 1, "is protected");
+    says(ann, "config promote a.properties --force --dry-run", 0, "would fail");
+    says(ann, "config end a.properties", 0, "ended");
+    says(ann, "config rollback a.properties --dry-run", 0, "would fail");
+    says(
+        ann,
+        "config rollback a.properties --keep-gray",
+        0,
+        "published version 1",
+    );
+    let id = proposes(ann, "config delete a.properties");
+    says(bob, &format!("config proposal approve {id}"), 0, "and deleted");
+}
+
+#[test]
+fn a_protection_without_a_second_person_is_named() {
+    let node = node();
+    let [admin, ann, _] = &team(&node);
+    says(ann, "config unprotect public:*:*", 1, "only an administrator");
+    says(
+        admin,
+        "config protect public:*:* --reviewers leads --exempt leads",
+        0,
+        "without a second person",
+    );
+    says(admin, "role remove leads bob", 0, "");
+    says(admin, "config protections", 0, "nobody has the role leads");
+    says(admin, "doctor", 1, "nobody can approve changes of public:*:config/*");
 }

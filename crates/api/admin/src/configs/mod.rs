@@ -102,6 +102,15 @@ fn direct_routes() -> Routes<Admin> {
                 .fails_with(&[404, 409, 504]),
         )
         .route(
+            Endpoint::get("/v3/admin/muster/config/verdict", READ, writes::verdict)
+                .named(
+                    "admin_config_verdict",
+                    "Says whether an undo or a promotion needs a proposal",
+                )
+                .budgeted(Work::Edit)
+                .fails_with(&[404, 409, 504]),
+        )
+        .route(
             Endpoint::get("/v3/admin/muster/config/clients", READ, reads::clients)
                 .named(
                     "admin_config_clients",

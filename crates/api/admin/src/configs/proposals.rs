@@ -147,6 +147,7 @@ fn proposal_of(proposal: Proposal) -> answers::Proposal {
     answer.id = proposal.id;
     answer.state = proposal.state.as_str().into();
     answer.author = proposal.author;
+    answer.source = proposal.source;
     answer.note = proposal.note;
     answer.created_ms = proposal.created_ms;
     answer.keys = proposal.keys.iter().map(ToString::to_string).collect();
@@ -174,6 +175,7 @@ fn change_of(change: ProposedChange) -> answers::ProposedChange {
     answer.gray_before = change.gray_before.as_ref().map(release_of);
     answer.before = change.before.map(|before| before.draft().into());
     answer.is_before_lost = change.is_before_lost;
+    answer.cautions = change.cautions.iter().map(ToString::to_string).collect();
     answer.after = change.after.map(Into::into);
     answer
 }

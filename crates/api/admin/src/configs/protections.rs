@@ -6,11 +6,12 @@ use axum::Json;
 use axum::extract::State;
 use muster_admin_model::approval as answers;
 use muster_admin_model::envelopes::{DONE, Done};
-use muster_config::{ConfigPattern, Protection, RecentWriter};
+use muster_config::{ConfigPattern, Protection, RecentWriter, is_administrator};
 use muster_http::endpoint::{ADMIN_WRITE, Endpoint, READ};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
+use muster_model::AuditAction;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -44,7 +45,7 @@ struct Pattern {
 impl Pattern {
     fn parse(&self) -> Result<ConfigPattern, Refusal> {
         let rule = "the pattern must be NAMESPACE:GROUP:config/ID, such as prod:*:config/*";
-        ConfigPattern::parse(&self.pattern).ok_or_else(|| Refusal::Text(rule.to_owned()))
+        ConfigPattern::of_permission(&self.pattern).ok_or_else(|| Refusal::Text(rule.to_owned()))
     }
 }
 
@@ -69,7 +70,7 @@ async fn list(
     freshness.catch_up(&admin.naming, &caller).await?;
     let protections = admin.configs.protections(&caller)?;
     let mut answer = answers::ProtectionList::default();
-    answer.protections = protections.into_iter().map(protection_of).collect();
+    answer.protections = protections.into_iter().map(|it| protection_of(&admin, it)).collect();
     answer.is_linked = admin.naming.is_linked();
     Ok(Json(answer))
 }
@@ -94,7 +95,7 @@ async fn protect(
     let mut answer = answers::ProtectionPlan::default();
     answer.configs = plan.configs as u64;
     answer.writers = plan.writers.into_iter().map(writer_of).collect();
-    answer.replaces = plan.replaces.map(protection_of);
+    answer.replaces = plan.replaces.map(|it| protection_of(&admin, it));
     answer.is_linked = admin.naming.is_linked();
     Ok(Json(answer))
 }
@@ -104,12 +105,21 @@ async fn unprotect(
     caller: Caller,
     Params(pattern): Params<Pattern>,
 ) -> Result<Json<Done>, Failure> {
-    admin.configs.unprotect(&caller, &pattern.parse()?).await?;
+    let pattern = pattern.parse()?;
+    let mut context = caller.context.clone();
+    if !is_administrator(&context) {
+        // In the mode `open`, nobody has looked at the token yet.
+        context.caller = caller
+            .admin_only(&admin.auth, AuditAction::UnprotectConfigurations)
+            .await?;
+    }
+    admin.configs.unprotect(&context, &pattern).await?;
     Ok(Json(DONE))
 }
 
-fn protection_of(protection: Protection) -> answers::ConfigProtection {
+fn protection_of(admin: &Admin, protection: Protection) -> answers::ConfigProtection {
     let mut answer = answers::ConfigProtection::default();
+    answer.lacks_reviewers = admin.configs.lacks_reviewers(&protection);
     answer.pattern = protection.pattern.to_string();
     answer.reviewers = protection.reviewers;
     answer.exempt = protection.exempt;

@@ -6,6 +6,7 @@ use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
+use muster_admin_model::approval::ProtectionVerdict;
 use muster_admin_model::configs::{
     BATCH_MAX, ConfigOutcome, ConfigPublication, ConfigValue, ImportEffect, ImportPolicy, ImportReport, ImportStep,
     PromotionPlan,
@@ -15,7 +16,7 @@ use muster_config::{
 };
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
-use muster_model::Resource;
+use muster_model::{ConfigKey, Principal, Resource};
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -51,7 +52,12 @@ pub(crate) struct Note {
 }
 
 impl Note {
-    fn store<const PROPOSES: bool>(self, admin: &Admin, options: impl Into<WriteOptions>) -> Result<Store, Failure> {
+    async fn store<const PROPOSES: bool>(
+        self,
+        admin: &Admin,
+        caller: &mut Caller,
+        options: impl Into<WriteOptions>,
+    ) -> Result<Store, Failure> {
         let Self { note, emergency } = self;
         let mode = match (PROPOSES, emergency) {
             (false, false) => WriteMode::Publish,
@@ -59,6 +65,11 @@ impl Note {
             (true, false) => WriteMode::Propose,
             (true, true) => return Err(Refusal::Text("a proposal cannot be an emergency".to_owned()).into()),
         };
+        // In the mode `open`, nobody has looked at the token yet. The store refuses all but administrators.
+        if emergency && caller.context.caller.principal == Principal::Anonymous && admin.configs.has_protections() {
+            let sender = caller.account_request(&admin.auth).await?;
+            caller.context.caller = sender.caller;
+        }
         Ok(admin.configs.with_options(WriteOptions {
             mode,
             note,
@@ -114,7 +125,7 @@ pub(crate) struct Audience {
 }
 
 impl Audience {
-    fn gray(self) -> Result<Option<Gray>, Failure> {
+    fn gray(self, store: &Store, key: &ConfigKey) -> Result<Option<Gray>, Failure> {
         let (rule, expression) = match (self.rule, self.expression, &self.gray_name) {
             (Some(rule), Some(expression), _) => (rule, expression),
             (None, None, None) => return Ok(None),
@@ -124,11 +135,15 @@ impl Audience {
             Rule::Addresses(_) => Gray::beta(&expression)?,
             Rule::Tag(tag) => Gray::tag(&tag)?,
             Rule::Share(percent) => Gray::rollout(percent),
-            labels @ Rule::Labels(_) => Gray {
-                name: self.gray_name.unwrap_or(rule),
-                priority: 0,
-                rule: labels,
-            },
+            labels @ Rule::Labels(_) => {
+                let name = self.gray_name.unwrap_or(rule);
+                let priority = store.priority_of(key, &name).unwrap_or(0);
+                Gray {
+                    name,
+                    priority,
+                    rule: labels,
+                }
+            }
         }))
     }
 }
@@ -150,7 +165,7 @@ fn check_before_parsing<const PROPOSES: bool>(
 #[allow(clippy::too_many_arguments, reason = "each is an extractor")]
 pub(crate) async fn publish<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
-    caller: Caller,
+    mut caller: Caller,
     Key(key): Key,
     Params(condition): Params<Condition>,
     Params(audience): Params<Audience>,
@@ -160,8 +175,9 @@ pub(crate) async fn publish<const PROPOSES: bool>(
 ) -> PublishResponse {
     check_before_parsing::<PROPOSES>(&admin, &caller, Resource::Anything)?;
     let draft = parse_body::<ConfigValue>(&body, r#"{"content": "a: 1", "format": "yaml"}"#)?.into();
-    let (store, context, expect) = (note.store::<PROPOSES>(&admin, consent)?, &caller, condition.into());
-    let publication = match audience.gray()? {
+    let store = note.store::<PROPOSES>(&admin, &mut caller, consent).await?;
+    let (context, expect) = (&caller, condition.into());
+    let publication = match audience.gray(&store, &key)? {
         Some(gray) => store.publish_gray(context, &key, &gray, &draft, expect).await?,
         None => store.publish(context, &key, &draft, expect).await?,
     };
@@ -170,25 +186,25 @@ pub(crate) async fn publish<const PROPOSES: bool>(
 
 pub(crate) async fn remove<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
-    caller: Caller,
+    mut caller: Caller,
     Key(key): Key,
     Params(note): Params<Note>,
 ) -> ChangeResponse {
-    let store = note.store::<PROPOSES>(&admin, Consent::default())?;
+    let store = note.store::<PROPOSES>(&admin, &mut caller, Consent::default()).await?;
     let has_existed = store.remove_if(&caller, &key, Expect::Any).await?;
     changed(&store, &caller, has_existed).await
 }
 
 pub(crate) async fn rollback<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
-    caller: Caller,
+    mut caller: Caller,
     Key(key): Key,
     Params(Number { version }): Params<Number>,
     Params(condition): Params<Condition>,
     Params(note): Params<Note>,
     Params(consent): Params<Consent>,
 ) -> PublishResponse {
-    let store = note.store::<PROPOSES>(&admin, consent)?;
+    let store = note.store::<PROPOSES>(&admin, &mut caller, consent).await?;
     let publication = store
         .rollback(&caller, &key, RollbackTarget::Version(version), condition.into(), None)
         .await?;
@@ -206,25 +222,70 @@ pub(crate) struct Undo {
     newest: Option<u64>,
     /// delete the main content if the last change has created it; otherwise the content before its deletion comes back
     delete: bool,
+    /// undo the last change of the main content, and leave the gray versions; version is ignored then
+    keep_gray: bool,
+}
+
+impl Undo {
+    fn target(&self) -> Result<RollbackTarget, Refusal> {
+        Ok(match (self.version, self.to_all) {
+            (_, false) if self.keep_gray => RollbackTarget::PreviousMain,
+            (None, false) if self.delete => RollbackTarget::LastChange,
+            (None, false) => RollbackTarget::LastChangeWithoutDeletion,
+            (None, true) => return Err(Refusal::Required("version")),
+            (Some(number), false) => RollbackTarget::Version(number),
+            (Some(number), true) => RollbackTarget::VersionToAll(number),
+        })
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Promoted {
+    /// ask about the promotion of this gray version, and not about an undo
+    gray_name: Option<String>,
+}
+
+pub(crate) async fn verdict(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Key(key): Key,
+    Params(undo): Params<Undo>,
+    Params(promoted): Params<Promoted>,
+) -> Result<Json<ProtectionVerdict>, Failure> {
+    // It only collects, and is never submitted.
+    let store = admin.configs.with_options(WriteOptions {
+        mode: WriteMode::Propose,
+        allows_plain_text: true,
+        forces_promotion: true,
+        ..WriteOptions::default()
+    })?;
+    store.check_write(&caller, &key)?;
+    if store.needs_proposal(&caller, &key) {
+        match promoted.gray_name {
+            Some(name) => store.promote(&caller, &key, &name).await?,
+            None => {
+                let target = undo.target()?;
+                store.rollback(&caller, &key, target, Expect::Any, undo.newest).await?
+            }
+        };
+    }
+    let mut verdict = ProtectionVerdict::default();
+    verdict.needs_proposal = store.collected_needs_reviewer();
+    Ok(Json(verdict))
 }
 
 pub(crate) async fn undo<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
-    caller: Caller,
+    mut caller: Caller,
     Key(key): Key,
     Params(undo): Params<Undo>,
     Params(note): Params<Note>,
     Params(consent): Params<Consent>,
 ) -> PublishResponse {
-    let store = note.store::<PROPOSES>(&admin, consent)?;
+    let store = note.store::<PROPOSES>(&admin, &mut caller, consent).await?;
     store.check_write(&caller, &key)?;
-    let target = match (undo.version, undo.to_all) {
-        (None, false) if undo.delete => RollbackTarget::LastChange,
-        (None, false) => RollbackTarget::LastChangeWithoutDeletion,
-        (None, true) => return Err(Refusal::Required("version").into()),
-        (Some(number), false) => RollbackTarget::Version(number),
-        (Some(number), true) => RollbackTarget::VersionToAll(number),
-    };
+    let target = undo.target()?;
     let publication = store.rollback(&caller, &key, target, Expect::Any, undo.newest).await?;
     published(&store, &caller, publication).await
 }
@@ -237,13 +298,13 @@ pub(crate) struct Share {
 
 pub(crate) async fn set_share<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
-    caller: Caller,
+    mut caller: Caller,
     Key(key): Key,
     Params(Share { percent }): Params<Share>,
     Params(note): Params<Note>,
 ) -> ChangeResponse {
     let rule = Rule::parse("share", &percent.to_string())?;
-    let store = note.store::<PROPOSES>(&admin, Consent::default())?;
+    let store = note.store::<PROPOSES>(&admin, &mut caller, Consent::default()).await?;
     store.set_rule(&caller, &key, ROLLOUT, rule).await?;
     changed(&store, &caller, !PROPOSES).await
 }
@@ -284,7 +345,7 @@ pub(crate) async fn promotion(
 
 pub(crate) async fn promote<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
-    caller: Caller,
+    mut caller: Caller,
     Key(key): Key,
     Params(named): Params<GrayParams>,
     Params(promote): Params<Promote>,
@@ -295,7 +356,7 @@ pub(crate) async fn promote<const PROPOSES: bool>(
         forces_promotion: promote.force,
         ..consent.into()
     };
-    let store = note.store::<PROPOSES>(&admin, options)?;
+    let store = note.store::<PROPOSES>(&admin, &mut caller, options).await?;
     let publication = store
         .promote_if(
             &caller,
@@ -310,12 +371,12 @@ pub(crate) async fn promote<const PROPOSES: bool>(
 
 pub(crate) async fn end_gray<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
-    caller: Caller,
+    mut caller: Caller,
     Key(key): Key,
     Params(named): Params<GrayParams>,
     Params(note): Params<Note>,
 ) -> ChangeResponse {
-    let store = note.store::<PROPOSES>(&admin, Consent::default())?;
+    let store = note.store::<PROPOSES>(&admin, &mut caller, Consent::default()).await?;
     let has_existed = store.end_gray(&caller, &key, &named.gray_name).await?;
     changed(&store, &caller, has_existed).await
 }
@@ -347,7 +408,7 @@ struct ImportItem {
 
 pub(crate) async fn import<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
-    caller: Caller,
+    mut caller: Caller,
     Params(import): Params<Import>,
     Params(note): Params<Note>,
     Params(consent): Params<Consent>,
@@ -373,7 +434,7 @@ pub(crate) async fn import<const PROPOSES: bool>(
         history_bytes_used: import.history_bytes_used.unwrap_or(0),
         ..consent.into()
     };
-    let store = note.store::<PROPOSES>(&admin, options)?;
+    let store = note.store::<PROPOSES>(&admin, &mut caller, options).await?;
     let plan = match import.dry_run {
         true => store.plan(&caller, &items, policy).await?,
         false => store.import_if(&caller, &items, policy, &revisions).await?,

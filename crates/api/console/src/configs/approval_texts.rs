@@ -7,6 +7,7 @@ texts! {
     protections "Protections" "保护规则"
     is_protected "Protected" "受保护"
     reviewers_role "Reviewers' role" "审批角色"
+    lacks_reviewers "Nobody has this role" "没有用户具有此角色"
     exempt_roles "Exempt roles" "豁免角色"
     no_protections "No configuration is protected" "没有受保护的配置"
     how_to_protect "An administrator protects configurations with this command:" "管理员可用以下命令保护配置："
@@ -15,7 +16,7 @@ texts! {
     propose "Propose" "提交审批"
     your_proposal "What you propose" "将要提交审批的变更"
     publish_in_emergency "Publish as an emergency" "紧急发布"
-    rule_may_be_proposed "Protected: a smaller share takes effect at once, and so does a larger share of an approved version. Any other change becomes a proposal." "配置受保护：缩小比例，或扩大已批准版本的比例，会立即生效。其他调整将提交审批。"
+    rule_may_be_proposed "Protected: a smaller share takes effect at once, and so does a larger share of an approved version while the main version is unchanged. Any other change becomes a proposal." "配置受保护：缩小比例，或在正式版本未变时扩大已批准版本的比例，会立即生效。其他调整将提交审批。"
 
     proposal "Proposal" "变更申请"
     proposals "Proposals" "变更申请"
@@ -33,6 +34,7 @@ texts! {
     proposes_main "Changes the main version." "修改正式版本。"
     proposes_deletion "Deletes the configuration, with its gray releases." "删除该配置及其灰度版本。"
     data_key_changes "The encrypted data key changes." "加密的数据密钥有变更。"
+    approved_gray_is_free "Once it is approved, any writer can give this content to all clients." "批准后，任何有写权限的用户都可以将此内容发布给全部客户端。"
     proposed_text "The whole proposed text" "申请的完整内容"
 
     approve "Approve" "批准"
@@ -56,13 +58,16 @@ texts! {
 
 sentences! {
     will_be_proposed(roles: &str) "Protected: this change becomes a proposal. Clients get it only after another person with the role {roles} has approved it." "配置受保护：此变更将提交审批。经另一位具有 {roles} 角色的用户批准后，客户端才会收到。"
-    open_proposals(count: usize) "{count} open" "{count} 个待审批"
+    undecided_proposals(count: usize) "{count} undecided" "{count} 个待处理"
     proposal_waits(roles: &str) "Nothing is published yet. The proposal waits for a reviewer with the role {roles}." "尚未发布，正在等待具有 {roles} 角色的用户审批。"
     outdated_by(name: &str) "{name} has changed since, so nobody can approve this proposal. Propose the change again." "{name} 在申请之后已有变更，此申请无法再批准。请重新提交。"
     lacks_reviewers_role(role: &str) "To approve it, you need the role {role}." "批准需要 {role} 角色。"
     proposes_end_of(name: &str) "Ends the gray release {name}. Its clients get the main version." "停止灰度 {name}，其客户端将使用正式版本。"
     described_gray(clients: &str, name: &str, priority: i32) "{clients} ({name}, priority {priority})" "{clients}（{name}，优先级 {priority}）"
     has_syntax_error(line: usize) "The proposed text has a syntax error in line {line}." "申请的内容在第 {line} 行有语法错误。"
+    proposes_mask(line: usize) "Line {line} has the stars of a mask in place of a secret." "第 {line} 行的敏感值被写成了掩码星号。"
+    proposal_overridden_by(name: &str) "The clients of the gray release {name} do not get this change." "灰度 {name} 的客户端不会收到此变更。"
+    proposes_priority(from: i32, to: i32) "The priority changes from {from} to {to}." "优先级由 {from} 变为 {to}。"
     approved_by(who: &str) "approved by {who}" "由 {who} 批准"
     draft_published_by(who: &str) "draft, published by {who}" "草稿，由 {who} 发布"
 }

@@ -96,7 +96,7 @@ impl List<'_> {
         Ok(html! {
             div.head {
                 h1.grows { (texts.configs()) }
-                (proposals::counted_link(self.call, texts, &to("proposals"))?)
+                (proposals::counted_link(self.call, texts, &to("proposals")))
                 @if may_change {
                     a.btn href=(to("import-configs")) { (texts.import()) }
                     a.btn.main href=(to("edit-config")) { (texts.new_config()) }

@@ -10,12 +10,12 @@ use crate::html::frame::Section;
 use crate::request::frame::frame_in;
 use crate::request::visit::Visit;
 use maud::{Markup, html};
-use muster_config::{ApprovalError, Error, Gray, Proposal, ProposalState, ProposedChange};
-use muster_config_files::{check_syntax, format_of, mask};
+use muster_config::{ApprovalError, Caution, Error, Gray, Proposal, ProposalState, ProposedChange};
+use muster_config_files::mask;
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{ConfigDraft, ConfigKey};
+use muster_model::ConfigDraft;
 use muster_runtime::long_work;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -52,6 +52,7 @@ pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Re
         div.head { h1.long.grows { (title) } (decisions::buttons(&call, texts, &proposal)) }
         p.sum {
             span { span.dim { (texts.proposer()) } " " b { (or_dash(texts, &proposal.author)) } }
+            span.dim { (proposal.source) }
             (age(texts, proposal.created_ms, now_ms))
             bdi { (proposal.note) }
         }
@@ -83,7 +84,7 @@ fn render_change(texts: Texts, change: &ProposedChange, reveal: Option<&Markup>)
         @if change.is_before_lost { p.note.warn { (texts.versions_dropped()) } }
         @match (&change.after, &change.gray) {
             (Some(after), _) => {
-                (syntax_warning(texts, key, after))
+                @for caution in &change.cautions { (render_caution(texts, caution)) }
                 (rare_details(texts, &before, after))
                 (difference(texts, &before, after, reveal))
                 (whole_text(texts, &after.content, reveal))
@@ -112,13 +113,14 @@ fn effect(texts: Texts, change: &ProposedChange) -> Markup {
     }
 }
 
-/// The author may have proposed a text in spite of the editor's warning.
-fn syntax_warning(texts: Texts, key: &ConfigKey, draft: &ConfigDraft) -> Markup {
-    let format = draft.format.as_deref().unwrap_or_else(|| format_of(key.id.as_str()));
-    html! { @if let Err(it) = check_syntax(format, &draft.content) {
-        // Without the parser's message, which can quote a secret.
-        p.note.ill { (texts.has_syntax_error(it.line)) }
-    } }
+fn render_caution(texts: Texts, caution: &Caution) -> Markup {
+    match caution {
+        Caution::SyntaxError { line } => html! { p.note.ill { (texts.has_syntax_error(*line)) } },
+        Caution::PastedMask { line } => html! { p.note.ill { (texts.proposes_mask(*line)) } },
+        Caution::OverriddenBy { gray } => html! { p.note.warn { (texts.proposal_overridden_by(gray)) } },
+        Caution::PriorityChanges { from, to } => html! { p.note.warn { (texts.proposes_priority(*from, *to)) } },
+        Caution::FreePromotion => html! { p.note.warn { (texts.approved_gray_is_free()) } },
+    }
 }
 
 /// The details that only programs set. A difference leaves them out, but a reviewer approves them too.

@@ -34,7 +34,7 @@ pub(crate) async fn show(call: Visit, Params(query): Params<ListForm>) -> Result
         .find(|tab| *tab == query.tab)
         .unwrap_or_default();
     let body = match current {
-        "protections" => protections::table(texts, &protections, call.naming.is_linked()),
+        "protections" => protections::table(&call, texts, &protections),
         tab => table(texts, &in_tab(tab), call.server.clock.wall_ms()),
     };
     let content = html! {
@@ -58,16 +58,16 @@ fn tab_of(proposal: &Proposal) -> &'static str {
     }
 }
 
-/// The link to this list at `address`, with the number of open proposals. A cluster without protections and proposals has none.
-pub(super) fn counted_link(call: &Visit, texts: Texts, address: &str) -> Result<Markup, Failure> {
+/// The link to this list at `address`, with the number of undecided proposals. A cluster without protections and proposals has none.
+pub(super) fn counted_link(call: &Visit, texts: Texts, address: &str) -> Markup {
     if !may(call, READ, Resource::AnyConfig(None)) {
-        return Ok(html! {});
+        return html! {};
     }
-    let all = call.configs.proposals(&call.context)?;
-    let open = all.iter().filter(|it| it.state == ProposalState::Open).count();
-    Ok(html! { @if !all.is_empty() || call.configs.has_protections() {
-        a.btn href=(address) { (texts.proposals()) @if open > 0 { " " b.warn { (texts.open_proposals(open)) } } }
-    } })
+    let undecided = call.configs.undecided_proposals(&call.context);
+    let count = undecided.unwrap_or(0);
+    html! { @if undecided.is_some() || call.configs.has_protections() {
+        a.btn href=(address) { (texts.proposals()) @if count > 0 { " " b.warn { (texts.undecided_proposals(count)) } } }
+    } }
 }
 
 pub(super) fn state_badge(texts: Texts, proposal: &Proposal) -> Markup {

@@ -7,7 +7,7 @@ use super::protections::{reviewers_of, visible_protections};
 use crate::html::Texts;
 use crate::request::visit::{Visit, see_other};
 use maud::{Markup, html};
-use muster_config::Store;
+use muster_config::{Store, is_administrator};
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -38,7 +38,7 @@ impl Outcome {
     /// That of changing these configurations. One protected configuration makes a proposal of all, so that they are published together.
     pub(super) fn of<'k>(call: &Visit, keys: impl IntoIterator<Item = &'k ConfigKey>) -> Self {
         let keys: Vec<_> = keys.into_iter().collect();
-        if !keys.iter().any(|key| call.configs.needs_proposal(&call.context, key)) {
+        if !call.configs.any_needs_proposal(&call.context, &keys) {
             return Self::Publication;
         }
         let reviewers = reviewers_of(&visible_protections(call), &keys);
@@ -64,7 +64,7 @@ impl Outcome {
         } else {
             button.verb
         };
-        let offers_emergency = *self != Self::Publication && call.context.caller.permissions.is_admin();
+        let offers_emergency = *self != Self::Publication && is_administrator(&call.context);
         html! {
             button.main .bad[button.is_risky] name="seen" value=(button.digest) autofocus[button.has_focus] { (verb) }
             // Second, because the Enter key presses the first button.

@@ -43,9 +43,9 @@ pub(super) fn badge(texts: Texts, protections: &[Protection], key: &ConfigKey) -
     } }
 }
 
-pub(super) fn table(texts: Texts, protections: &[Protection], is_linked: bool) -> Markup {
+pub(super) fn table(call: &Visit, texts: Texts, protections: &[Protection]) -> Markup {
     html! {
-        @if is_linked && !protections.is_empty() { p.note.warn { (texts.nacos_passes_protections()) } }
+        @if call.naming.is_linked() && !protections.is_empty() { p.note.warn { (texts.nacos_passes_protections()) } }
         div.card {
             @if protections.is_empty() { div.none { h2 { (texts.no_protections()) } } } @else {
                 table.fit {
@@ -56,7 +56,10 @@ pub(super) fn table(texts: Texts, protections: &[Protection], is_linked: bool) -
                     } }
                     tbody { @for protection in protections { tr {
                         th scope="row" { code { (protection.pattern) } }
-                        td { (protection.reviewers) }
+                        td {
+                            (protection.reviewers)
+                            @if call.configs.lacks_reviewers(protection) { " " span.badge.ill { (texts.lacks_reviewers()) } }
+                        }
                         td { (or_dash(texts, &protection.exempt.join(", "))) }
                     } } }
                 }

@@ -232,8 +232,8 @@ pub enum ProposalCommand {
     Show {
         /// The id of the proposal
         id: String,
-        /// Only print the proposed content of this configuration, with its secrets: ID or NAMESPACE/GROUP/ID
-        #[arg(long, value_name = "NAME")]
+        /// Only print the proposed content of this configuration, which needs --show-secrets: ID or NAMESPACE/GROUP/ID
+        #[arg(long, value_name = "NAME", requires = "show_secrets")]
         content: Option<String>,
         #[command(flatten)]
         masking: MaskArgs,

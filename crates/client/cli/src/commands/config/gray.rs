@@ -2,6 +2,7 @@
 
 use super::command::{MaskArgs, NoteArgs, PromoteArgs, WaitArgs};
 use super::delivery::{Outcome, finish};
+use super::protect::note_verdict;
 use super::target::{Target, check_options, content_of, name_of, show_diff};
 use crate::Format;
 use crate::old_server::refuse_old_server;
@@ -48,12 +49,14 @@ pub(super) async fn promote(
             gray.version
         );
     }
+    let mut options = arguments.writing.options();
     if arguments.dry_run {
         waiting.wait = false;
         let outcome = preview(target, &gray, main.as_ref(), arguments, output).await?;
+        let verdict = client.config_writer(&options).promotion_needs_proposal(key, name).await;
+        note_verdict(key, &options, verdict);
         return finish(target, outcome, waiting, output).await;
     }
-    let mut options = arguments.writing.options();
     options.force = arguments.force;
     if !options.force && may_have_changed(target, name, main.as_ref()).await? {
         refuse_old_server(

@@ -230,8 +230,8 @@ fn explain_refusals(steps: &[ImportStep], policy: ImportPolicy) -> anyhow::Resul
                 "configurations that exist and differ: {conflicts}; choose --policy overwrite or --policy skip, or --policy add-keys for only the new keys"
             )
         }
-        (1, _) => bail!("1 configuration is invalid"),
-        (invalid, _) => bail!("{invalid} configurations are invalid"),
+        (1, _) => bail!("1 configuration is refused"),
+        (invalid, _) => bail!("{invalid} configurations are refused"),
     }
 }
 

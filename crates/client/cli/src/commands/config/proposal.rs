@@ -44,7 +44,7 @@ pub(super) async fn run(command: ProposalCommand, client: &Client, output: &mut 
             show(&detail, masking, output)?;
             let asks = !yes && io::stdin().is_terminal() && detail.proposal.state == "open";
             ensure!(!asks || agrees("Approve and publish?"), "nothing is published");
-            approve(&decision, percent, client, output).await
+            approve(&decision, &detail.changes, percent, client, output).await
         }
         ProposalCommand::Reject { decision } => {
             let ended = client.reject_proposal(&decision.id, &decision.note).await?;
@@ -59,12 +59,15 @@ pub(super) async fn run(command: ProposalCommand, client: &Client, output: &mut 
 
 async fn approve(
     decision: &DecisionArgs,
+    changes: &[ProposedChange],
     percent: Option<u8>,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let ended = client.approve_proposal(&decision.id, &decision.note, percent).await?;
-    let done = format!("approved proposal {}, and changed {}", ended.id, keys_of(&ended));
+    let only_deletes = changes.iter().all(|it| it.gray.is_none() && it.after.is_none());
+    let verb = if only_deletes { "deleted" } else { "changed" };
+    let done = format!("approved proposal {}, and {verb} {}", ended.id, keys_of(&ended));
     let sentence = match percent {
         Some(percent) => {
             format!("{done} for {percent} % of the clients; go on with `muster config rollout` or `promote`")
@@ -122,6 +125,8 @@ fn print_content(detail: &ProposalDetail, name: &str, output: &mut Output) -> an
 
 /// Prints a proposal, unless the output is JSON. Returns the document for that case, which is masked in the same way.
 fn show(detail: &ProposalDetail, masking: MaskArgs, output: &mut Output) -> anyhow::Result<Value> {
+    // Behind `tee` or a pager, the author's control characters could erase a line of the difference.
+    output.always_escapes = true;
     let say = |lines: &[String], output: &mut Output| match output.format {
         Format::Table => lines.iter().try_for_each(|line| output.line(line)),
         Format::Json => Ok(()),
@@ -140,7 +145,9 @@ fn show(detail: &ProposalDetail, masking: MaskArgs, output: &mut Output) -> anyh
             // Its clients get the main content, and not an empty one.
             (None, Some(_)) => String::new(),
         };
-        changes.push(json!({ "key": change.key, "effect": effect, "details": details, "diff": diff }));
+        let cautions: Vec<_> = change.cautions.iter().map(|it| format!("caution: {it}")).collect();
+        say(&cautions, output)?;
+        changes.push(json!({ "key": change.key, "effect": effect, "details": details, "diff": diff, "cautions": change.cautions }));
     }
     Ok(json!({ "proposal": detail.proposal, "changes": changes }))
 }
@@ -168,7 +175,11 @@ fn head_of(proposal: &Proposal) -> Vec<String> {
             proposal.reviewers.join(" and ")
         ),
     };
-    let origin = format!("proposal {id} by {author}, {}", time_of(proposal.created_ms));
+    let origin = format!(
+        "proposal {id} by {author} from {}, {}",
+        proposal.source,
+        time_of(proposal.created_ms)
+    );
     vec![with_note(origin, &proposal.note), standing]
 }
 

@@ -7,11 +7,11 @@ use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
 use crate::old_server::needs_approvals;
 use crate::output::{Output, Table, agrees, counted, note, or_dash};
-use anyhow::ensure;
-use muster_model::NamespaceId;
+use anyhow::{anyhow, ensure};
+use muster_model::{ConfigKey, ErrorKind, NamespaceId};
 use muster_runtime::Clock;
-use muster_sdk::Client;
 use muster_sdk::approval::{ConfigProtection, ProtectionPlan};
+use muster_sdk::{Client, ConfigWriteOptions, Error};
 use std::io::{self, IsTerminal};
 
 const LINKED: &str = "a Nacos is linked, and changes there arrive without a review until `muster migrate finish`";
@@ -26,6 +26,28 @@ fn pattern_of(text: &str) -> String {
 
 fn exempt_of(protection: &ConfigProtection) -> String {
     or_dash(Some(protection.exempt.join(",")).filter(|roles| !roles.is_empty()))
+}
+
+/// The server's general advice names the permission for `cluster`, which is not enough here.
+fn explained(error: Error) -> anyhow::Error {
+    match error.kind() {
+        Some(ErrorKind::NoPermission) => anyhow!("only an administrator may change protections"),
+        _ => error.into(),
+    }
+}
+
+/// Tells the user of a dry run if a protection would refuse the real command.
+pub(super) fn note_verdict(key: &ConfigKey, options: &ConfigWriteOptions, needs_proposal: Result<bool, Error>) {
+    match needs_proposal {
+        Ok(true) if !options.propose && !options.emergency => {
+            note(format!(
+                "publishing would fail: {key} is protected, so this needs --propose"
+            ));
+        }
+        // A server before version 0.5.0 has no protections.
+        Ok(_) | Err(Error::Refused { status: 404 | 501, .. }) => {}
+        Err(error) => note(format!("publishing would fail: {error}")),
+    }
 }
 
 pub(super) async fn protect(
@@ -43,7 +65,15 @@ pub(super) async fn protect(
     {
         namespace_ids::check(&namespace, Intent::Read, connection, client).await?;
     }
-    let plan = client.protect(&pattern, reviewers, exempt, true).await?;
+    let plan = client
+        .protect(&pattern, reviewers, exempt, true)
+        .await
+        .map_err(explained)?;
+    if exempt.contains(reviewers) {
+        note(format!(
+            "the role {reviewers} is exempt too, so each reviewer can publish without a second person"
+        ));
+    }
     show_plan(&pattern, &plan, output)?;
     let sentence = if arguments.dry_run {
         "dry run: nothing is protected".to_owned()
@@ -91,7 +121,7 @@ fn show_plan(pattern: &str, plan: &ProtectionPlan, output: &mut Output) -> anyho
 pub(super) async fn unprotect(pattern: &str, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let pattern = pattern_of(pattern);
     needs_approvals(client).await?;
-    client.unprotect(&pattern).await?;
+    client.unprotect(&pattern).await.map_err(explained)?;
     output.done(&format!("removed the protection of {pattern}"))
 }
 
@@ -100,6 +130,12 @@ pub(super) async fn list(client: &Client, output: &mut Output) -> anyhow::Result
     let list = client.protections().await?;
     if list.is_linked && !list.protections.is_empty() {
         note(LINKED);
+    }
+    for it in list.protections.iter().filter(|it| it.lacks_reviewers) {
+        note(format!(
+            "nobody can approve changes of {}, because nobody has the role {}",
+            it.pattern, it.reviewers
+        ));
     }
     output.show(&list, |list, output| {
         let mut table = Table::new(&["PATTERN", "REVIEWERS", "EXEMPT"]);

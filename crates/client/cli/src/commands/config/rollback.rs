@@ -2,6 +2,7 @@
 
 use super::command::RollbackArgs;
 use super::delivery::{Outcome, finish};
+use super::protect::note_verdict;
 use super::target::{NO_HISTORY, Target, check_options, content_of, described, name_of, show_diff};
 use crate::Format;
 use crate::old_server::refuse_old_server;
@@ -263,6 +264,8 @@ pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &m
         RollbackTarget::Version(number) | RollbackTarget::VersionToAll(number) => Some(number),
         _ => None,
     };
+    // A protection allows this undo, and would refuse the bare number.
+    options.keep_gray = arguments.waiting.keep_gray && arguments.version.is_none() && number.is_some();
     let plan = Plan::new(target, served, &history, goal, options.end_gray).await?;
     let deletes = plan.main_step().is_some_and(|step| step.to.is_none());
     ensure!(
@@ -272,12 +275,17 @@ pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &m
     );
     let (sentences, diff) = plan.show(&arguments, output)?;
     let mut waiting = arguments.waiting;
+    let writer = client.config_writer(&options);
     if arguments.dry_run {
+        note_verdict(
+            key,
+            &options,
+            writer.undo_needs_proposal(key, number, arguments.to_all).await,
+        );
         waiting.wait = false;
         let outcome = Outcome::new(false, "dry run: nothing is published".to_owned(), diff);
         return finish(target, outcome.with_plan(sentences), waiting, output).await;
     }
-    let writer = client.config_writer(&options);
     if options.propose {
         check_options(client, &options).await?;
         let proposed = writer.undo(key, number, arguments.to_all, plan.newest).await;
