@@ -48,16 +48,19 @@ impl Chat {
     }
 
     fn text(self, events: &[Value]) -> String {
+        // Emergencies come first, so that they are the last to be left out.
+        let mut events: Vec<&Value> = events.iter().collect();
+        events.sort_by_key(|event| !is_emergency(event));
         let mut lines = Vec::new();
         let mut bytes = 0;
-        for event in events {
+        for (place, event) in events.iter().enumerate() {
             let mut line = self.escaped(&line_of(event));
             while line.len() >= MESSAGE_BYTES_MAX {
                 line.pop();
             }
             bytes += line.len() + 1;
             if bytes > MESSAGE_BYTES_MAX {
-                lines.push(format!("and {} more", events.len() - lines.len()));
+                lines.push(count_of(&events[place..]));
                 break;
             }
             lines.push(line);
@@ -115,6 +118,17 @@ impl Chat {
             code if busy.contains(&code) => Some((code, StatusCode::TOO_MANY_REQUESTS)),
             code => Some((code, StatusCode::BAD_REQUEST)),
         }
+    }
+}
+
+fn is_emergency(event: &Value) -> bool {
+    event["review"]["kind"] == "emergency"
+}
+
+fn count_of(left_out: &[&Value]) -> String {
+    match left_out.iter().filter(|event| is_emergency(event)).count() {
+        0 => format!("and {} more", left_out.len()),
+        urgent => format!("and {} more, {urgent} as an EMERGENCY", left_out.len()),
     }
 }
 
@@ -207,6 +221,16 @@ mod tests {
             assert!(text.len() <= 2_048 && shown > 0);
             assert!(text.ends_with(&format!("\nand {} more", 500 - shown)));
         }
+    }
+
+    #[test]
+    fn an_emergency_does_not_vanish_among_other_events() {
+        let urgent = json!({ "event": "config_changed", "review": { "kind": "emergency", "reason": "outage" } });
+        let mut events = vec![proposed("a"); 499];
+        events.push(urgent.clone());
+        assert!(Chat::WeCom.text(&events).contains("as an EMERGENCY, note: outage"));
+        let text = Chat::WeCom.text(&vec![urgent; 500]);
+        assert!(text.len() <= 2_048 && text.ends_with(" as an EMERGENCY"));
     }
 
     /// The expected values are from Python's `hmac`.
