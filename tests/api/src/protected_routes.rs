@@ -3,7 +3,7 @@
 use super::access::{bearer, method};
 use super::pages::{get, signed_in};
 use super::rig::{Answer, Rig, endpoints};
-use muster_http::endpoint::{Endpoint, Verb, WRITE};
+use muster_http::endpoint::{ADMIN_WRITE, Endpoint, Verb, WRITE};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -54,6 +54,7 @@ const FREE: &[&str] = &[
     "DELETE /v3/admin/cs/config/gray?$A&grayName=rollout",
     "DELETE /v3/admin/muster/config/gray?$A&grayName=rollout",
     "POST /v3/admin/muster/config/undo?$A",
+    "POST /v3/admin/muster/config/undo?$A&keepGray=true",
     "PUT /v3/admin/muster/config/rollout?$A&percent=5",
     "POST /ui/config-act id=a&act=undo",
     "POST /ui/config-act id=a&act=end&gray=rollout",
@@ -85,6 +86,45 @@ const OF_SERVICES: &[&str] = &[
     "/ui/check",
 ];
 
+/// Parts of the paths of the routes that administer accounts, members, namespaces and switches.
+const OF_CLUSTER: &[&str] = &[
+    "/auth/",
+    "/access/",
+    "/core/",
+    "/cluster/",
+    "namespace",
+    "switch",
+    "/ns/",
+];
+
+/// The other routes of administrators. Those of migrations and sites write only copies, whose marks `muster_config` tests.
+const OF_ADMINISTRATORS: &[&str] = &[
+    "/ui/account",
+    "/ui/add-node",
+    "/ui/client-secret",
+    "/ui/delete-account",
+    "/ui/end-tokens",
+    "/ui/leader",
+    "/ui/remove-node",
+    "/ui/signing-keys",
+    "/v3/admin/cs/capacity",
+    "/v3/admin/cs/ops/localCache",
+    "/v3/admin/muster/migration",
+    "/v3/admin/muster/migration/clients",
+    "/v3/admin/muster/migration/difference",
+    "/v3/admin/muster/migration/finish",
+    "/v3/admin/muster/migration/login",
+    "/v3/admin/muster/migration/move",
+    "/v3/admin/muster/migration/plan",
+    "/v3/admin/muster/migration/resolve",
+    "/v3/admin/muster/protections",
+    "/v3/admin/muster/sites",
+    "/v3/admin/muster/sites/follow",
+    "/v3/admin/muster/sites/forget",
+    "/v3/admin/muster/sites/remove",
+    "/v3/admin/muster/sites/unfollow",
+];
+
 /// Returns the twins of the admin API's cases, which propose.
 fn proposing_cases() -> impl Iterator<Item = String> {
     let own = REFUSED.iter().chain(FREE).filter(|case| case.contains("/muster/"));
@@ -94,7 +134,12 @@ fn proposing_cases() -> impl Iterator<Item = String> {
 fn may_write_configs(endpoint: &Endpoint) -> bool {
     let has = |parts: &[&str]| parts.iter().any(|part| endpoint.path.contains(part));
     let writes = endpoint.verb != Verb::Get && endpoint.is_offered();
-    writes && (has(&["config", "propos", "snapshot"]) || endpoint.access == WRITE && !has(OF_SERVICES))
+    let is_unknown = match endpoint.access {
+        WRITE => !has(OF_SERVICES),
+        ADMIN_WRITE => !has(OF_CLUSTER) && !OF_ADMINISTRATORS.contains(&endpoint.path),
+        _ => false,
+    };
+    writes && (is_unknown || has(&["config", "propos", "snapshot"]))
 }
 
 #[test]

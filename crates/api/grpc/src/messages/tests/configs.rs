@@ -172,3 +172,16 @@ async fn a_fuzzy_watch_reports_which_configurations_exist() {
         ["a+G+public", "DELETE_CONFIG"]
     );
 }
+
+/// Before you extend the list, give the new request a case in `crates/server/tests/node/approval.rs`.
+#[test]
+fn each_request_that_writes_is_about_instances_or_is_tried_on_a_protected_configuration() {
+    use muster_model::{Access, Action};
+    let names: Vec<_> = crate::messages::REQUEST_TYPES
+        .iter()
+        .filter(|it| matches!(it.access, Access::Naming(Action::Write) | Access::Admin(Action::Write)))
+        .map(|it| it.name)
+        .filter(|name| !name.ends_with("InstanceRequest"))
+        .collect();
+    assert_eq!(names, ["ConfigPublishRequest", "ConfigRemoveRequest"]);
+}
