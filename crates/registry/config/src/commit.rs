@@ -3,7 +3,7 @@
 use crate::change::Change;
 use crate::review::Clearance;
 use crate::store::resource;
-use crate::write_facts::differs_only_by_default_type;
+use crate::write_facts::differs_only_by_defaults;
 use crate::{ApprovalError, Error, Store, WriteMode};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigKey, Principal};
@@ -134,10 +134,7 @@ impl Store {
     /// Whether an application publishes the stored content again. An operator who names the type `text` means it.
     fn is_republication(&self, changes: &[Change<'_>]) -> bool {
         let table = self.persistent().table();
-        self.options().is_none()
-            && changes
-                .iter()
-                .all(|change| differs_only_by_default_type(&table, change))
+        self.options().is_none() && changes.iter().all(|change| differs_only_by_defaults(&table, change))
     }
 
     /// Checks the limits, sends one command to Raft, and records it in the audit.

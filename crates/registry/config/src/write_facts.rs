@@ -103,12 +103,16 @@ fn last_change_of_main(table: &KeyValues, name: &str, restored: &Entry) -> Optio
     })
 }
 
-/// Whether `change` publishes what is stored, apart from the type `text`. Nacos's clients send that type if the program names none.
-pub(crate) fn differs_only_by_default_type(table: &KeyValues, change: &Change<'_>) -> bool {
-    let mut untyped = change.stored.clone();
-    let Some(put) = &mut untyped.put else {
+/// Whether `change` publishes what is stored, apart from the details that Nacos's protocol resets if a program does not name them.
+pub(crate) fn differs_only_by_defaults(table: &KeyValues, change: &Change<'_>) -> bool {
+    let mut named = change.stored.clone();
+    // A request that resets details always has a type. Any other one means its empty details.
+    let Some(put) = named.put.as_mut().filter(|put| put.format.is_some()) else {
         return false;
     };
     put.format.take_if(|format| format == "text");
-    table.allows(&untyped) && table.changed_record(&untyped).is_none()
+    for detail in [&mut put.description, &mut put.usage, &mut put.effect, &mut put.schema] {
+        detail.take_if(|text| text.is_empty());
+    }
+    table.allows(&named) && table.changed_record(&named).is_none()
 }

@@ -555,6 +555,7 @@ async fn an_application_publishes_the_stored_content_with_the_default_type_and_c
     let rig = protected().await;
     let publish = async |store: &crate::Store, user: &str, content: &str, format: &str| {
         let mut typed = draft(content);
+        typed.description = Some(if user == "app" { "" } else { "described" }.to_owned());
         typed.format = Some(format.to_owned());
         store.publish(&rig.by(user), &key("a"), &typed, Expect::Any).await
     };
