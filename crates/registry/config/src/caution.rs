@@ -1,7 +1,7 @@
 //! The effects of a proposed change that its difference does not show. The command line and the console both list them.
 
 use crate::{Gray, ProposedChange};
-use muster_config_files::{check_masks, check_syntax, format_of};
+use muster_config_files::{check_masks, check_syntax, format_of, mask};
 use std::fmt;
 
 /// Something that a reviewer must know. It quotes no content, which can be secret.
@@ -12,6 +12,10 @@ pub enum Caution {
     },
     /// In a masked difference, it looks like any new secret.
     PastedMask {
+        line: usize,
+    },
+    /// A mask does not know the format, and in doubt hides too much. So it can hide a further setting.
+    MaskedChange {
         line: usize,
     },
     OverriddenBy {
@@ -29,6 +33,10 @@ impl fmt::Display for Caution {
         match self {
             Self::SyntaxError { line } => write!(f, "line {line} has a syntax error"),
             Self::PastedMask { line } => write!(f, "line {line} has the stars of a mask in place of a secret"),
+            Self::MaskedChange { line } => write!(
+                f,
+                "a mask hides a part of the change, first in line {line}; --show-secrets shows it"
+            ),
             Self::OverriddenBy { gray } => write!(f, "the clients of the gray version {gray} do not get this change"),
             Self::PriorityChanges { from, to } => write!(f, "the priority changes from {from} to {to}"),
             Self::FreePromotion => f.write_str("once it is approved, any writer can give this content to all clients"),
@@ -52,6 +60,8 @@ pub(crate) fn cautions_of(change: &ProposedChange, staying: &[&Gray]) -> Vec<Cau
     let before = change.before.as_ref().map_or("", |before| &before.content);
     if let Err(mask) = check_masks(before, &after.content) {
         cautions.push(Caution::PastedMask { line: mask.line });
+    } else if let Some(line) = first_masked_change(before, &after.content) {
+        cautions.push(Caution::MaskedChange { line });
     }
 
     for other in staying {
@@ -73,4 +83,44 @@ pub(crate) fn cautions_of(change: &ProposedChange, staying: &[&Gray]) -> Vec<Cau
         cautions.push(Caution::FreePromotion);
     }
     cautions
+}
+
+/// Returns the number of the first masked line of `after` that differs from its counterpart in `before`.
+fn first_masked_change(before: &str, after: &str) -> Option<usize> {
+    let mut earlier = masked_lines(before).into_iter().map(|(_, line)| line);
+    for (number, line) in masked_lines(after) {
+        if earlier.next() != Some(line) {
+            return Some(number);
+        }
+    }
+    None
+}
+
+/// Returns the lines of which the mask hides something, with their numbers.
+fn masked_lines(content: &str) -> Vec<(usize, &str)> {
+    let masked = mask(content);
+    let pairs = (1..).zip(content.lines()).zip(masked.lines());
+    pairs
+        .filter(|((_, line), shown)| line != shown)
+        .map(|(numbered, _)| numbered)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reviewer_learns_of_each_change_behind_a_mask() {
+        for (after, line) in [
+            ("url: b\npwd: x", None),
+            ("url: a\nnew: 1\npwd: x\n", None),
+            ("url: a\npwd: y", Some(2)),
+            ("url: a\npwd: x\u{2028}url: b", Some(2)),
+            ("url: a\npwd: x\n  url=b", Some(3)),
+            ("url: &u b\npwd: x\n# key: *u", Some(1)),
+        ] {
+            assert_eq!(first_masked_change("url: a\npwd: x", after), line, "{after}");
+        }
+    }
 }

@@ -11,7 +11,7 @@ mod values;
 use blocks::{Block, BlockLine, Verdict, could_be_secret, entry};
 use names::{is_below_secret, is_feature, is_in_name, is_secret, is_setting};
 use std::ops::Range;
-use values::{Assignment, Extent, is_continued, property_value};
+use values::{Assignment, Extent, is_continued};
 
 pub(crate) use names::{is_harmless, may_tell_secret};
 
@@ -22,8 +22,6 @@ pub(crate) const MASK: &str = "******";
 enum Open {
     /// In lines that are indented more than this.
     Text(usize),
-    /// The same behind a `=`, as in INI. In properties, such a line is a setting of its own, so its name is shown.
-    Property(usize),
     /// In the next line, after a backslash.
     NextLine,
     /// Up to the line that contains this.
@@ -68,10 +66,10 @@ pub(crate) fn hidden_spans(content: &str) -> Vec<Range<usize>> {
     spans
 }
 
-/// Returns the lines that are not blank, with their offsets. Whatever ends a line for an application must end a secret, or its mask
-/// would hide the next setting from a reviewer.
+/// Returns the lines that are not blank, with their offsets. A lone CR ends a line in all formats. YAML's other breaks can be inside a
+/// secret in properties.
 fn lines(content: &str) -> impl Iterator<Item = (usize, &str)> {
-    let is_break = |it: char| it == '\n' || RARE_BREAKS.contains(&it);
+    let is_break = |it: char| it == '\n' || it == '\r';
     let mut end = 0;
     content.split_inclusive(is_break).filter_map(move |line| {
         let start = end;
@@ -97,10 +95,7 @@ impl Masker {
         let text = line.trim_start();
         let indent = line.len() - text.len();
         let verdict = if self.continues_secret(indent, text) {
-            match self.open {
-                Some(Open::Property(_)) => Verdict::HideEnd(property_value(text).unwrap_or(text)),
-                _ => Verdict::HideEnd(text),
-            }
+            Verdict::HideEnd(text)
         } else if let Some(comment) = text.strip_prefix('#') {
             self.judge_comment(indent, comment)
         } else {
@@ -115,10 +110,10 @@ impl Masker {
     /// Whether the line belongs to the value of a secret in an earlier line.
     fn continues_secret(&mut self, indent: usize, text: &str) -> bool {
         let (continues, stays_open) = match self.open {
-            Some(Open::Text(outer) | Open::Property(outer)) if indent > outer => (true, true),
+            Some(Open::Text(outer)) if indent > outer => (true, true),
             Some(Open::NextLine) => (true, is_continued(text)),
             Some(Open::Until(end)) => (true, !text.contains(end)),
-            Some(Open::Text(_) | Open::Property(_)) | None => (false, false),
+            Some(Open::Text(_)) | None => (false, false),
         };
         if !stays_open {
             self.open = None;
@@ -193,12 +188,14 @@ impl Masker {
         } else {
             line.find(" #")
         };
+        let first_brace = line.find('{');
         self.in_prose = false;
         while let Some(separator) = line[position..].find([':', '=', '>']) {
             let (head, tail) = line[position..].split_at(separator + 1);
             position += head.len();
             let assignment = Assignment {
                 in_comment: comment_start.is_some_and(|start| start < position),
+                in_braces: first_brace.is_some_and(|brace| brace < position),
                 ..Assignment::new(head, tail)
             };
             if !self.names_secret(&assignment) {
@@ -274,10 +271,6 @@ impl Masker {
                 self.open = Some(Open::NextLine);
                 whole
             }
-            Extent::Rest if assignment.separator == "=" && !value.starts_with(['"', '\'', '{', '[', '<']) => {
-                self.open = Some(Open::Property(indent));
-                whole
-            }
             Extent::Rest => {
                 self.open = Some(Open::Text(indent));
                 whole
@@ -336,7 +329,6 @@ mod tests {
             "tokens.ann: §\napi-keys.partner=§\ntokens[bob]=§\nkeys[0].a §\ntokens.eu:\n  eve: §\nport: 1",
             "sa-token.timeout=30\nsa-token.http-basic=§\nurl=http://token.example.com:80/a",
             "db.password=§\rdb.url=a",
-            "pwd: §\u{85}a: 1\npwd: §\u{2028}b: 1\npwd: §\u{2029}c: 1",
             "db: {password: §, url: a}",
         ] {
             let secret = if template.starts_with("passwords") {
@@ -404,7 +396,11 @@ mod tests {
                 r#"{"keys":§,"url":"u"}"#,
             ),
             ("pwd=a\\\\\nurl=u", "pwd=§\nurl=u"),
-            ("pwd=a\n  url=u\n  YQ==", "pwd=§\n  url=§\n  §"),
+            ("keys=a=ann\n  b=bob\n  YQ==", "keys=§\n  §\n  §"),
+            ("pwd=a\u{85}b", "pwd=§"),
+            ("pwd: a, old: b", "pwd: §"),
+            ("- {key: root, value: a}", "- {key: §"),
+            ("{<key: a, k: <key: a, k: b", "{<key: §"),
             ("pwd: a,b:c # d, old: e", "pwd: §"),
             ("# pwd: a, old: b", "# pwd: §"),
             ("passwords: {ann: a, bob: b}", "passwords: §"),

@@ -11,6 +11,8 @@ pub(super) struct Assignment<'a> {
     /// The whole key, such as `tokens[ann]`. Empty if the name is no key, but a host or a tag.
     pub(super) path: &'a str,
     pub(super) in_comment: bool,
+    /// A `{` stands before it in its line.
+    pub(super) in_braces: bool,
     pub(super) separator: &'a str,
     /// The number of blank bytes between the separator and the value.
     pub(super) gap: usize,
@@ -44,6 +46,7 @@ impl<'a> Assignment<'a> {
             name: &up_to_name[lead.len()..],
             path: if separator == ">" { "" } else { key_at_end(before) },
             in_comment: false,
+            in_braces: false,
             separator,
             gap: tail.len() - value.len(),
             value,
@@ -65,11 +68,22 @@ impl<'a> Assignment<'a> {
         if comment.is_some() || opens_block(value) {
             return Extent::Block { comment };
         }
-        let may_be_member = self.separator == ":" && (self.gap > 0 || self.lead.ends_with('"')) && !self.in_comment;
-        if may_be_member && let Some(length) = member_length(value) {
+        if self.is_member()
+            && let Some(length) = member_length(value)
+        {
             return Extent::Part(0..length);
         }
         Extent::Rest
+    }
+
+    /// Whether it is a member of a mapping in braces, as in YAML or JSON, whose next member can be shown.
+    fn is_member(&self) -> bool {
+        // In `{key: root, value: x}`, the next member is the secret. A tag has searched the whole line for its end, which must not repeat.
+        if self.name == "key" || self.lead.ends_with('<') {
+            return false;
+        }
+        let has_colon = self.separator == ":" && (self.gap > 0 || self.lead.ends_with('"'));
+        has_colon && self.in_braces && !self.in_comment
     }
 
     /// Returns the length of an unquoted value in a URL, a connection string, XML or JSON.
@@ -138,13 +152,6 @@ fn begins_member(text: &str) -> bool {
 /// Whether the line ends with a backslash that is not itself escaped.
 pub(super) fn is_continued(line: &str) -> bool {
     !(line.len() - line.trim_end_matches('\\').len()).is_multiple_of(2)
-}
-
-/// Returns the value of `name=value`. Base64 with its padding has none.
-pub(super) fn property_value(line: &str) -> Option<&str> {
-    let (name, value) = line.split_once('=')?;
-    let is_property = name.trim_end().chars().all(is_in_name) && value.contains(char::is_alphanumeric);
-    is_property.then_some(value)
 }
 
 pub(super) fn opens_block(value: &str) -> bool {
