@@ -76,7 +76,7 @@ impl FileComparison {
 impl KeyFormat {
     /// Whether neither an extension nor a type says what a content is. Spring loads it in the format that the application names.
     pub fn is_undeclared<'a>(key: &ConfigKey, mut declared: impl Iterator<Item = &'a str>) -> bool {
-        format_of(key.id.as_str()) == "text" && declared.all(|it| it.is_empty() || it.eq_ignore_ascii_case("text"))
+        !key.id.as_str().contains('.') && declared.all(|it| it.is_empty() || it.eq_ignore_ascii_case("text"))
     }
 }
 

@@ -18,10 +18,15 @@ pub(super) struct Twins(HashSet<String>);
 impl Twins {
     /// Each name comes with the number of its document.
     pub(super) fn find<'a>(&mut self, names: impl Iterator<Item = (usize, &'a str)>) {
-        let mut first_spellings = HashMap::new();
+        let mut shortest_spellings = HashMap::new();
         for (document, name) in names {
-            let first = *first_spellings.entry((document, canonical(name))).or_insert(name);
-            for pair in parts(first).zip(parts(name)) {
+            let shortest = shortest_spellings.entry((document, canonical(name))).or_insert(name);
+            let earlier = *shortest;
+            // Comparing many short spellings with one long one would be quadratic.
+            if name.len() < earlier.len() {
+                *shortest = name;
+            }
+            for pair in parts(earlier).zip(parts(name)) {
                 if let (Part::Words(one), Part::Words(other)) = pair
                     && one != other
                     && dashed(one) != dashed(other)

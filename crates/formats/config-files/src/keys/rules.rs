@@ -26,16 +26,8 @@ impl KeyPattern {
 
     /// Whether it names this key, a section around it, or something in its list. That is the reach of `--leave`.
     pub fn touches(&self, file: &str, row: &KeyRow) -> bool {
-        self.keys_in(file, row).any(|key| {
-            let (pattern, id) = comparable(key, row);
-            let below = format!("{pattern}.*");
-            let inner = row
-                .suffixes
-                .iter()
-                .flat_map(|suffix| [dotted(suffix), without_indexes(suffix)]);
-            let mut ids = inner.map(|suffix| format!("{id}{suffix}"));
-            names(key, row) || ids.any(|id| matches_wildcards(&pattern, &id) || matches_wildcards(&below, &id))
-        })
+        self.keys_in(file, row)
+            .any(|key| names(key, row) || reaches_a_value(key, row))
     }
 
     /// Whether it names this key with the same words. Otherwise a second run of `--remove t_order1` would remove `t_order_1`.
@@ -87,6 +79,23 @@ impl KeyPattern {
 fn names(key: &str, row: &KeyRow) -> bool {
     let (pattern, id) = comparable(key, row);
     matches_wildcards(&pattern, &id)
+}
+
+/// Whether `key` names one of the row's values, or a section around it. `db`, `db.sources.password` and `db.sources[0].password` all
+/// reach the value `db.sources[0].password`.
+fn reaches_a_value(key: &str, row: &KeyRow) -> bool {
+    let (pattern, id) = comparable(key, row);
+    let as_section = format!("{pattern}.*");
+    // A list has a suffix for each value, such as `[0].password`. A scalar has one empty suffix.
+    for suffix in &row.suffixes {
+        for spelling in [dotted(suffix), without_indexes(suffix)] {
+            let value_name = format!("{id}{spelling}");
+            if matches_wildcards(&pattern, &value_name) || matches_wildcards(&as_section, &value_name) {
+                return true;
+            }
+        }
+    }
+    false
 }
 
 /// Returns a pattern and the id of a row in the same spelling. A part with a wildcard cannot tell twins apart.

@@ -37,8 +37,11 @@ pub(super) fn apply(original: &Lines, mut splices: Vec<Splice>) -> Option<String
     splices.sort_by_key(Splice::order);
     let line_break = original.line_break();
     let mut result = String::new();
-    // The original is dealt with up to `copied`. Its part from `replaced` on is unchanged.
-    let (mut replaced, mut copied) = (0, 0);
+    // `result` stands for the original up to `copied`, which never goes back. So no byte is written twice.
+    let mut copied = 0;
+    // The end of the last replaced span. It only serves to refuse an insertion into that span. A gap between `replaced` and `copied` is
+    // legal: it is in a comment that an earlier key has reused.
+    let mut replaced = 0;
     for splice in splices {
         match splice {
             Splice::Replace { span, .. } if span.start < copied => return None,
