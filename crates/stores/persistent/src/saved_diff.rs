@@ -1,6 +1,6 @@
 //! Compares two saved states, so that an operator can get writes back that only one of them has.
 
-use crate::config_guard::PROTECTIONS;
+use crate::config_guard::{PROPOSALS, PROTECTIONS};
 use crate::saved::ACCOUNTS;
 use crate::saved_approvals::PROPOSAL_RECORDS;
 use crate::saved_configs::SavedVersion;
@@ -88,7 +88,8 @@ impl SavedState {
                 Some(version) => version.is_in(&other.key_values).is_none() && !version.is_gray_in(&other.key_values),
                 None => other.key_values.get(key).is_none(),
             };
-            if is_missing {
+            // The result must still have all proposals of `other`, or its restore would leave out the missing ones.
+            if is_missing || key.starts_with(PROPOSALS) {
                 missing.key_values.insert(key.clone(), record.clone());
             }
         }

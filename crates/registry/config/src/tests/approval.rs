@@ -622,6 +622,21 @@ async fn no_restore_opens_a_proposal_whose_rejection_is_forgotten() {
 }
 
 #[tokio::test]
+async fn a_restore_of_what_is_missing_adds_a_proposal_beside_one_that_is_there() {
+    let (source, target) = (protected().await, Rig::team_at(Level::NEWEST));
+    let context = target.bed.context();
+    source.propose("ann", "a", "first").await.unwrap();
+    target
+        .restore(&context, &source.bed.persistent.saved(), RestorePolicy::Refuse)
+        .await
+        .unwrap();
+    let second = source.propose("ann", "a", "second").await.unwrap();
+    let missing = source.bed.persistent.saved().missing_in(&target.bed.persistent.saved());
+    target.restore(&context, &missing, RestorePolicy::Skip).await.unwrap();
+    assert!(target.store.proposal(&target.by("bob"), &second).is_ok());
+}
+
+#[tokio::test]
 async fn an_overtaken_attempt_is_no_failure_in_the_audit() {
     let rig = protected().await;
     let id = rig.propose("ann", "a", "new").await.unwrap();
