@@ -56,6 +56,7 @@ impl SavedState {
     /// deleted user or a revoked permission must not come back. Nor must a gray version, protection or proposal that was ended.
     pub fn missing_in(&self, other: &Self) -> Self {
         let with_proposals = self.has_all_proposals_of(&other.0.key_values);
+        let lacks_proposal = !other.has_all_proposals_of(&self.0.key_values);
         let (Self(own), Self(other)) = (self, other);
         let mut missing = ReplicatedState::default();
         missing.stamp = own.stamp;
@@ -89,7 +90,7 @@ impl SavedState {
                 None => other.key_values.get(key).is_none(),
             };
             // The result must still have all proposals of `other`, or its restore would leave out the missing ones.
-            if is_missing || key.starts_with(PROPOSALS) {
+            if is_missing || (lacks_proposal && key.starts_with(PROPOSALS)) {
                 missing.key_values.insert(key.clone(), record.clone());
             }
         }

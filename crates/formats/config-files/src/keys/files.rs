@@ -4,7 +4,7 @@ use super::comparison::KeyComparison;
 use super::error::{KeyError, KeyProblem, Side};
 use super::listing::{KeyFormat, Listing};
 use crate::syntax::yaml_tree::{Tree, Value};
-use crate::syntax::{check_syntax, format_of};
+use crate::syntax::check_syntax;
 use muster_model::{ConfigDraft, ConfigKey};
 
 /// Whether Dubbo's applications publish to this group when they start. They name one after the MD5 of their metadata.
