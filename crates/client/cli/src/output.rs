@@ -252,6 +252,7 @@ mod tests {
     fn only_a_command_that_ends_with_its_reader_fails_when_nobody_reads() {
         for ends_with_reader in [false, true] {
             let mut output = Output {
+                always_escapes: false,
                 format: Format::Table,
                 ends_with_reader,
                 to: Box::new(Closed),
