@@ -86,6 +86,10 @@ part_overload() {
   step overload .ci/isolate cargo xtask overload --minutes 5
 }
 
+part_soak() {
+  step soak .ci/isolate cargo xtask bench load soak --minutes 6 --mib-max 80
+}
+
 part_instructions() {
   step valgrind need valgrind:valgrind
   step instructions .ci/isolate cargo xtask bench --check

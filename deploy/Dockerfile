@@ -2,8 +2,8 @@
 #
 # Docker needs its plugin buildx for this. `cargo xtask dist` builds the image, too.
 FROM rust:1.95-slim-bookworm AS build
-# The memory allocator (jemalloc) is built with make. The image already has a C compiler. Python runs notices.py.
-RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends make python3 && rm -rf /var/lib/apt/lists/*
+# The image already has a C compiler. Python runs notices.py.
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends python3 && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry \

@@ -9,11 +9,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 folder=${1:-target/muster}
-case ${TARGET:-} in
-  # jemalloc's background threads do not work with musl. The last value of an option counts.
-  *musl) export JEMALLOC_SYS_WITH_MALLOC_CONF=background_thread:false ;;
-esac
-cargo build --release --locked --package muster-server --features dist ${TARGET:+--target "$TARGET"}
+cargo build --release --locked --package muster-server ${TARGET:+--target "$TARGET"}
 built=target/${TARGET:+$TARGET/}release/muster
 mkdir -p "$folder"
 objcopy --only-keep-debug "$built" "$folder/muster.debug"

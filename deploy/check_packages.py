@@ -39,7 +39,7 @@ NOTICE_SAMPLES = {
     "a crate": "Tokio Contributors",
     "a crate without a licence file": "\nopenraft ",
     "the C code of ring": "fiat-crypto",
-    "the C code of jemalloc": "Jason Evans",
+    "the C code of mimalloc": "Daan Leijen",
     "the console's editor": "@codemirror/view",
     "the standard library": "Rust Standard Library",
 }

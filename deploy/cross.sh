@@ -14,8 +14,6 @@ version=$(cargo pkgid --package muster-server | sed 's/.*[@#]//')
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc
-# jemalloc works only with pages up to the size that it is built for, and ARM kernels have up to 64 KiB.
-export AARCH64_UNKNOWN_LINUX_GNU_JEMALLOC_SYS_WITH_LG_PAGE=16
 
 for system in "$@"; do
   case $system in
@@ -30,7 +28,7 @@ for system in "$@"; do
     [ "$named" -eq 0 ] || exit 1
     continue
   fi
-  cargo build --profile "$profile" --locked --package muster-server --features dist --target "$target"
+  cargo build --profile "$profile" --locked --package muster-server --target "$target"
   mkdir "$work/$name"
   deploy/notices.py "$work/$name"
   "$tools-strip" -o "$work/$name/$program" "target/$target/$(echo "$profile" | sed 's/^dev$/debug/')/$program"

@@ -1,5 +1,9 @@
 //! The program `muster`: the server, a cluster for developers, and the commands of operators.
 
+// Without optimisation, mimalloc's C code is slower than the system's allocator.
+#[cfg(all(target_os = "linux", not(debug_assertions), not(feature = "jemalloc")))]
+mod allocator;
+
 use anyhow::Context;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::Shell;
@@ -16,9 +20,6 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-/// jemalloc returns memory to the system after a flood of requests, and the allocator of glibc does not. After 10,000
-/// connections at each port, the process had 150 MiB with jemalloc and 474 MiB with glibc (`cargo xtask overload connections`).
-/// `deploy/build.sh` sets the feature.
 #[cfg(all(unix, feature = "jemalloc"))]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
@@ -110,7 +111,11 @@ fn run() -> ExitCode {
         }
     };
     match line.command {
-        Top::Server(flags) => in_runtime(async { code_of(server_command::run(flags).await) }),
+        Top::Server(flags) => {
+            #[cfg(all(target_os = "linux", not(debug_assertions), not(feature = "jemalloc")))]
+            allocator::start_purging();
+            in_runtime(async { code_of(server_command::run(flags).await) })
+        }
         Top::Dev(flags) => in_runtime(async { code_of(dev::run(flags).await) }),
         Top::Key(KeyCommand::New) => code_of(print_new_key()),
         Top::Operator(command) => in_runtime(muster_cli::run(command, muster_server::saved_configs::read)),

@@ -41,7 +41,7 @@ pub(crate) fn build(profile: &str, programs: &[&str]) -> anyhow::Result<PathBuf>
     build.arg(&target);
     if profile == "release" {
         // The features of the shipped server. `--workspace` would add those for tests, such as tokio's paused clock.
-        build.args(["--package=muster-server", "--features=muster-server/dist"]);
+        build.arg("--package=muster-server");
         let workspace = metadata(&["--no-deps"])?;
         for program in programs {
             let package = package_of(&workspace, program).with_context(|| format!("no program is called {program}"))?;
@@ -89,7 +89,7 @@ pub(crate) fn build_with_server(profile: &str, program: &str) -> anyhow::Result<
 /// Returns the arguments of `cargo test` for `tests/cluster`. They reuse the libraries of [`build`].
 pub(crate) fn cluster_tests(is_release: bool) -> &'static str {
     if is_release {
-        "--release --package muster-cluster --no-default-features --features muster-server/dist --test cluster"
+        "--release --package muster-cluster --no-default-features --test cluster"
     } else {
         "--workspace --test cluster"
     }

@@ -41,10 +41,10 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The dependencies with the features that `deploy/build.sh` selects.
+/// The dependencies of the build for Linux.
 fn metadata_of_program() -> anyhow::Result<Value> {
     let target = format!("{}-unknown-linux-gnu", std::env::consts::ARCH);
-    metadata(&["--features", "muster-server/dist", "--filter-platform", &target])
+    metadata(&["--filter-platform", &target])
 }
 
 /// Lists the crates that the program is built from, in the format of CycloneDX. The crates of this workspace are the program.
@@ -108,11 +108,11 @@ mod tests {
     use super::*;
 
     #[test]
-    #[ignore = "tools: needs the crates of jemalloc, which `cargo fetch` downloads"]
+    #[ignore = "tools: needs the optional crates, which `cargo fetch` downloads"]
     fn the_bill_of_materials_has_the_crates_of_the_program_and_not_those_of_its_tests() {
         let bill = bill_of_materials(&metadata_of_program().unwrap()).unwrap();
         let has = |name: &str| items(&bill["components"]).any(|component| component["name"] == name);
-        assert!(has("tokio") && has("tikv-jemallocator"), "{bill:#}");
+        assert!(has("tokio") && has("mimalloc"), "{bill:#}");
         assert!(!has("divan") && !has("muster-http"), "{bill:#}");
     }
 }
