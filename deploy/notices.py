@@ -20,7 +20,6 @@ ROOT = Path(__file__).resolve().parent.parent
 TOOLS = ROOT / "target/tools"
 TOOL_VERSION = "5.0.0"
 # The same as in build.sh and cross.sh.
-FEATURES = "--features=dist"
 NOTICES = "THIRD-PARTY-NOTICES.txt"
 HEADER = """muster contains software of others, under the licences below. Each text follows the components that it applies to.
 The list covers all systems that muster can be built for, so your build contains only a part of these components.
@@ -77,10 +76,10 @@ def crate(library: Json, package: Json, rust_docs: Path) -> Component:
 
 def crates(rust_docs: Path) -> Iterator[Component]:
     # Before the tool, which would update an outdated Cargo.lock.
-    metadata = json.loads(output("cargo", "metadata", "--locked", "--format-version=1", FEATURES))
+    metadata = json.loads(output("cargo", "metadata", "--locked", "--format-version=1"))
     packages = {(package["name"], package["version"]): package for package in metadata["packages"]}
     output("cargo", "install", "--quiet", "--debug", "--locked", "--root", TOOLS, f"cargo-bundle-licenses@{TOOL_VERSION}")
-    bundle = json.loads(output(TOOLS / "bin/cargo-bundle-licenses", "--format=json", FEATURES))
+    bundle = json.loads(output(TOOLS / "bin/cargo-bundle-licenses", "--format=json"))
     for library in bundle["third_party_libraries"]:
         package = packages[library["package_name"], library["package_version"]]
         # A crate without a source belongs to this repository.
