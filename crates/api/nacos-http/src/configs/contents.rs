@@ -69,7 +69,8 @@ fn described(reply: Reply, entry: &Entry) -> Reply {
 }
 
 pub(super) fn v1_get(call: &Call<'_>) -> Result<Reply, Failure> {
-    version_of_client(call, V1, |entry| Reply::plain(entry.content.clone().into_bytes()))
+    // A copy, because shared bytes would not count against the limit of unread responses.
+    version_of_client(call, V1, |entry| Reply::plain(entry.content.as_str().to_owned()))
 }
 
 pub(super) fn v2_get(call: &Call<'_>) -> Result<Reply, Failure> {
