@@ -200,7 +200,7 @@ fn a_reviewer_sees_hidden_effects_and_a_writer_learns_which_way_back_is_free() {
     says(
         bob,
         &format!("config proposal show {id} --content a.properties"),
-        2,
+        1,
         "--show-secrets",
     );
     let shown = says(

@@ -262,7 +262,7 @@ fn a_slip_in_the_options_changes_nothing() {
     desk.set("test/G/b.yaml", "db.url: test\n");
     let clone = "config clone -n test --policy add-keys --yes";
     for (options, code, said) in [
-        ("--remove password", 1, "both source and target"),
+        ("--to-namespace test --remove password", 1, "both source and target"),
         (
             "--to-namespace prdo --take password",
             1,
