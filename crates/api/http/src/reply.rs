@@ -209,8 +209,6 @@ impl Reply {
         let mut response = Response::new(body);
         *response.status_mut() = self.status;
         let headers = response.headers_mut();
-        // Also for the type and the security policy. Growing the map would place each header again.
-        headers.reserve(self.headers.len() + 2);
         if let Some(content_type) = self.content_type {
             headers.insert(header::CONTENT_TYPE, content_type);
         }
