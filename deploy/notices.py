@@ -19,7 +19,6 @@ from typing import Any
 ROOT = Path(__file__).resolve().parent.parent
 TOOLS = ROOT / "target/tools"
 TOOL_VERSION = "5.0.0"
-# The same as in build.sh and cross.sh.
 NOTICES = "THIRD-PARTY-NOTICES.txt"
 HEADER = """muster contains software of others, under the licences below. Each text follows the components that it applies to.
 The list covers all systems that muster can be built for, so your build contains only a part of these components.

@@ -10,8 +10,10 @@ import re
 import secrets
 import shutil
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from http.client import BadStatusLine
 from pathlib import Path
@@ -33,6 +35,8 @@ NACOS = {"v1": "1.4.1", "v2": "2.2.4", "v3": "3.1.0", "v1-login": "2.2.4", "v3-l
 NACOS |= {"v1-fields": "3.1.0", "v2-fields": "3.1.0", "v3-fields": "3.1.0"}
 FILES = {"eureka": ["eureka"], "login": ["logins"], "fields": ["fields"]}
 TARGETS = ["eureka", *NACOS]
+# On a busy machine, the embedded database of Nacos fails concurrent writes of configurations with the status 500.
+DATABASE = threading.Lock()
 # Nacos shows a change about half a second after its answer. A request that only reads is repeated while the answers differ.
 NACOS_DELAY_S = 0.8
 READ_ATTEMPTS = 3
@@ -79,8 +83,11 @@ def request(step: Step, variables: dict[str, str]) -> tuple[str, str, dict[str, 
 
 
 def send_to_real(port: int, sent: tuple[str, str, dict[str, str], str | None]) -> Answer:
+    method, path, _, _ = sent
+    writes_config = method != "GET" and "/cs/config" in path and "/listener" not in path
     try:
-        return send(port, *sent)
+        with DATABASE if writes_config else nullcontext():
+            return send(port, *sent)
     except BadStatusLine as error:
         # Nacos 2.2 answers a wrong password with the status 0.
         if error.line.split() != ["HTTP/1.1", "0"]:
