@@ -1,7 +1,6 @@
 //! The program `muster`: the server, a cluster for developers, and the commands of operators.
 
-// Without optimisation, mimalloc's C code is slower than the system's allocator.
-#[cfg(all(target_os = "linux", not(debug_assertions), not(feature = "jemalloc")))]
+#[cfg(all(target_os = "linux", not(feature = "jemalloc")))]
 mod allocator;
 
 use anyhow::Context;
@@ -111,11 +110,7 @@ fn run() -> ExitCode {
         }
     };
     match line.command {
-        Top::Server(flags) => {
-            #[cfg(all(target_os = "linux", not(debug_assertions), not(feature = "jemalloc")))]
-            allocator::start_purging();
-            in_runtime(async { code_of(server_command::run(flags).await) })
-        }
+        Top::Server(flags) => in_runtime(async { code_of(server_command::run(flags).await) }),
         Top::Dev(flags) => in_runtime(async { code_of(dev::run(flags).await) }),
         Top::Key(KeyCommand::New) => code_of(print_new_key()),
         Top::Operator(command) => in_runtime(muster_cli::run(command, muster_server::saved_configs::read)),
@@ -175,7 +170,10 @@ fn write_man_pages(folder: &Path) -> anyhow::Result<()> {
 }
 
 fn in_runtime(work: impl Future<Output = ExitCode>) -> ExitCode {
-    let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    #[cfg(all(target_os = "linux", not(feature = "jemalloc")))]
+    allocator::start_purging(&mut builder);
+    let runtime = match builder.enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return code_of(Err(error.into())),
     };
