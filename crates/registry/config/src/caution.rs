@@ -1,7 +1,6 @@
 //! The effects of a proposed change that its difference does not show. The command line and the console both list them.
 
-use crate::{Gray, ProposedChange};
-use muster_config_files::{check_masks, check_syntax, format_of, mask};
+use muster_config_files::mask;
 use std::fmt;
 
 /// Something that a reviewer must know. It quotes no content, which can be secret.
@@ -44,49 +43,8 @@ impl fmt::Display for Caution {
     }
 }
 
-/// `staying` are the gray versions that the proposal leaves as they are.
-pub(crate) fn cautions_of(change: &ProposedChange, staying: &[&Gray]) -> Vec<Caution> {
-    let mut cautions = Vec::new();
-    let Some(after) = &change.after else {
-        return cautions;
-    };
-
-    // Clients that publish without a type get `text`, and applications go by the extension.
-    let format = after.format.as_deref().filter(|format| *format != "text");
-    let format = format.unwrap_or_else(|| format_of(change.key.id.as_str()));
-    if let Err(error) = check_syntax(format, &after.content) {
-        cautions.push(Caution::SyntaxError { line: error.line });
-    }
-    let before = change.before.as_ref().map_or("", |before| &before.content);
-    if let Err(mask) = check_masks(before, &after.content) {
-        cautions.push(Caution::PastedMask { line: mask.line });
-    } else if let Some(line) = first_masked_change(before, &after.content) {
-        cautions.push(Caution::MaskedChange { line });
-    }
-
-    for other in staying {
-        if change.gray.as_ref().is_none_or(|own| other.order() < own.order()) {
-            cautions.push(Caution::OverriddenBy {
-                gray: other.name.clone(),
-            });
-        }
-    }
-    if let (Some(old), Some(new)) = (&change.gray_before, &change.gray)
-        && old.priority != new.priority
-    {
-        cautions.push(Caution::PriorityChanges {
-            from: old.priority,
-            to: new.priority,
-        });
-    }
-    if change.gray.is_some() {
-        cautions.push(Caution::FreePromotion);
-    }
-    cautions
-}
-
 /// Returns the number of the first masked line of `after` that differs from its counterpart in `before`.
-fn first_masked_change(before: &str, after: &str) -> Option<usize> {
+pub(crate) fn first_masked_change(before: &str, after: &str) -> Option<usize> {
     let mut earlier = masked_lines(before).into_iter().map(|(_, line)| line);
     for (number, line) in masked_lines(after) {
         if earlier.next() != Some(line) {

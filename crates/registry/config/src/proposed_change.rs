@@ -1,10 +1,11 @@
 //! One change of a proposal, as its reviewer sees it.
 
-use crate::caution::{Caution, cautions_of};
+use crate::caution::{Caution, first_masked_change};
 use crate::entry::draft_of;
 use crate::gray_approval::lasting_review;
 use crate::history::versions;
 use crate::{Entry, Gray, Review, Version};
+use muster_config_files::{check_masks, check_syntax, format_of};
 use muster_model::{ConfigDraft, ConfigKey};
 use muster_persistent::{ConfigChange, KeyValues, ProposalBase, VersionMark};
 
@@ -119,4 +120,45 @@ impl ProposedChange {
             cautions: Vec::new(),
         }
     }
+}
+
+/// `staying` are the gray versions that the proposal leaves as they are.
+fn cautions_of(change: &ProposedChange, staying: &[&Gray]) -> Vec<Caution> {
+    let mut cautions = Vec::new();
+    let Some(after) = &change.after else {
+        return cautions;
+    };
+
+    // Clients that publish without a type get `text`, and applications go by the extension.
+    let format = after.format.as_deref().filter(|format| *format != "text");
+    let format = format.unwrap_or_else(|| format_of(change.key.id.as_str()));
+    if let Err(error) = check_syntax(format, &after.content) {
+        cautions.push(Caution::SyntaxError { line: error.line });
+    }
+    let before = change.before.as_ref().map_or("", |before| &before.content);
+    if let Err(mask) = check_masks(before, &after.content) {
+        cautions.push(Caution::PastedMask { line: mask.line });
+    } else if let Some(line) = first_masked_change(before, &after.content) {
+        cautions.push(Caution::MaskedChange { line });
+    }
+
+    for other in staying {
+        if change.gray.as_ref().is_none_or(|own| other.order() < own.order()) {
+            cautions.push(Caution::OverriddenBy {
+                gray: other.name.clone(),
+            });
+        }
+    }
+    if let (Some(old), Some(new)) = (&change.gray_before, &change.gray)
+        && old.priority != new.priority
+    {
+        cautions.push(Caution::PriorityChanges {
+            from: old.priority,
+            to: new.priority,
+        });
+    }
+    if change.gray.is_some() {
+        cautions.push(Caution::FreePromotion);
+    }
+    cautions
 }

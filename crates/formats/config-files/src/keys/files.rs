@@ -3,8 +3,8 @@
 use super::comparison::KeyComparison;
 use super::error::{KeyError, KeyProblem, Side};
 use super::listing::{KeyFormat, Listing};
-use crate::syntax::yaml_tree::{Tree, Value};
 use crate::syntax::check_syntax;
+use crate::syntax::yaml_tree::{Tree, Value};
 use muster_model::{ConfigDraft, ConfigKey};
 
 /// Whether Dubbo's applications publish to this group when they start. They name one after the MD5 of their metadata.

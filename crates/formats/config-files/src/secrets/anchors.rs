@@ -1,7 +1,7 @@
 //! A secret that is written as an alias of YAML has its value at the anchor, under any name.
 
 use super::blocks::entry;
-use super::lines;
+use super::lines::lines;
 use super::names::is_in_name;
 use std::collections::HashSet;
 use std::ops::Range;

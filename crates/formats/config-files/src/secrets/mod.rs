@@ -5,10 +5,12 @@
 mod addresses;
 mod anchors;
 mod blocks;
+mod lines;
 mod names;
 mod values;
 
 use blocks::{Block, BlockLine, Verdict, could_be_secret, entry};
+use lines::lines;
 use names::{is_below_secret, is_feature, is_in_name, is_secret, is_setting};
 use std::ops::Range;
 use values::{Assignment, Extent, is_continued};
@@ -64,18 +66,6 @@ pub(crate) fn hidden_spans(content: &str) -> Vec<Range<usize>> {
         touches
     });
     spans
-}
-
-/// Returns the lines that are not blank, with their offsets. A lone CR ends a line in all formats. YAML's other breaks can be inside a
-/// secret in properties.
-fn lines(content: &str) -> impl Iterator<Item = (usize, &str)> {
-    let is_break = |it: char| it == '\n' || it == '\r';
-    let mut end = 0;
-    content.split_inclusive(is_break).filter_map(move |line| {
-        let start = end;
-        end += line.len();
-        (!line.trim().is_empty()).then(|| (start, line.trim_end_matches(is_break)))
-    })
 }
 
 #[derive(Default)]

@@ -1,7 +1,7 @@
 //! Reads the two sides of a comparison or a clone. They can be in different clusters.
 
 use super::command::DestinationArgs;
-use super::lists::listed;
+use super::paging::listed;
 use crate::advice::advice;
 use crate::connection::Connection;
 use crate::frame::{Usage, connect};

@@ -2,6 +2,7 @@
 
 use super::command::Selection;
 use super::environments::Destination;
+use super::paging::listed;
 use super::target::described;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
@@ -18,9 +19,6 @@ use muster_sdk::{Client, ConfigFilter};
 use serde::Serialize;
 use std::collections::BTreeSet;
 
-/// How often a list starts again because configurations were added or removed.
-const RESTARTS_MAX: usize = 5;
-
 /// Returns all configurations that match. None that exists all the time is missing.
 pub(crate) async fn all_of(
     namespace: &NamespaceId,
@@ -29,33 +27,6 @@ pub(crate) async fn all_of(
 ) -> anyhow::Result<Vec<ConfigVersion>> {
     let all = listed(namespace, filter, client).await?;
     Ok(all.into_iter().map(|listed| listed.main).collect())
-}
-
-pub(super) async fn listed(
-    namespace: &NamespaceId,
-    filter: &ConfigFilter,
-    client: &Client,
-) -> anyhow::Result<Vec<ListedConfig>> {
-    let (mut all, mut restarts) = (Vec::<ListedConfig>::new(), 0);
-    loop {
-        // A page begins with the last configuration of the one before. That shows whether the offsets have moved.
-        let last = all.pop();
-        let page = client.config_listing(namespace, filter, all.len()).await?;
-        let name = |it: &ListedConfig| (it.main.group.clone(), it.main.id.clone());
-        if last.is_some() && last.as_ref().map(name) != page.configs.first().map(name) {
-            ensure!(
-                restarts < RESTARTS_MAX,
-                "configurations are being added or deleted; try again later"
-            );
-            (all, restarts) = (Vec::new(), restarts + 1);
-            continue;
-        }
-        let is_last = page.configs.len() <= 1;
-        all.extend(page.configs);
-        if is_last || all.len() as u64 >= page.total {
-            return Ok(all);
-        }
-    }
 }
 
 pub(crate) fn item_of(namespace: &NamespaceId, version: ConfigVersion) -> ConfigItem {

@@ -16,6 +16,7 @@ mod import_plan;
 mod key_plan;
 mod lists;
 mod output_file;
+mod paging;
 mod proposal;
 mod protect;
 mod publish;
