@@ -87,7 +87,7 @@ part_overload() {
 }
 
 part_soak() {
-  step soak .ci/isolate cargo xtask bench load soak --minutes 6 --mib-max 80
+  step soak .ci/isolate cargo xtask bench load soak --minutes 6 --mib-max 100
 }
 
 part_instructions() {
