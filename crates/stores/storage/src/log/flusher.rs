@@ -21,7 +21,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 /// Memory above this is released after a large batch.
-const BUFFER_BYTES_KEPT: usize = 16 << 20;
+const BUFFER_BYTES_KEPT: usize = 1 << 20;
 
 /// Called once, with the first error.
 pub type OnFatal = Box<dyn FnOnce(String) + Send>;

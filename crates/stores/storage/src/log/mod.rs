@@ -17,6 +17,7 @@
 
 mod config;
 mod convert;
+mod disk_index;
 mod entry;
 mod flusher;
 mod marks;
@@ -170,7 +171,7 @@ impl RaftLog {
                 next = Some(after);
             }
             for entry in &entries {
-                memtable.push(entry, None, true);
+                memtable.push_new(entry.clone());
             }
         }
         self.queue.push(Job::Append { entries, done });

@@ -172,7 +172,7 @@ fn apply(found: Record, place: Place, memtable: &mut MemTable) -> Result<(), &'s
             if memtable.next_index().is_some_and(|next| next != entry.position.index) {
                 return Err("an entry does not follow the one before it");
             }
-            memtable.push(&entry, Some(place), false);
+            memtable.push_recovered(&entry, place);
         }
         Record::Vote(vote) => memtable.vote = Some(vote),
         Record::Truncate { after } => memtable.truncate_after(after),

@@ -39,7 +39,7 @@ pub(super) fn decode_headers(bytes: &[u8]) -> Option<(Option<Header>, u64, usize
 }
 
 /// Where a record is stored.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Place {
     pub(super) segment: u64,
     pub(super) offset: u64,
