@@ -45,6 +45,19 @@ impl Caller {
         identify(auth, &self.context, self.token.as_deref()).await
     }
 
+    /// Puts the owner of the token into the context. In the mode `open`, nobody has looked at the token, and the context has an
+    /// anonymous caller with all permissions.
+    pub async fn identify_sender(&mut self, auth: &Auth) -> Result<Request, Failure> {
+        if self.context.caller.principal == muster_model::Principal::Anonymous {
+            self.context.caller = self.account_request(auth).await?.caller;
+        }
+        Ok(Request {
+            caller: Arc::clone(&self.context.caller),
+            source: self.context.source,
+            deadline: self.context.deadline,
+        })
+    }
+
     /// Returns the sender if it is an administrator, whatever the mode of access control is. Records a refusal of `action`.
     pub async fn admin_only(&self, auth: &Auth, action: AuditAction) -> Result<Arc<muster_model::Caller>, Failure> {
         let request = self.account_request(auth).await?;

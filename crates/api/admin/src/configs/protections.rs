@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_admin_model::approval as answers;
 use muster_admin_model::envelopes::{DONE, Done};
-use muster_config::{ConfigPattern, Protection, RecentWriter, is_administrator};
+use muster_config::{ConfigPattern, Protection, RecentWriter};
 use muster_http::endpoint::{ADMIN_WRITE, Endpoint, READ};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
@@ -102,18 +102,13 @@ async fn protect(
 
 async fn unprotect(
     State(admin): State<Arc<Admin>>,
-    caller: Caller,
+    mut caller: Caller,
     Params(pattern): Params<Pattern>,
 ) -> Result<Json<Done>, Failure> {
     let pattern = pattern.parse()?;
-    let mut context = caller.context.clone();
-    if !is_administrator(&context) {
-        // In the mode `open`, nobody has looked at the token yet.
-        context.caller = caller
-            .admin_only(&admin.auth, AuditAction::UnprotectConfigurations)
-            .await?;
-    }
-    admin.configs.unprotect(&context, &pattern).await?;
+    let sender = caller.identify_sender(&admin.auth).await?;
+    admin.auth.check_admin(&sender, AuditAction::UnprotectConfigurations)?;
+    admin.configs.unprotect(&caller, &pattern).await?;
     Ok(Json(DONE))
 }
 

@@ -16,7 +16,7 @@ use muster_config::{
 };
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
-use muster_model::{ConfigKey, Principal, Resource};
+use muster_model::{ConfigKey, Resource};
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -65,10 +65,9 @@ impl Note {
             (true, false) => WriteMode::Propose,
             (true, true) => return Err(Refusal::Text("a proposal cannot be an emergency".to_owned()).into()),
         };
-        // In the mode `open`, nobody has looked at the token yet. The store refuses all but administrators.
-        if emergency && caller.context.caller.principal == Principal::Anonymous && admin.configs.has_protections() {
-            let sender = caller.account_request(&admin.auth).await?;
-            caller.context.caller = sender.caller;
+        // The store refuses all but administrators.
+        if emergency && admin.configs.has_protections() {
+            caller.identify_sender(&admin.auth).await?;
         }
         Ok(admin.configs.with_options(WriteOptions {
             mode,
