@@ -334,6 +334,18 @@ async fn an_emergency_needs_an_administrator_and_a_note() {
     }
 }
 
+#[tokio::test]
+async fn an_undo_with_two_targets_is_refused() {
+    let stage = Stage::new().await;
+    let case = "POST /v3/admin/muster/config/undo?$A&version=3&toAll=true&keepGray=true";
+    let answer = stage.send(&stage.exempt, case).await;
+    assert!(
+        answer.status == 400 && answer.body.contains("keepGray"),
+        "{}",
+        answer.body
+    );
+}
+
 /// Returns the id of the proposal that a form has led to.
 fn proposal_of(answer: &Answer) -> Option<&str> {
     answer.header("location")?.strip_prefix("proposal?id=")

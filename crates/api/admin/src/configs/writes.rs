@@ -229,6 +229,9 @@ impl Undo {
     fn target(&self) -> Result<RollbackTarget, Refusal> {
         Ok(match (self.version, self.to_all) {
             (_, false) if self.keep_gray => RollbackTarget::PreviousMain,
+            (_, true) if self.keep_gray => {
+                return Err(Refusal::Text("keepGray and toAll exclude each other".to_owned()));
+            }
             (None, false) if self.delete => RollbackTarget::LastChange,
             (None, false) => RollbackTarget::LastChangeWithoutDeletion,
             (None, true) => return Err(Refusal::Required("version")),
