@@ -110,7 +110,7 @@ impl Reply {
     }
 
     /// Text of any length that clients have stored. Its type is always `text/plain`, so that no browser runs it.
-    pub fn plain(text: impl Into<Bytes>) -> Self {
+    pub fn plain(text: String) -> Self {
         Self::new(StatusCode::OK, TEXT, text.into())
     }
 
