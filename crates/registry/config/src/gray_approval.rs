@@ -8,6 +8,7 @@ use crate::{Entry, Review, Version};
 /// Returns the review of `gray`, unless that is an approval beside another main content than `main`.
 pub(crate) fn lasting_review(history: &[Version], gray: &Entry, main: Option<&Entry>) -> Option<Review> {
     let is_approved = matches!(gray.review, Some(Review::Approved { .. }));
+    // A deletion of the main content ends all gray versions. So if there is none now, the reviewer saw none either.
     if is_approved && main.is_some_and(|main| has_changed_since(history, main, gray.version)) {
         return None;
     }
