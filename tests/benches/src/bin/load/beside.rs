@@ -1,6 +1,6 @@
-//! Compares several servers with one scenario. They run in turn and several times, so that other load on the machine
-//! affects all.
+//! Compares several servers with one scenario.
 
+use crate::turns::in_turns;
 use crate::{Started, Traffic};
 use anyhow::Result;
 use clap::Args;
@@ -27,26 +27,12 @@ pub(crate) struct Beside {
 impl Beside {
     pub(crate) async fn run(self) -> Result<()> {
         self.traffic.scenario.check(self.traffic.protocol)?;
-        self.started.check(&self.peers)?;
-        let mut outcomes: BTreeMap<Peer, Vec<Outcome>> = BTreeMap::new();
-        // Servers in Java stay, because they need minutes to warm up.
-        let mut warm = BTreeMap::<Peer, Running>::new();
-        for round in 1..=self.rounds {
-            for peer in &self.peers {
-                let mut running = match warm.remove(peer) {
-                    Some(running) => running,
-                    None => self.started.start(*peer).await?,
-                };
-                let stays = matches!(peer, Peer::Nacos | Peer::Eureka);
-                let outcome = self.traffic.plan_for(&running, None).run().await?;
-                eprintln!("round {round}: {:9} {}", peer.name(), outcome.row());
-                if stays {
-                    running.warming = None;
-                    warm.insert(*peer, running);
-                }
-                outcomes.entry(*peer).or_default().push(outcome);
-            }
-        }
+        let measure = async |running: &Running| {
+            let outcome = self.traffic.plan_for(running, None).run().await?;
+            eprintln!("{}", outcome.row());
+            anyhow::Ok(outcome)
+        };
+        let outcomes = in_turns(&self.started, &self.peers, self.rounds, measure).await?;
         let medians: BTreeMap<Peer, Outcome> = outcomes
             .into_iter()
             .map(|(peer, rounds)| (peer, median(rounds)))

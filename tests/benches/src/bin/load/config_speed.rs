@@ -45,6 +45,9 @@ pub(crate) struct ConfigSpeed {
     /// The length of the content that the listeners fetch
     #[arg(long, default_value_t = CONTENT_BYTES as u64, value_parser = clap::value_parser!(u64).range(DIGITS as u64..=1_000_000))]
     listened_bytes: u64,
+    /// How often each server is measured. The median of each figure counts
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=20))]
+    rounds: u64,
     #[command(flatten)]
     servers: Servers,
     #[arg(long)]
@@ -53,10 +56,14 @@ pub(crate) struct ConfigSpeed {
 
 impl ConfigSpeed {
     pub(crate) async fn run(self) -> Result<()> {
-        self.servers.each(async |running| self.measure(running).await).await
+        let measure = async |running: &Running| self.measure(running).await;
+        for rounds in self.servers.rounds(self.rounds, measure).await? {
+            crate::print(&medians(&rounds), self.json);
+        }
+        Ok(())
     }
 
-    async fn measure(&self, running: &Running) -> Result<()> {
+    async fn measure(&self, running: &Running) -> Result<Value> {
         let (group, mut figures) = (fresh_service("configs"), json!({"peer": running.name}));
         for (name, writes) in [("writes_per_second", true), ("reads_per_second", false)] {
             let group = &group;
@@ -95,8 +102,7 @@ impl ConfigSpeed {
                 figures[format!("{name}_p{percent}_ms")] = ms.into();
             }
         }
-        crate::print(&figures, self.json);
-        Ok(())
+        Ok(figures)
     }
 
     /// Returns for each listener and change the times from the start of the write to the notice, and to the content. Also returns the
@@ -132,6 +138,19 @@ impl ConfigSpeed {
         }
         Ok((delays, notice_bytes))
     }
+}
+
+/// Returns the figures of the first round, with each number replaced by the median of all rounds.
+fn medians(rounds: &[Value]) -> Value {
+    let mut figures = rounds[0].clone();
+    for (name, figure) in figures.as_object_mut().into_iter().flatten() {
+        let mut numbers: Vec<f64> = rounds.iter().filter_map(|round| round[name].as_f64()).collect();
+        numbers.sort_by(f64::total_cmp);
+        if let Some(median) = numbers.get(numbers.len() / 2) {
+            *figure = (*median).into();
+        }
+    }
+    figures
 }
 
 async fn listen(server: SocketAddr, config: &Value) -> Result<Client> {

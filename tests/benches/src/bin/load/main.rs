@@ -51,6 +51,7 @@ mod soak;
 mod sockets;
 mod spans;
 mod sweep;
+mod turns;
 
 use anyhow::Result;
 use clap::{Args, Parser, Subcommand};

@@ -1,6 +1,7 @@
 //! The servers of a benchmark: running ones, or some that it starts one after the other.
 
 use crate::Started;
+use crate::turns::in_turns;
 use anyhow::{Context, Result};
 use clap::Args;
 use muster_benches::peers::{Peer, Running};
@@ -21,6 +22,24 @@ pub(crate) struct Servers {
 }
 
 impl Servers {
+    /// Runs a benchmark several times. Returns for each server the results of its rounds.
+    pub(crate) async fn rounds<T>(
+        &self,
+        rounds: u64,
+        measure: impl AsyncFn(&Running) -> Result<T>,
+    ) -> Result<Vec<Vec<T>>> {
+        if self.servers.is_empty() {
+            let by_peer = in_turns(&self.started, &self.peers, rounds, measure).await?;
+            return Ok(by_peer.into_values().collect());
+        }
+        let running = Running::at(self.servers.clone(), self.pids.clone());
+        let mut results = Vec::new();
+        for _ in 0..rounds {
+            results.push(measure(&running).await?);
+        }
+        Ok(vec![results])
+    }
+
     /// Runs a benchmark with the running servers, or with each peer.
     pub(crate) async fn each(&self, measure: impl AsyncFn(&Running) -> Result<()>) -> Result<()> {
         if !self.servers.is_empty() {
