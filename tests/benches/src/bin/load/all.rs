@@ -180,6 +180,22 @@ const PARTS: &[Part] = &[
         plot: None,
     },
     Part {
+        name: "soak",
+        runs: &[("", "soak")],
+        label: "",
+        columns: &[
+            ("node", "/node"),
+            ("minutes", "/minutes"),
+            ("MiB at the end", "/mib"),
+            ("peak MiB", "/peak_mib"),
+            ("growth in an hour: MiB", "/mib_per_hour"),
+            ("open files", "/files_per_hour"),
+            ("data folder, MiB", "/disk_mib_per_hour"),
+            ("log, MiB", "/log_mib_per_hour"),
+        ],
+        plot: None,
+    },
+    Part {
         name: "java",
         runs: &[("", "java --peers muster,nacos,rnacos")],
         label: "",
@@ -254,7 +270,7 @@ const PARTS: &[Part] = &[
 
 #[derive(Args)]
 pub(crate) struct All {
-    /// The parts to run. Default: all, which takes about two hours. The others keep their figures
+    /// The parts to run. Default: all, which takes about three hours. The others keep their figures
     #[arg(value_parser = clap::builder::PossibleValuesParser::new(PARTS.iter().map(|part| part.name)))]
     parts: Vec<String>,
     /// Runs nothing, and writes the page from the kept figures

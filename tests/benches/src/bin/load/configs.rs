@@ -15,8 +15,8 @@ use tokio::task::JoinSet;
 
 const NODE: u64 = 1;
 const CONNECTIONS: u64 = 64;
-/// Longer than the interval between checkpoints.
-const SETTLE: Duration = Duration::from_secs(8);
+/// Time for the next checkpoint to begin, and to write all configurations.
+const SETTLE: Duration = Duration::from_secs(30);
 
 #[derive(Args)]
 pub(crate) struct Configs {
