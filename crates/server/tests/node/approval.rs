@@ -108,6 +108,23 @@ fn a_change_is_proposed_reviewed_with_masked_secrets_and_undone() {
 }
 
 #[test]
+fn in_the_mode_open_only_an_administrator_gets_past_a_protection() {
+    let mut node = node();
+    drop(team(&node));
+    node.node.close_input().unwrap();
+    let open = ["--log-format=json", "--set=access.mode=open"].map(str::to_owned);
+    node.node.start(&open).unwrap();
+    node.line("ready");
+    let [admin, anybody] = [(); 2].map(|()| Operator::of(&node));
+    says(&admin, "login nacos", 0, "");
+    let urgent = "config set a.properties --content a=1 --emergency --note outage";
+    for (command, done) in [(urgent, "published"), ("config unprotect public:*:config/*", "removed")] {
+        assert_ne!(anybody.runs(command).0, Some(0), "{command}");
+        says(&admin, command, 0, done);
+    }
+}
+
+#[test]
 fn each_command_that_writes_is_refused_and_can_be_proposed() {
     let node = node();
     let [admin, ann, bob] = &team(&node);
