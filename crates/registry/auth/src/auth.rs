@@ -14,6 +14,7 @@ use crate::records::{UserRecord, concerns_rights};
 use crate::secret::{UnsafeTokenSecret, is_by_unsafe_key};
 use crate::signing_keys::SigningKeys;
 use crate::token::Claims;
+use crate::token_cache::{TokenCache, VerifiedToken};
 use crate::{
     AuditEntry, AuditEvent, JwtType, LoginError, Outcome, TokenFault, TokenSecret, access_token, jwt, logouts, metrics,
     sealed,
@@ -33,7 +34,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::watch;
 
-/// The most verified tokens and passwords that are remembered. Beyond that all are forgotten, and verified again.
+/// The most passwords that are remembered. Beyond that all are forgotten, and verified again.
 pub(crate) const REMEMBERED_MAX: usize = 100_000;
 /// How long to wait for the newest state, if a valid token is newer than the state of this member.
 const CATCH_UP: Duration = Duration::from_millis(500);
@@ -108,25 +109,6 @@ pub enum Credentials<'a> {
     Password { user: &'a str, password: &'a str },
 }
 
-/// A verified token.
-pub(crate) struct VerifiedToken {
-    caller: Arc<Caller>,
-    expires_ms: u64,
-    /// The value of `changes` when it was verified. It is verified again after each change.
-    at: u64,
-}
-
-impl VerifiedToken {
-    /// `expires` is in seconds since the epoch.
-    fn new(caller: Arc<Caller>, expires: u64, at: u64) -> Arc<Self> {
-        Arc::new(Self {
-            caller,
-            expires_ms: expires.saturating_mul(1_000),
-            at,
-        })
-    }
-}
-
 /// Access control. Cheap to clone.
 #[derive(Clone)]
 pub struct Auth {
@@ -156,8 +138,7 @@ pub(crate) struct Inner {
     unrestricted: Arc<Caller>,
     /// Counts the changes of users, roles and permissions.
     pub(crate) changes: watch::Sender<u64>,
-    /// By the hash of the token.
-    tokens: papaya::HashMap<[u8; 32], Arc<VerifiedToken>>,
+    tokens: TokenCache,
     /// The first part is the value of `changes` that they are valid for.
     permissions: Mutex<(u64, PermissionsByRoles)>,
     /// Passwords that were right, by an HMAC of user and password, with the time when the password was set.
@@ -206,7 +187,7 @@ impl Auth {
             anonymous: Arc::new(Caller::anonymous()),
             unrestricted: Arc::new(Caller::unrestricted()),
             changes: watch::Sender::new(0),
-            tokens: papaya::HashMap::new(),
+            tokens: TokenCache::default(),
             permissions: Mutex::default(),
             passwords: papaya::HashMap::new(),
             secrets: papaya::HashSet::new(),
@@ -506,11 +487,8 @@ impl Auth {
         let hash: [u8; 32] = hash.as_ref().try_into().expect("SHA-256 has 32 bytes");
         // Read before the state. If the state changes in between, the result counts as outdated and is computed again.
         let at = *self.inner.changes.borrow();
-        let tokens = self.inner.tokens.pin();
-        if let Some(verified) = tokens.get(&hash)
-            && verified.at == at
-        {
-            return Ok(Arc::clone(verified));
+        if let Some(verified) = self.inner.tokens.get(&hash, at) {
+            return Ok(verified);
         }
         let (caller, expires) = match self.inner.keyring.verify(token, self.inner.clock.trusted_ms()) {
             Some(claims) => {
@@ -528,10 +506,8 @@ impl Auth {
             },
         };
         let verified = VerifiedToken::new(caller, expires, at);
-        if tokens.len() >= REMEMBERED_MAX {
-            tokens.clear();
-        }
-        tokens.insert(hash, Arc::clone(&verified));
+        let now_ms = self.inner.clock.trusted_ms();
+        self.inner.tokens.insert(hash, Arc::clone(&verified), now_ms);
         Ok(verified)
     }
 

@@ -1,6 +1,7 @@
 //! Remembers the last token of a connection, so that it is not hashed and looked up for each request.
 
-use crate::auth::{Auth, VerifiedToken};
+use crate::auth::Auth;
+use crate::token_cache::VerifiedToken;
 use crate::{Credentials, Mode};
 use muster_model::Caller;
 use parking_lot::Mutex;

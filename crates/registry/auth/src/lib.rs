@@ -74,6 +74,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 mod token;
+mod token_cache;
 mod user_tokens;
 mod users;
 
