@@ -20,7 +20,7 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-/// Memory above this is released after a large batch.
+/// Memory above this is released after a burst of large batches.
 const BUFFER_BYTES_KEPT: usize = 1 << 20;
 
 /// Called once, with the first error.
@@ -191,8 +191,9 @@ impl Flusher {
             .active
             .as_mut()
             .expect("a segment is begun before the flusher starts");
+        // While the batches stay large, the buffer does too.
+        self.buffer.shrink_to(BUFFER_BYTES_KEPT.max(2 * self.buffer.len()));
         self.buffer.clear();
-        self.buffer.shrink_to(BUFFER_BYTES_KEPT);
         let mut encoder = Encoder {
             segment_id: active.id,
             buffer: &mut self.buffer,
