@@ -227,17 +227,20 @@ pub(crate) struct Undo {
 
 impl Undo {
     fn target(&self) -> Result<RollbackTarget, Refusal> {
-        Ok(match (self.version, self.to_all) {
-            (_, false) if self.keep_gray => RollbackTarget::PreviousMain,
-            (_, true) if self.keep_gray => {
-                return Err(Refusal::Text("keepGray and toAll exclude each other".to_owned()));
-            }
-            (None, false) if self.delete => RollbackTarget::LastChange,
-            (None, false) => RollbackTarget::LastChangeWithoutDeletion,
-            (None, true) => return Err(Refusal::Required("version")),
-            (Some(number), false) => RollbackTarget::Version(number),
-            (Some(number), true) => RollbackTarget::VersionToAll(number),
-        })
+        if self.keep_gray && self.to_all {
+            return Err(Refusal::Text("keepGray and toAll exclude each other".to_owned()));
+        }
+        if self.keep_gray {
+            // The command also sends a `version`, for servers that do not know `keepGray`.
+            return Ok(RollbackTarget::PreviousMain);
+        }
+        match (self.version, self.to_all) {
+            (None, false) if self.delete => Ok(RollbackTarget::LastChange),
+            (None, false) => Ok(RollbackTarget::LastChangeWithoutDeletion),
+            (None, true) => Err(Refusal::Required("version")),
+            (Some(number), false) => Ok(RollbackTarget::Version(number)),
+            (Some(number), true) => Ok(RollbackTarget::VersionToAll(number)),
+        }
     }
 }
 
