@@ -185,8 +185,9 @@ const PARTS: &[Part] = &[
         label: "",
         columns: &[
             ("node", "/node"),
-            ("minutes", "/minutes"),
+            ("operations", "/operations"),
             ("MiB at the end", "/mib"),
+            ("of these, history", "/history_mib"),
             ("peak MiB", "/peak_mib"),
             ("growth in an hour: MiB", "/mib_per_hour"),
             ("open files", "/files_per_hour"),

@@ -9,11 +9,14 @@ use tokio::net::TcpSocket;
 
 const CONFIGS: usize = 300;
 const INSTANCES: usize = 100;
+const MISSED_WRITES: usize = 100;
 const CONTENT_BYTES: usize = 200;
 /// Longer than an instance stays, so that none expires during a restart.
 const LEASE_MS: u32 = 600_000;
 const VISIBLE_WITHIN: Duration = Duration::from_secs(30);
 const PATH: &str = "/nacos/v1/cs/configs";
+/// Needs a login, and no permission.
+const LOGIN_ONLY_PATH: &str = "/nacos/v3/admin/muster/access/identity";
 
 struct Config {
     id: String,
@@ -26,6 +29,9 @@ pub(super) struct Churn {
     /// What the cluster has acknowledged, oldest first.
     configs: VecDeque<Config>,
     instances: VecDeque<Spec>,
+    /// The names of what was removed since the last comparison of all nodes. A restart must not bring it back.
+    removed_configs: Vec<String>,
+    emptied_services: Vec<String>,
     /// Bound without listening, so health checks are refused and reach nobody else.
     closed_port: TcpSocket,
 }
@@ -47,6 +53,8 @@ impl Churn {
             operations: 0,
             configs: VecDeque::new(),
             instances: VecDeque::new(),
+            removed_configs: Vec::new(),
+            emptied_services: Vec::new(),
             closed_port,
         })
     }
@@ -71,8 +79,22 @@ impl Churn {
         }
     }
 
+    /// Changes configurations at two nodes, so that the third one has to catch up.
+    pub(super) async fn write_at(&mut self, cluster: &Cluster, [writer, reader]: [u64; 2]) -> Result<()> {
+        for _ in 0..MISSED_WRITES {
+            self.operations += 1;
+            self.change_configs(Nodes {
+                cluster,
+                writer,
+                reader,
+            })
+            .await?;
+        }
+        Ok(())
+    }
+
     /// Compares all nodes with what was acknowledged.
-    pub(super) async fn check_all(&self, cluster: &Cluster) -> Result<()> {
+    pub(super) async fn check_all(&mut self, cluster: &Cluster) -> Result<()> {
         for node in cluster.ids() {
             for config in &self.configs {
                 check_config(cluster, node, &config.id, Some(&config.content)).await?;
@@ -80,20 +102,36 @@ impl Churn {
             for instance in &self.instances {
                 check_instances(cluster, node, &instance.service, &[instance.address()]).await?;
             }
+            for id in &self.removed_configs {
+                check_config(cluster, node, id, None).await?;
+            }
+            for service in &self.emptied_services {
+                check_instances(cluster, node, service, &[]).await?;
+            }
         }
+        self.removed_configs.clear();
+        self.emptied_services.clear();
         Ok(())
     }
 
     /// With a new user, because a node remembers a password that it has checked, and then computes no hash.
-    async fn log_in(&self, Nodes { cluster, writer, .. }: Nodes<'_>) -> Result<()> {
+    async fn log_in(
+        &self,
+        Nodes {
+            cluster,
+            writer,
+            reader,
+        }: Nodes<'_>,
+    ) -> Result<()> {
         const USERS: &str = "/nacos/v3/auth/user";
         let (http, address) = (cluster.http(), cluster.address(writer));
         let name = format!("user{}", self.operations);
         let account = [("username", &*name), ("password", "a chosen password")];
         http.post(&address, USERS, &account).await?.ok()?;
-        login::log_in(http, &address, &name, account[1].1).await?;
+        let token = login::log_in(http, &address, &name, account[1].1).await?;
+        check_token(cluster, reader, &token, true).await?;
         http.delete(&address, USERS, &account[..1]).await?.ok()?;
-        Ok(())
+        check_token(cluster, reader, &token, false).await
     }
 
     /// Adds a configuration with a new name. If there are enough, it edits or removes the oldest.
@@ -111,6 +149,7 @@ impl Churn {
             Some(edited) if self.random.percent(80) => edited.id,
             Some(removed) => {
                 http.delete(&address, PATH, &key(&removed.id)).await?.ok()?;
+                self.removed_configs.push(removed.id.clone());
                 return check_config(cluster, reader, &removed.id, None).await;
             }
         };
@@ -133,6 +172,7 @@ impl Churn {
     ) -> Result<()> {
         if let Some(oldest) = oldest_if_full(&mut self.instances, INSTANCES) {
             cluster.v1(writer).deregister(&oldest).await?.ok()?;
+            self.emptied_services.push(oldest.service.clone());
             return check_instances(cluster, reader, &oldest.service, &[]).await;
         }
         let service = format!("service{}", self.operations);
@@ -188,6 +228,24 @@ async fn check_instances(cluster: &Cluster, node: u64, service: &str, expected: 
     let check = || async {
         let listed = cluster.v1(node).list(service).await?.all;
         ensure!(listed.iter().eq(expected), "node {node} lists {listed:?} for {service}");
+        Ok(())
+    };
+    until_ok(check).await
+}
+
+async fn check_token(cluster: &Cluster, node: u64, token: &str, is_valid: bool) -> Result<()> {
+    let uri = format!("http://{}{LOGIN_ONLY_PATH}?accessToken={token}", cluster.address(node));
+    let check = || async {
+        let status = cluster
+            .http()
+            .request(http::Method::GET, &uri, &[], String::new())
+            .await?
+            .status;
+        let expected = if is_valid { 200 } else { 403 };
+        ensure!(
+            status == expected,
+            "node {node} answers {status} to a token, not {expected}"
+        );
         Ok(())
     };
     until_ok(check).await

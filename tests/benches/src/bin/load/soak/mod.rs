@@ -56,7 +56,11 @@ impl Soak {
             figures["node"] = id.into();
             figures["minutes"] = self.minutes.into();
             figures["operations"] = churn.operations().into();
+            figures["history_mib"] = (gauge(cluster, id, "muster_config_history_bytes").await? / samples::MIB).into();
             crate::print(&figures, self.json);
+            let has_backup = gauge(cluster, id, "muster_backup_newest_seconds").await? > 0.0;
+            let is_failing = gauge(cluster, id, "muster_backup_failing").await? > 0.0;
+            ensure!(has_backup && !is_failing, "the backups of node {id} fail");
         }
         for mib in samples.iter().map(|samples| samples::final_mib(samples)) {
             ensure!(self.mib_max.is_none_or(|max| mib <= max), "a node has {mib:.0} MiB");
@@ -84,6 +88,8 @@ impl Soak {
                 }
             }
             cluster.kill(RESTARTED).await?;
+            cluster.leader(RECOVERED_WITHIN).await?;
+            churn.write_at(cluster, WATCHED).await?;
             cluster.restart(RESTARTED).await?;
             cluster.leader(RECOVERED_WITHIN).await?;
             churn.check_all(cluster).await?;
@@ -96,6 +102,14 @@ impl Soak {
         }
         Ok(samples)
     }
+}
+
+async fn gauge(cluster: &Cluster, node: u64, name: &str) -> Result<f64> {
+    let metrics = cluster.metrics(node).await?;
+    let value = metrics
+        .lines()
+        .find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+    Ok(value.with_context(|| format!("node {node} has no {name}"))?.parse()?)
 }
 
 fn production_settings(folder: &Path) -> Result<[String; 5]> {
