@@ -54,7 +54,7 @@ install_checkers() {
     if timeout 60 micromamba create --quiet --yes --root-prefix target/tools/conda --name helm --channel conda-forge kubernetes-helm=4.2.0; then
       ln -sf ../conda/envs/helm/bin/helm target/tools/bin/helm
     else
-      echo "helm cannot be installed"
+      echo "helm cannot be installed: install it yourself, or check that micromamba works"
     fi
   fi
   if ! command -v kubernetes-validate > /dev/null; then

@@ -42,6 +42,10 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # The parts kubernetes and pods install Kubernetes with it.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run --full "$PART"
         env:
           PART: ${{ matrix.part }}
