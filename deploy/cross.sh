@@ -32,7 +32,7 @@ for system in "$@"; do
   mkdir "$work/$name"
   deploy/notices.py "$work/$name"
   "$tools-strip" -o "$work/$name/$program" "target/$target/$(echo "$profile" | sed 's/^dev$/debug/')/$program"
-  cp -r --no-preserve=mode LICENSE README.md README.zh-CN.md CHANGELOG.md docs "$work/$name"
+  cp -r --no-preserve=mode LICENSE README.md README.zh-CN.md CHANGELOG.md SECURITY.md docs "$work/$name"
   if [ "$system" = windows ]; then
     python3 -m zipfile --create "$folder/$name.zip" "$work/$name"
   else

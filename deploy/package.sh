@@ -29,7 +29,7 @@ notices=$files/THIRD-PARTY-NOTICES.txt
 install -m 755 "$program" "$files/muster"
 install -m 644 LICENSE deploy/systemd/muster.service deploy/systemd/muster.toml "$files"
 # With the pages that muster.toml and muster.service name.
-cp -r --no-preserve=mode README.md README.zh-CN.md CHANGELOG.md docs "$files"
+cp -r --no-preserve=mode README.md README.zh-CN.md CHANGELOG.md SECURITY.md docs "$files"
 tar --create --gzip --file "$folder/$name.tar.gz" --owner 0 --group 0 --sort name --directory "$work" "$name"
 
 if command -v dpkg-deb > /dev/null; then
@@ -43,7 +43,7 @@ if command -v dpkg-deb > /dev/null; then
   install -D -m 644 LICENSE "$root/usr/share/doc/muster/copyright"
   # Minimal systems install no other file of this folder.
   { echo; cat "$notices"; } >> "$root/usr/share/doc/muster/copyright"
-  cp -r "$files"/README*.md "$files/CHANGELOG.md" "$files/docs" "$root/usr/share/doc/muster"
+  cp -r "$files"/README*.md "$files/CHANGELOG.md" "$files/SECURITY.md" "$files/docs" "$root/usr/share/doc/muster"
   install -D -m 644 deploy/systemd/muster.toml "$root/etc/muster/muster.toml"
   install -D -m 644 deploy/systemd/muster.service "$root/usr/lib/systemd/system/muster.service"
   sed -i 's|/usr/local/bin/|/usr/bin/|' "$root/usr/lib/systemd/system/muster.service"
