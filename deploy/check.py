@@ -184,11 +184,17 @@ def check_ambient_mode() -> None:
 def check_users() -> None:
     """Checks that neither nodes nor jobs name a user where the cluster assigns one."""
 
-    def ids(found: dict[tuple[str, str], Any]) -> list[object]:
+    def ids(found: dict[tuple[str, str], Any]) -> dict[str, object]:
         node, job = pod_of(found)["securityContext"], pod_of(found, "Job", "muster-secrets")["securityContext"]
-        return [node.get("runAsUser"), node.get("fsGroup"), job.get("runAsUser"), job.get("fsGroup")]
+        return {
+            "node user": node.get("runAsUser"),
+            "node group": node.get("fsGroup"),
+            "job user": job.get("runAsUser"),
+            "job group": job.get("fsGroup"),
+        }
 
-    fixed, assigned = [8848, 8848, 8848, None], [None] * 4
+    fixed = {"node user": 8848, "node group": 8848, "job user": 8848, "job group": None}
+    assigned = dict.fromkeys(fixed)
     with_job, on_openshift = "--set=generateSecrets=true", "--api-versions=security.openshift.io/v1"
     expect("the default ids", ids(rendered(with_job)), fixed)
     expect("the ids on OpenShift", ids(rendered(with_job, on_openshift)), assigned)
@@ -212,8 +218,8 @@ def check_numbers() -> None:
         expect(f"the tag {tag} is refused", done.returncode != 0 and "imageTag" in done.stderr, True)
     found = rendered(values=NUMBERS)
     pod = found["StatefulSet", "muster"]["spec"]["template"]["metadata"]
-    others = [found[kind, "muster"]["metadata"] for kind in ("Service", "Ingress", "ServiceMonitor")]
-    for texts in [pod["labels"], pod["annotations"], others[0]["annotations"], others[1]["annotations"], others[2]["labels"]]:
+    service, ingress, monitor = (found[kind, "muster"]["metadata"] for kind in ("Service", "Ingress", "ServiceMonitor"))
+    for texts in [pod["labels"], pod["annotations"], service["annotations"], ingress["annotations"], monitor["labels"]]:
         expect("labels and annotations", (texts["day"], texts["new"]), ("20261231", "false"))
     expect("a variable", node_of(found)["env"][-1], {"name": "DAY", "value": "20261231"})
 

@@ -8,6 +8,7 @@ With --install instead of PROGRAM, it only installs them. With --without-kubelet
 containers: upgrades against the API server, and nodes with IPv4 and IPv6. These need only root, micromamba and python3-yaml.
 """
 
+import argparse
 import base64
 import json
 import os
@@ -117,6 +118,8 @@ spec:
 
 # The last release, whose chart is upgraded.
 RELEASE = "953a5942"
+# Where that chart is unpacked, in the folder of the checks. CHART is the current one.
+RELEASED_CHART = "deploy/helm/muster"
 # The address of the cluster in other namespaces.
 ADDRESS = "muster.default.svc"
 # A pod that keeps itself registered with the command line. It is ready while a file exists.
@@ -305,7 +308,7 @@ def check_upgrade():
     run("kubectl", *key, text=(cluster_key := run("./muster", "key", "new")))
     values = ["--set", "image=localhost/muster,storage.class=local"]
     # Without a login, because the upgrade shall create the administrator.
-    run("helm", "install", "muster", "deploy/helm/muster", *values, "--set", "access=open")
+    run("helm", "install", "muster", RELEASED_CHART, *values, "--set", "access=open")
     rolled_out()
     publish = ["curl", "-fsS", "http://127.0.0.1:8848/nacos/v1/cs/configs", "-d", "dataId=kept&group=DEFAULT_GROUP&content=old"]
     run("kubectl", "exec", "muster-0", "--", *publish)
@@ -422,7 +425,7 @@ def upgrade_without_kubelet(release: str, *options: str) -> bool:
 
 def check_upgrade_after_scaling() -> None:
     """Checks that an upgrade sets the value `nodes`, whoever has changed the number of replicas."""
-    run("helm", "install", "muster", "deploy/helm/muster")
+    run("helm", "install", "muster", RELEASED_CHART)
     scale = ["scale", "statefulset/muster", "--replicas=5"]
     patch = ["patch", "statefulset/muster", "--patch", '{"spec":{"replicas":7}}']
     for change, options, replicas, needs_job in [
@@ -457,7 +460,7 @@ def check_upgrade_on_openshift() -> None:
     run("kubectl", "create", "-f", "-", text=json.dumps(definition))
     until("the API is that of OpenShift", lambda: "security.openshift.io/v1" in run("kubectl", "api-versions"))
     for release, pods, expected in [("running", 3, 8848), ("refused", 0, None)]:
-        run("helm", "install", release, "deploy/helm/muster")
+        run("helm", "install", release, RELEASED_CHART)
         set_status("statefulset", release, {"replicas": pods})
         upgrade_without_kubelet(release)
         user = get("statefulset", release)["spec"]["template"]["spec"]["securityContext"].get("runAsUser")
@@ -536,7 +539,14 @@ def container_cgroups() -> set[Path]:
 
 
 def main():
-    if sys.argv[1] == "--inside":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--without-kubelet", action="store_true")
+    task = parser.add_mutually_exclusive_group(required=True)
+    task.add_argument("program", nargs="?", type=Path)
+    task.add_argument("--install", action="store_true")
+    task.add_argument("--inside", choices=["with-kubelet", "without-kubelet"], help="how the script calls itself in its namespaces")
+    arguments = parser.parse_args()
+    if arguments.inside:
         os.environ["PATH"] += f":{TOOLS}/bin"
         run("mount", "-t", "tmpfs", "tmpfs", "/run")
         # A kubelet sets these for the whole machine, unless it finds these values. Only this mount namespace sees them.
@@ -549,16 +559,16 @@ def main():
         run("ip", "link", "add", "pods", "type", "bridge")
         run("ip", "address", "add", f"{HOST}/24", "dev", "pods")
         run("ip", "link", "set", "pods", "up")
-        return check(Path.cwd()) if sys.argv[2] == "with-kubelet" else check_without_kubelet(Path.cwd())
+        return check(Path.cwd()) if arguments.inside == "with-kubelet" else check_without_kubelet(Path.cwd())
     if not INSTALLED.exists():
         shutil.rmtree(TOOLS, ignore_errors=True)
         run("micromamba", "create", "--quiet", "--yes", "--prefix", TOOLS, "--channel", "conda-forge", *PROGRAMS)
         INSTALLED.touch()
-    if sys.argv[1] == "--install":
+    if arguments.install:
         return
-    program = Path(sys.argv[-1]).resolve()
+    program = arguments.program.resolve()
     check_in_namespaces(program, "without-kubelet")
-    if sys.argv[1] != "--without-kubelet":
+    if not arguments.without_kubelet:
         check_in_namespaces(program, "with-kubelet")
 
 

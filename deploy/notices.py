@@ -69,8 +69,10 @@ def crate(library: Json, package: Json, rust_docs: Path) -> Component:
     authors = ", ".join(package["authors"]) or f"the authors of {package['name']}"
     title += f"\n    By {authors}. The crate has no licence file, so this is the standard text."
     standard = [rust_docs / "licenses" / f"{licence['license']}.txt" for licence in library["licenses"]]
-    needs_all = " AND " in library["license"]
-    return Component(title, [read(file) for file in standard if needs_all or file.exists()])
+    missing = [file.stem for file in standard if not file.exists()]
+    if missing and " AND " in library["license"]:
+        sys.exit(f"no text of {', '.join(missing)} was found for {package['name']}")
+    return Component(title, [read(file) for file in standard if file.exists()])
 
 
 def crates(rust_docs: Path) -> Iterator[Component]:

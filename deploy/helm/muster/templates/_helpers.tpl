@@ -75,6 +75,7 @@ Nodes that already run with the chart's ids keep them, because another user coul
   {{- if eq $wanted "true" }}
     {{- true }}
   {{- else if eq $wanted "false" }}
+    {{- /* The result is empty. */}}
   {{- else if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
     {{- true }}
   {{- else }}
@@ -82,7 +83,7 @@ Nodes that already run with the chart's ids keep them, because another user coul
     {{- $namesUser := dig "spec" "template" "spec" "securityContext" "runAsUser" 0 $live | int | eq 8848 }}
     {{- $hasPods := dig "status" "replicas" 0 $live | int | ne 0 }}
     {{- $isStopped := dig "spec" "replicas" 1 $live | int | eq 0 }}
-    {{- /* Without pods that it should have, OpenShift has refused them. */}}
+    {{- /* If replicas are wanted but none exists, OpenShift has rejected the user 8848. */}}
     {{- if and $namesUser (or $hasPods $isStopped) }}
       {{- true }}
     {{- end }}
@@ -91,7 +92,7 @@ Nodes that already run with the chart's ids keep them, because another user coul
 
 {{/* Takes the chart's probe and the user's changes. Returns the merged probe as JSON, or nothing if `enabled` is false. */}}
 {{- define "muster.probe" }}
-  {{- $probe := first . }}
+  {{- $probe := first . | deepCopy }}
   {{- $changes := last . | default dict }}
   {{- /* Kubernetes refuses a probe with two handlers. */}}
   {{- if pick $changes "exec" "tcpSocket" "grpc" }}

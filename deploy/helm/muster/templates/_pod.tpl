@@ -72,7 +72,8 @@ containers:
       - { name: {{ $key }}, value: {{ include "muster.text" $value | quote }} }
       {{- end }}
       {{- range .Values.extraEnv }}
-      - {{ merge (pick . "value" | include "muster.texts" | fromJson) (omit . "value") | toJson }}
+      {{- $valueAsText := pick . "value" | include "muster.texts" | fromJson }}
+      - {{ merge $valueAsText (omit . "value") | toJson }}
       {{- end }}
     envFrom:
       - configMapRef: { name: {{ $name }}-members }
@@ -110,7 +111,7 @@ containers:
     {{- $live := dict "httpGet" (merge (dict "path" "/health/live") $port) "periodSeconds" 5 "failureThreshold" 6 }}
     {{- $ready := dict "httpGet" (merge (dict "path" "/health/ready") $port) "periodSeconds" 2 }}
     {{- if .Values.startupProbe }}
-    {{- with include "muster.probe" (list (deepCopy $live) .Values.startupProbe) }}
+    {{- with include "muster.probe" (list $live .Values.startupProbe) }}
     startupProbe: {{ . }}
     {{- end }}
     {{- end }}

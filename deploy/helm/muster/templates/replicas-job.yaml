@@ -26,6 +26,7 @@ from its other owners. The job does not scale: if the upgrade fails, the nodes s
     {{- $isAppliedByHelm = true }}
   {{- else if hasKey $fieldsOfSpec "f:replicas" }}
     {{- $hasOtherOwner = true }}
+    {{- /* $fieldsOfSpec is a part of $managedFields, so this changes the list that the job writes. */}}
     {{- $_ := unset $fieldsOfSpec "f:replicas" }}
   {{- end }}
 {{- end }}
