@@ -7,8 +7,8 @@ RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends python3
 RUN rustup component add llvm-tools
 WORKDIR /src
 COPY . .
-# `--build-arg PGO=off` halves the time of the build, and gives a slower program.
-ARG PGO
+# `--build-arg BUILD_PROFILE=release` gives the quicker build of `cargo install`.
+ARG BUILD_PROFILE
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target,sharing=locked \
     deploy/build.sh /out && deploy/notices.py /out

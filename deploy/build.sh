@@ -2,7 +2,8 @@
 # deploy/build.sh [FOLDER]: builds the program for production and writes `muster` and `muster.debug` to FOLDER.
 #
 # It builds the program twice. The first one counts what runs under deploy/train.sh, and the second one is optimised for these counts.
-# That needs llvm-profdata: `rustup component add llvm-tools`, or name it in LLVM_PROFDATA. Without it, or with PGO=off, there is one build.
+# That needs llvm-profdata: `rustup component add llvm-tools`, or name it in LLVM_PROFDATA. Without it, there is one build.
+# BUILD_PROFILE=release builds the program of `cargo install` instead, in a fraction of the time.
 #
 # `muster` has no symbols. Debuggers and backtraces find them in `muster.debug` if both are in the same folder.
 # CARGO_PROFILE_RELEASE_DEBUG=line-tables-only adds the numbers of the lines to that file.
@@ -14,12 +15,13 @@ cd "$(dirname "$0")/.."
 folder=${1:-target/muster}
 host=$(rustc --print host-tuple)
 target=${TARGET:-$host}
-built=target/$target/dist/muster
+profile=${BUILD_PROFILE:-dist}
+built=target/$target/$profile/muster
 profdata=${LLVM_PROFDATA:-$(rustc --print sysroot)/lib/rustlib/$host/bin/llvm-profdata}
 
 # build [FLAG]. With --target, the flag does not reach build scripts and macros, so both builds share them.
 build() {
-  RUSTFLAGS="${RUSTFLAGS:-} $*" cargo build --profile dist --locked --package muster-server --target "$target"
+  RUSTFLAGS="${RUSTFLAGS:-} $*" cargo build --profile "$profile" --locked --package muster-server --target "$target"
 }
 
 build_with_profile() {
@@ -32,7 +34,7 @@ build_with_profile() {
   build "-Cprofile-use=$counts/muster.profdata"
 }
 
-if [ "${PGO:-}" = off ]; then
+if [ "$profile" = release ]; then
   build
 elif [ "${target%%-*}" != "${host%%-*}" ]; then
   echo "no profile-guided optimisation: this machine cannot run a program for $target" >&2

@@ -4,7 +4,9 @@
 # The compiler optimises code that never runs here for size. So the list covers each kind of work for which clients wait.
 set -eu
 MUSTER_BIN=$(realpath "$1")
-export MUSTER_BIN TEST_STOP_NODES=1
+export MUSTER_BIN
+# A node that is killed writes no counts.
+export TEST_STOP_NODES=1
 cd "$(dirname "$0")/.."
 cargo build --release --locked --package muster-benches --bin load
 
