@@ -77,9 +77,9 @@ section! {
         /// counts for the majority.
         join: bool = false,
         /// Answer clients even if no other member can provide the ephemeral instances. Only for disasters: lists may be
-        /// incomplete until clients have sent their beats.
+        /// incomplete until clients have sent their heartbeats.
         force_open: bool = false,
-        /// The time that a starting node waits for a Raft leader. After that it answers clients with the persistent
+        /// The time that a starting node waits for a Raft leader, if it reaches a majority. After that it answers clients with the persistent
         /// instances on its disk. With a log in doubt, it waits 50 % longer.
         leader_wait_ms: u64 = 10_000,
         sources: SourceSettings = SourceSettings::default(),
@@ -123,7 +123,7 @@ section! {
         /// limit.
         share_percent: usize = 50,
         /// The most requests of one address in a second, counted on each node, separately for HTTP and gRPC. Further ones are refused:
-        /// over HTTP with status 429, over gRPC with Nacos's code 503. Beats and health checks are always answered. Clients behind a
+        /// over HTTP with status 429, over gRPC with Nacos's code 503. Heartbeats and health checks are always answered. Clients behind a
         /// proxy, a gateway or NAT have one address together: leave room for all of them, also when they start at the same time, or add
         /// the address to `exempt`. After a reconnect, a Go client registers each instance only once: if that is refused, the instance
         /// is missing until the client connects again or is restarted. 0: no limit.
@@ -290,7 +290,7 @@ section! {
         copy_delay_ms: u64 = ms(muster_ephemeral::Config::default().copy_delay),
         /// The interval at which a member compares its instances with another one.
         digest_every_ms: u64 = ms(muster_ephemeral::Config::default().digest_every),
-        /// The interval at which members tell each other which instances have sent beats.
+        /// The interval at which members tell each other which instances have sent heartbeats.
         seen_every_ms: u64 = ms(muster_ephemeral::Config::default().seen_every),
         /// How long a removal is remembered. A member that missed it cannot bring the instance back in this time.
         tombstone_kept_ms: u64 = ms(muster_ephemeral::Config::default().tombstone_kept),
