@@ -234,11 +234,12 @@ async fn check_instances(cluster: &Cluster, node: u64, service: &str, expected: 
 }
 
 async fn check_token(cluster: &Cluster, node: u64, token: &str, is_valid: bool) -> Result<()> {
-    let uri = format!("http://{}{LOGIN_ONLY_PATH}?accessToken={token}", cluster.address(node));
+    let uri = format!("http://{}{LOGIN_ONLY_PATH}", cluster.address(node));
+    let bearer = format!("Bearer {token}");
     let check = || async {
         let status = cluster
             .http()
-            .request(http::Method::GET, &uri, &[], String::new())
+            .request(http::Method::GET, &uri, &[("Authorization", &bearer)], String::new())
             .await?
             .status;
         let expected = if is_valid { 200 } else { 403 };
