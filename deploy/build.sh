@@ -1,6 +1,10 @@
 #!/bin/sh
 # deploy/build.sh [FOLDER]: builds the program for production and writes `muster` and `muster.debug` to FOLDER.
 #
+# It builds the program twice. The first one counts what runs under deploy/train.sh, and the second one is optimised for these counts.
+# That needs llvm-profdata: `rustup component add llvm-tools`, or name it in LLVM_PROFDATA. Without it, there is one build.
+# BUILD_PROFILE=release builds the program of `cargo install` instead, in a fraction of the time.
+#
 # `muster` has no symbols. Debuggers and backtraces find them in `muster.debug` if both are in the same folder.
 # CARGO_PROFILE_RELEASE_DEBUG=line-tables-only adds the numbers of the lines to that file.
 #
@@ -9,8 +13,38 @@
 set -eu
 cd "$(dirname "$0")/.."
 folder=${1:-target/muster}
-cargo build --release --locked --package muster-server ${TARGET:+--target "$TARGET"}
-built=target/${TARGET:+$TARGET/}release/muster
+host=$(rustc --print host-tuple)
+target=${TARGET:-$host}
+profile=${BUILD_PROFILE:-dist}
+built=target/$target/$profile/muster
+profdata=${LLVM_PROFDATA:-$(rustc --print sysroot)/lib/rustlib/$host/bin/llvm-profdata}
+
+# build [FLAG]. With --target, the flag does not reach build scripts and macros, so both builds share them.
+build() {
+  RUSTFLAGS="${RUSTFLAGS:-} $*" cargo build --profile "$profile" --locked --package muster-server --target "$target"
+}
+
+build_with_profile() {
+  # A new path each time, because cargo would not notice new counts in the same file.
+  counts=$(mktemp -d)
+  trap 'rm -rf "$counts"' EXIT
+  build -Cprofile-generate
+  LLVM_PROFILE_FILE=$counts/%m.profraw deploy/train.sh "$built"
+  "$profdata" merge --output "$counts/muster.profdata" "$counts"/*.profraw
+  build "-Cprofile-use=$counts/muster.profdata"
+}
+
+if [ "$profile" = release ]; then
+  build
+elif [ "${target%%-*}" != "${host%%-*}" ]; then
+  echo "no profile-guided optimisation: this machine cannot run a program for $target" >&2
+  build
+elif ! command -v "$profdata" > /dev/null; then
+  echo "no profile-guided optimisation: $profdata is missing; rustup component add llvm-tools" >&2
+  build
+else
+  build_with_profile
+fi
 mkdir -p "$folder"
 objcopy --only-keep-debug "$built" "$folder/muster.debug"
 objcopy --strip-all --add-gnu-debuglink="$folder/muster.debug" "$built" "$folder/muster"

@@ -9,6 +9,8 @@ x-image: &image
   build:
     context: ..
     dockerfile: deploy/Dockerfile
+    # The quicker build, because this cluster is for a trial.
+    args: { BUILD_PROFILE: release }
   image: muster
 
 x-node: &node

@@ -19,12 +19,15 @@ use tempfile::TempDir;
 /// The longest time that a server needs to start on a busy machine.
 const READY_WITHIN: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
+const PACKAGED_PROGRAM: &str = "target/muster/muster";
 const LOG: &str = "log";
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, ValueEnum)]
 pub enum Peer {
     /// muster, built with the same profile as the benchmark.
     Muster,
+    /// muster as its packages have it: `deploy/build.sh`.
+    Package,
     /// Another program of muster, such as an earlier release: `--baseline`.
     Baseline,
     /// r-nacos, built as its releases are: `cargo install rnacos --locked`.
@@ -43,6 +46,7 @@ impl Peer {
     pub fn name(self) -> &'static str {
         match self {
             Self::Muster => "muster",
+            Self::Package => "muster, package",
             Self::Baseline => "baseline",
             Self::Etcd => "etcd",
             Self::Rnacos => "r-nacos",
@@ -233,6 +237,10 @@ impl Starts {
         for peer in peers {
             match peer {
                 Peer::Muster | Peer::Constant => {}
+                Peer::Package => drop(runs(
+                    Path::new(PACKAGED_PROGRAM),
+                    "the program that deploy/build.sh writes",
+                )?),
                 Peer::Baseline => ensure!(self.baseline.is_some(), "--baseline names no program"),
                 Peer::Rnacos => drop(runs(
                     &self.rnacos,
@@ -251,6 +259,7 @@ impl Starts {
     pub async fn start(&self, peer: Peer) -> Result<Running> {
         match peer {
             Peer::Muster => self.muster(None).await,
+            Peer::Package => self.muster(Some(&PACKAGED_PROGRAM.into())).await,
             Peer::Baseline => self.muster(self.baseline.as_ref()).await,
             Peer::Etcd => etcd::start(&self.etcd, self.nodes).await,
             Peer::Rnacos => self.rnacos().await,

@@ -1,6 +1,6 @@
 //! A node as a process.
 
-use crate::binary::muster;
+use crate::binary::{muster, variable};
 use crate::ports::SDK_OFFSET;
 use crate::wait::Waiting;
 use anyhow::{Context, ensure};
@@ -13,6 +13,8 @@ use std::time::Duration;
 
 /// The lines of a log that are printed when a test fails.
 const LOG_LINES_SHOWN: usize = 60;
+/// Environment: if it is set, a dropped node is stopped and not killed. An instrumented program writes its profile only then.
+const STOP_VARIABLE: &str = "TEST_STOP_NODES";
 /// The environment variable of the setting `egress.allowed`, and its value in tests.
 const EGRESS_VARIABLE: &str = "MUSTER_EGRESS__ALLOWED";
 const LOOPBACK: &str = "127.0.0.0/8,::1,localhost";
@@ -287,8 +289,11 @@ impl Node {
 impl Drop for Node {
     fn drop(&mut self) {
         if let Some(mut child) = self.running.take() {
-            // This also ends a paused process. If it fails, nothing can be done.
-            let _ = child.kill();
+            if variable(STOP_VARIABLE).is_none() {
+                // This also ends a paused process. If it fails, nothing can be done.
+                let _ = child.kill();
+            }
+            // This closes the input of the node, which stops it.
             let _ = child.wait();
         }
     }

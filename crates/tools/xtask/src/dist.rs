@@ -29,7 +29,7 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     // The last one writes the checksums.
     for (script, arguments) in [
         ("deploy/build.sh", &[][..]),
-        ("deploy/cross.sh", &["release", "target/dist-packages"]),
+        ("deploy/cross.sh", &["dist", "target/dist-packages"]),
         ("deploy/package.sh", &[]),
     ] {
         let mut running = command(root().join(script));

@@ -38,18 +38,21 @@ const PARTS: &[Part] = &[
     Part {
         name: "calls",
         runs: &[
-            ("beat", "beside beat --peers muster,nacos,rnacos,constant"),
-            ("list", "beside list --peers muster,nacos,rnacos,constant"),
-            ("register", "beside register --peers muster,nacos,rnacos,constant"),
+            ("beat", "beside beat --peers muster,package,nacos,rnacos,constant"),
+            ("list", "beside list --peers muster,package,nacos,rnacos,constant"),
+            (
+                "register",
+                "beside register --peers muster,package,nacos,rnacos,constant",
+            ),
             (
                 "list, gRPC",
-                "beside list --protocol grpc --peers muster,nacos,rnacos,constant",
+                "beside list --protocol grpc --peers muster,package,nacos,rnacos,constant",
             ),
             (
                 "register, gRPC",
-                "beside register --protocol grpc --peers muster,nacos,rnacos,constant",
+                "beside register --protocol grpc --peers muster,package,nacos,rnacos,constant",
             ),
-            ("renew, Eureka", "beside renew --peers muster,eureka,constant"),
+            ("renew, Eureka", "beside renew --peers muster,package,eureka,constant"),
         ],
         label: "call",
         columns: &[
@@ -130,7 +133,7 @@ const PARTS: &[Part] = &[
     Part {
         name: "configs",
         runs: &[
-            ("1", "config-speed --peers muster,nacos,rnacos"),
+            ("1", "config-speed --peers muster,package,nacos,rnacos"),
             ("3", "config-speed --nodes 3"),
         ],
         label: "nodes",
@@ -198,7 +201,7 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "java",
-        runs: &[("", "java --peers muster,nacos,rnacos")],
+        runs: &[("", "java --peers muster,package,nacos,rnacos")],
         label: "",
         columns: &[
             SERVER,
