@@ -32,6 +32,8 @@ const ROUND_EVERY: Duration = Duration::from_millis(200);
 const UNREACHABLE_WAIT_MS: u64 = 3_000;
 /// After reading its snapshot file, a node waits this long until the others have read theirs.
 const FILES_WAIT_MS: u64 = 3_000;
+/// Nodes that start together miss each other for a moment, and their operator needs no advice.
+const ADVICE_AFTER_MS: u64 = 10_000;
 
 pub(crate) fn serve(node: &Arc<Node>) {
     node.serve(Route::EphemeralSnapshot, send_batch);
@@ -138,6 +140,9 @@ impl Progress {
         if !self.round.unreachable.is_empty() {
             let silent: Vec<_> = self.round.unreachable.iter().map(MemberId::to_string).collect();
             reason += &format!("; no answer from {}", silent.join(", "));
+        }
+        if !self.has_majority() && self.since_start_ms >= ADVICE_AFTER_MS {
+            reason += ": start a majority, or, only if it cannot come back, start this node once with --force-open";
         }
         reason
     }

@@ -32,10 +32,16 @@ async fn three_nodes_that_start_together_become_ready_together() {
 async fn two_of_three_nodes_become_ready_without_the_third_and_one_alone_does_not() {
     let network = Network::new();
     let one = start(&network, 1, 3, Config::default());
-    seconds(30).await;
+    seconds(8).await;
     let loading = one.store.loading().borrow().clone();
     assert!(
         matches!(&loading, Loading::Waiting { reason } if reason == "heard 1 of 3 members, 0 of them ready; no answer from 2, 3"),
+        "{loading:?}"
+    );
+    seconds(22).await;
+    let loading = one.store.loading().borrow().clone();
+    assert!(
+        matches!(&loading, Loading::Waiting { reason } if reason.ends_with("--force-open")),
         "{loading:?}"
     );
     let two = start(&network, 2, 3, Config::default());
