@@ -13,6 +13,8 @@ const ENDS: [&str; 10] = [
     "authorization",
     "dsn",
 ];
+/// The usual abbreviations of a cloud's access key and secret key. They count only as whole words, unlike in `task` or `peak`.
+const ABBREVIATIONS: &str = "ak sk";
 /// The last words of names whose value is an amount.
 const AMOUNTS: &str = "active age attempts count days duration expiration expire expires expiry hours idle interval length max \
     millis min minutes ms period port retries seconds size time timeout ttl validity wait";
@@ -25,6 +27,9 @@ pub(super) fn is_in_name(character: char) -> bool {
 }
 
 pub(super) fn is_secret(name: &str) -> bool {
+    if ends_with_one_of(name, ABBREVIATIONS) {
+        return true;
+    }
     let name = name.to_ascii_lowercase();
     PARTS.iter().any(|part| name.contains(part)) || ENDS.iter().any(|end| name.ends_with(end))
 }
@@ -155,4 +160,19 @@ fn ends_with_word(name: &str, word: &str) -> bool {
     let begins = !before.ends_with(char::is_alphabetic)
         || before.ends_with(char::is_lowercase) && last.starts_with(char::is_uppercase);
     begins && last.eq_ignore_ascii_case(word)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::secrets::mask;
+
+    #[test]
+    fn the_abbreviation_of_a_key_is_masked_only_as_a_whole_word() {
+        for line in ["oss.sk=hidden", "obs:\n  ak: hidden", "ossSk: hidden", "OSS_SK=hidden"] {
+            assert!(!mask(line).contains("hidden"), "{line}");
+        }
+        for line in ["task=shown", "DISK=shown", "load.peak: shown"] {
+            assert!(mask(line).contains("shown"), "{line}");
+        }
+    }
 }
