@@ -32,7 +32,7 @@ metric!(pub(crate) CONFLICTS: IntCounter = register_int_counter!(
 ));
 metric!(WRITES: IntCounterVec = register_int_counter_vec!(
     "muster_link_writes_total",
-    "Changes that the link has made, by side (muster, nacos). Beats do not count.",
+    "Changes that the link has made, by side (muster, nacos). Heartbeats do not count.",
     &["side"]
 ));
 

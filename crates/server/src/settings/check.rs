@@ -370,7 +370,8 @@ impl Settings {
             warnings.push("raft.sync is never: a power loss can undo successful writes".to_owned());
         }
         if self.force_open {
-            warnings.push("force_open is set: lists may be incomplete until clients have sent their beats".to_owned());
+            warnings
+                .push("force_open is set: lists may be incomplete until clients have sent their heartbeats".to_owned());
         }
         warnings.extend(issuers::warnings(&self.access.issuers));
         warnings.extend(self.ldap.warning());

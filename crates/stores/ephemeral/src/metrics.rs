@@ -56,7 +56,7 @@ metric!(pub(crate) MERGED: IntCounter = register_int_counter!(
 ));
 metric!(pub(crate) REFUTED: IntCounter = register_int_counter!(
     "muster_ephemeral_refuted_total",
-    "Writes of other members that this node corrected, because it knew of a later beat, registration or removal, or of fields that an older member had dropped"
+    "Writes of other members that this node corrected, because it knew of a later heartbeat, registration or removal, or of fields that an older member had dropped"
 ));
 metric!(pub(crate) REFUSED: IntCounter = register_int_counter!(
     "muster_ephemeral_refused_total",
@@ -80,7 +80,7 @@ metric!(pub(crate) MISMATCHED: IntCounter = register_int_counter!(
 ));
 metric!(pub(crate) BEATS_REPORTED: IntCounter = register_int_counter!(
     "muster_ephemeral_seen_sent_total",
-    "Received beats reported to other members"
+    "Received heartbeats reported to other members"
 ));
 metric!(pub(crate) STALLS: IntCounter = register_int_counter!(
     "muster_ephemeral_stalls_total",
@@ -96,7 +96,7 @@ metric!(pub(crate) SNAPSHOTS_FAILED: IntCounter = register_int_counter!(
 ));
 metric!(pub(crate) LEASES_EXPIRED: IntCounterVec = register_int_counter_vec!(
     "muster_lease_expired_total",
-    "Leases that ended on this node because of missing beats, by result: marked unhealthy or removed",
+    "Leases that ended on this node because of missing heartbeats, by result: marked unhealthy or removed",
     &["result"]
 ));
 

@@ -38,7 +38,7 @@ const PARTS: &[Part] = &[
     Part {
         name: "calls",
         runs: &[
-            ("beat", "beside beat --peers muster,package,nacos,rnacos,constant"),
+            ("heartbeat", "beside beat --peers muster,package,nacos,rnacos,constant"),
             ("list", "beside list --peers muster,package,nacos,rnacos,constant"),
             (
                 "register",
@@ -133,10 +133,10 @@ const PARTS: &[Part] = &[
     Part {
         name: "configs",
         runs: &[
-            ("1", "config-speed --peers muster,package,nacos,rnacos"),
-            ("3", "config-speed --nodes 3"),
+            ("one node", "config-speed --peers muster,package,nacos,rnacos"),
+            ("three nodes", "config-speed --nodes 3"),
         ],
-        label: "nodes",
+        label: "cluster",
         columns: &[
             SERVER,
             ("writes/s", "/writes_per_second"),
@@ -145,7 +145,7 @@ const PARTS: &[Part] = &[
             ("socket writes alone, ms", "/floor_ms"),
             ("until they have the content, p99 ms", "/content_p99_ms"),
         ],
-        plot: Some((1, "Configuration writes at 1 or 3 nodes (higher is better)")),
+        plot: Some((1, "Configuration writes (higher is better)")),
     },
     Part {
         name: "config-memory",
@@ -258,7 +258,7 @@ const PARTS: &[Part] = &[
         label: "",
         columns: &[
             ("gRPC clients", "/grpc_clients"),
-            ("with beats", "/beating_clients"),
+            ("with heartbeats", "/beating_clients"),
             ("minutes", "/minutes"),
             ("missing", "/missing"),
             ("pushes/s", "/pushes_per_second"),
