@@ -4,11 +4,11 @@
 FROM rust:1.95-slim-bookworm AS build
 # The image already has a C compiler. Python runs notices.py.
 RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends python3 && rm -rf /var/lib/apt/lists/*
-RUN rustup component add llvm-tools
-WORKDIR /src
-COPY . .
 # `--build-arg BUILD_PROFILE=release` gives the quicker build of `cargo install`.
 ARG BUILD_PROFILE
+RUN [ "$BUILD_PROFILE" = release ] || rustup component add llvm-tools
+WORKDIR /src
+COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target,sharing=locked \
     deploy/build.sh /out && deploy/notices.py /out

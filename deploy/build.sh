@@ -2,7 +2,8 @@
 # deploy/build.sh [FOLDER]: builds the program for production and writes `muster` and `muster.debug` to FOLDER.
 #
 # It builds the program twice. The first one counts what runs under deploy/train.sh, and the second one is optimised for these counts.
-# That needs llvm-profdata: `rustup component add llvm-tools`, or name it in LLVM_PROFDATA. Without it, there is one build.
+# That needs llvm-profdata: `rustup component add llvm-tools`, or name one of rustc's LLVM version in LLVM_PROFDATA.
+# Without it, there is one build.
 # BUILD_PROFILE=release builds the program of `cargo install` instead, in a fraction of the time.
 #
 # `muster` has no symbols. Debuggers and backtraces find them in `muster.debug` if both are in the same folder.
@@ -19,19 +20,27 @@ profile=${BUILD_PROFILE:-dist}
 built=target/$target/$profile/muster
 profdata=${LLVM_PROFDATA:-$(rustc --print sysroot)/lib/rustlib/$host/bin/llvm-profdata}
 
-# build [FLAG]. With --target, the flag does not reach build scripts and macros, so both builds share them.
+# With --target, the compiler's flags do not reach build scripts and macros, so both builds share them.
 build() {
-  RUSTFLAGS="${RUSTFLAGS:-} $*" cargo build --profile "$profile" --locked --package muster-server --target "$target"
+  cargo build --profile "$profile" --locked --package muster-server --target "$target"
 }
 
+# build_with FLAG: adds the flag to RUSTFLAGS, in the encoded form, which allows spaces in a path.
+build_with() (
+  export CARGO_ENCODED_RUSTFLAGS="$1"
+  for flag in ${RUSTFLAGS:-}; do
+    CARGO_ENCODED_RUSTFLAGS=$(printf '%s\037%s' "$CARGO_ENCODED_RUSTFLAGS" "$flag")
+  done
+  build
+)
+
 build_with_profile() {
-  # A new path each time, because cargo would not notice new counts in the same file.
-  counts=$(mktemp -d)
-  trap 'rm -rf "$counts"' EXIT
-  build -Cprofile-generate
+  counts=$PWD/target/pgo
+  rm -rf "$counts"
+  build_with -Cprofile-generate
   LLVM_PROFILE_FILE=$counts/%m.profraw deploy/train.sh "$built"
   "$profdata" merge --output "$counts/muster.profdata" "$counts"/*.profraw
-  build "-Cprofile-use=$counts/muster.profdata"
+  build_with "-Cprofile-use=$counts/muster.profdata"
 }
 
 if [ "$profile" = release ]; then
