@@ -5,7 +5,7 @@ use crate::saved::ACCOUNTS;
 use crate::saved_approvals::PROPOSAL_RECORDS;
 use crate::saved_configs::SavedVersion;
 use crate::state::ReplicatedState;
-use crate::{PersistentService, SavedState};
+use crate::{KeyValue, KeyValues, PersistentService, SavedState};
 use std::sync::Arc;
 
 /// A record that the other state lacks, or has with other content.
@@ -55,45 +55,59 @@ impl SavedState {
     /// Returns what `other` lacks. Restoring it replaces nothing. It has no switches and no records of access control: a
     /// deleted user or a revoked permission must not come back. Nor must a gray version, protection or proposal that was ended.
     pub fn missing_in(&self, other: &Self) -> Self {
-        let with_proposals = self.has_all_proposals_of(&other.0.key_values);
-        let lacks_proposal = !other.has_all_proposals_of(&self.0.key_values);
-        let (Self(own), Self(other)) = (self, other);
         let mut missing = ReplicatedState::default();
-        missing.stamp = own.stamp;
-        for (key, service) in own.services() {
-            let Some(held) = other.service(key) else {
-                missing.insert(key.clone(), (**service).clone());
-                continue;
+        missing.stamp = self.0.stamp;
+        for (key, service) in self.0.services() {
+            let lacking = match other.0.service(key) {
+                Some(held) => missing_instances(service, held),
+                None => Some((**service).clone()),
             };
-            let instances = service
-                .instances
-                .values()
-                .filter(|it| !held.instances.contains_key(&it.key));
-            let lacking = PersistentService {
-                created: held.created,
-                settings: Arc::clone(&held.settings),
-                instances: instances.cloned().collect(),
-            };
-            if !lacking.instances.is_empty() {
+            if let Some(lacking) = lacking {
                 missing.insert(key.clone(), lacking);
             }
         }
-        for (key, record) in own.key_values.starting_with("") {
-            if key.starts_with(ACCOUNTS) || key.starts_with(PROTECTIONS) {
+        missing.key_values = self.records_missing_in(other);
+        Self(missing)
+    }
+
+    fn records_missing_in(&self, other: &Self) -> KeyValues {
+        let (own, held) = (&self.0.key_values, &other.0.key_values);
+        let mut withheld = vec![ACCOUNTS, PROTECTIONS];
+        if !self.has_all_proposals_of(held) {
+            withheld.push(PROPOSAL_RECORDS);
+        }
+        let lacks_proposal = !other.has_all_proposals_of(own);
+
+        let mut missing = KeyValues::default();
+        for (key, record) in own.starting_with("") {
+            if withheld.iter().any(|prefix| key.starts_with(*prefix)) {
                 continue;
             }
-            if key.starts_with(PROPOSAL_RECORDS) && !with_proposals {
-                continue;
-            }
-            let is_missing = match SavedVersion::read(key, record) {
-                Some(version) => version.is_in(&other.key_values).is_none() && !version.is_gray_in(&other.key_values),
-                None => other.key_values.get(key).is_none(),
-            };
             // The result must still have all proposals of `other`, or its restore would leave out the missing ones.
-            if is_missing || (lacks_proposal && key.starts_with(PROPOSALS)) {
-                missing.key_values.insert(key.clone(), record.clone());
+            let completes_proposals = lacks_proposal && key.starts_with(PROPOSALS);
+            if completes_proposals || lacks_record(held, key, record) {
+                missing.insert(key.clone(), record.clone());
             }
         }
-        Self(missing)
+        missing
+    }
+}
+
+/// Returns the instances that `held` lacks, in a service with the settings of `held`, so that a restore keeps these.
+fn missing_instances(saved: &PersistentService, held: &PersistentService) -> Option<PersistentService> {
+    let instances = saved.instances.values();
+    let instances = instances.filter(|it| !held.instances.contains_key(&it.key));
+    let lacking = PersistentService {
+        created: held.created,
+        settings: Arc::clone(&held.settings),
+        instances: instances.cloned().collect(),
+    };
+    (!lacking.instances.is_empty()).then_some(lacking)
+}
+
+fn lacks_record(held: &KeyValues, key: &str, record: &KeyValue) -> bool {
+    match SavedVersion::read(key, record) {
+        Some(version) => version.is_in(held).is_none() && !version.is_gray_in(held),
+        None => held.get(key).is_none(),
     }
 }
