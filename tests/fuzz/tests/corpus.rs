@@ -10,6 +10,22 @@ use std::sync::Mutex;
 static ALONE: Mutex<()> = Mutex::new(());
 
 #[test]
+fn every_target_accepts_the_inputs_that_have_found_a_bug() {
+    let _alone = ALONE.lock();
+    let mut replayed = 0;
+    for target in TARGETS {
+        let stored = corpus::read(&target.corpus()).unwrap();
+        for (file, input) in stored.iter().filter(|(file, _)| file.starts_with("found-")) {
+            let outcome = catch_unwind(AssertUnwindSafe(|| target.run(input)));
+            assert!(outcome.is_ok(), "{file} breaks a rule of {}", target.name);
+            replayed += 1;
+        }
+    }
+    assert!(replayed > 0);
+}
+
+#[test]
+#[ignore = "slow: half a minute on one core"]
 fn every_target_accepts_its_seeds_and_its_corpus() {
     let _alone = ALONE.lock();
     let mut broken = Vec::new();
