@@ -24,6 +24,29 @@ struct Part {
 /// The arguments of git that print the last commit which has changed the server.
 const LAST_CHANGE: &str = "log -1 --abbrev=8 --format=%h -- crates patches proto Cargo.toml Cargo.lock";
 const SERVER: Column = ("server", "/peer");
+const CALLS: &[Column] = &[
+    SERVER,
+    ("calls/s", "/outcome/per_second"),
+    ("share of the constant's rate", "/of_constant"),
+    ("CPU µs per call", "/outcome/server_cpu_us_per_call"),
+];
+const CONFIGURATIONS: &[Column] = &[
+    SERVER,
+    ("writes/s", "/writes_per_second"),
+    ("reads/s", "/reads_per_second"),
+    ("until 1,000 listeners know, median ms", "/all_told_p50_ms"),
+    ("socket writes alone, ms", "/floor_ms"),
+    ("until they have the content, p99 ms", "/content_p99_ms"),
+];
+const JAVA_CLIENTS: &[Column] = &[
+    SERVER,
+    ("phase", "/phase"),
+    ("CPU s", "/cpu_s"),
+    ("CPU %", "/cpu_percent"),
+    ("MiB", "/mib"),
+    ("median ms", "/p50_ms"),
+    ("p99 ms", "/p99_ms"),
+];
 const PERSISTENT_WRITES: &[Column] = &[
     SERVER,
     ("writes/s", "/per_second"),
@@ -38,29 +61,21 @@ const PARTS: &[Part] = &[
     Part {
         name: "calls",
         runs: &[
-            ("heartbeat", "beside beat --peers muster,package,nacos,rnacos,constant"),
-            ("list", "beside list --peers muster,package,nacos,rnacos,constant"),
-            (
-                "register",
-                "beside register --peers muster,package,nacos,rnacos,constant",
-            ),
+            ("heartbeat", "beside beat --peers muster,nacos,rnacos,constant"),
+            ("list", "beside list --peers muster,nacos,rnacos,constant"),
+            ("register", "beside register --peers muster,nacos,rnacos,constant"),
             (
                 "list, gRPC",
-                "beside list --protocol grpc --peers muster,package,nacos,rnacos,constant",
+                "beside list --protocol grpc --peers muster,nacos,rnacos,constant",
             ),
             (
                 "register, gRPC",
-                "beside register --protocol grpc --peers muster,package,nacos,rnacos,constant",
+                "beside register --protocol grpc --peers muster,nacos,rnacos,constant",
             ),
-            ("renew, Eureka", "beside renew --peers muster,package,eureka,constant"),
+            ("renew, Eureka", "beside renew --peers muster,eureka,constant"),
         ],
         label: "call",
-        columns: &[
-            SERVER,
-            ("calls/s", "/outcome/per_second"),
-            ("share of the constant's rate", "/of_constant"),
-            ("CPU µs per call", "/outcome/server_cpu_us_per_call"),
-        ],
+        columns: CALLS,
         plot: Some((1, "Throughput of one node (higher is better)")),
     },
     Part {
@@ -133,18 +148,11 @@ const PARTS: &[Part] = &[
     Part {
         name: "configs",
         runs: &[
-            ("one node", "config-speed --peers muster,package,nacos,rnacos"),
+            ("one node", "config-speed --peers muster,nacos,rnacos"),
             ("three nodes", "config-speed --nodes 3"),
         ],
         label: "cluster",
-        columns: &[
-            SERVER,
-            ("writes/s", "/writes_per_second"),
-            ("reads/s", "/reads_per_second"),
-            ("until 1,000 listeners know, median ms", "/all_told_p50_ms"),
-            ("socket writes alone, ms", "/floor_ms"),
-            ("until they have the content, p99 ms", "/content_p99_ms"),
-        ],
+        columns: CONFIGURATIONS,
         plot: Some((1, "Configuration writes (higher is better)")),
     },
     Part {
@@ -201,17 +209,9 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "java",
-        runs: &[("", "java --peers muster,package,nacos,rnacos")],
+        runs: &[("", "java --peers muster,nacos,rnacos")],
         label: "",
-        columns: &[
-            SERVER,
-            ("phase", "/phase"),
-            ("CPU s", "/cpu_s"),
-            ("CPU %", "/cpu_percent"),
-            ("MiB", "/mib"),
-            ("median ms", "/p50_ms"),
-            ("p99 ms", "/p99_ms"),
-        ],
+        columns: JAVA_CLIENTS,
         plot: None,
     },
     Part {
@@ -268,6 +268,36 @@ const PARTS: &[Part] = &[
             ("growth MiB", "/growth_mib"),
             ("KiB per client that moved", "/moved_kib_each"),
         ],
+        plot: None,
+    },
+    // The package takes long to build, so no other table needs it.
+    Part {
+        name: "package-calls",
+        runs: &[
+            ("heartbeat", "beside beat --peers muster,package,rnacos,constant"),
+            ("list", "beside list --peers muster,package,rnacos,constant"),
+            ("register", "beside register --peers muster,package,rnacos,constant"),
+            (
+                "list, gRPC",
+                "beside list --protocol grpc --peers muster,package,rnacos,constant",
+            ),
+        ],
+        label: "call",
+        columns: CALLS,
+        plot: None,
+    },
+    Part {
+        name: "package-configs",
+        runs: &[("", "config-speed --peers muster,package,rnacos")],
+        label: "",
+        columns: CONFIGURATIONS,
+        plot: None,
+    },
+    Part {
+        name: "package-java",
+        runs: &[("", "java --peers muster,package,rnacos")],
+        label: "",
+        columns: JAVA_CLIENTS,
         plot: None,
     },
 ];
