@@ -176,3 +176,13 @@ fn a_state_that_was_kept_aside_shows_what_the_cluster_lacks() {
     assert_eq!(names(&kept), [instance.clone(), user, lost.clone(), other]);
     assert_eq!(names(&kept.missing_in(&cluster)), [instance, lost]);
 }
+
+#[test]
+fn a_protection_that_the_cluster_lacks_does_not_count_as_missing() {
+    let records = [put("config/lost", "1"), put("config-protection/ended", "1")];
+    let (kept, cluster) = (SavedState(after(&records).state()), SavedState(after(&[]).state()));
+    assert_eq!(kept.differences(&cluster).len(), 2);
+    let missing = kept.missing_in(&cluster).differences(&cluster);
+    let names: Vec<_> = missing.iter().map(|it| &*it.name).collect();
+    assert_eq!(names, ["config/lost"]);
+}
