@@ -34,7 +34,7 @@ build_with() (
   build
 )
 
-build_with_profile() {
+build_with_pgo() {
   counts=$PWD/target/pgo
   rm -rf "$counts"
   build_with -Cprofile-generate
@@ -52,7 +52,7 @@ elif ! command -v "$profdata" > /dev/null; then
   echo "no profile-guided optimisation: $profdata is missing; rustup component add llvm-tools" >&2
   build
 else
-  build_with_profile
+  build_with_pgo
 fi
 mkdir -p "$folder"
 objcopy --only-keep-debug "$built" "$folder/muster.debug"
