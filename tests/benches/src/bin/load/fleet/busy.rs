@@ -37,7 +37,7 @@ impl Busy {
             JoinSet::new(),
         );
         start_grpc_clients(&world, clients, &mut tasks).await?;
-        // On a slow machine, some clients of r-nacos connect only at their second attempt.
+        // On a slow machine, the start overloads the server, and some clients must connect again.
         let reconnects_at_start = world.reconnects.load(Relaxed);
         let before = running.usage()?;
         world.counts.store(true, Relaxed);

@@ -132,7 +132,7 @@ async fn start_grpc_clients(world: &Arc<World>, grpc: usize, tasks: &mut JoinSet
     }
     eventually(REGISTERED_WITHIN, "the clients have started", || async {
         let absent = (0..grpc).filter(|number| world.living_since(*number).is_none()).count();
-        // Some are always being replaced.
+        // A few are always being replaced, and the last ones have the time of `SETTLE`.
         ensure!(absent <= grpc / 10, "{absent} gRPC clients have not registered");
         Ok(())
     })
