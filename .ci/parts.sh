@@ -16,8 +16,7 @@ gate() {
   step xtask cargo build --locked --package xtask
   cp target/debug/xtask target/ci/xtask || true
   together build_tests check_files
-  # One test more than there are cores, because many tests mostly wait.
-  step verify env RUST_TEST_THREADS=$(($(nproc) + 1)) .ci/isolate cargo xtask verify
+  step verify .ci/isolate cargo xtask verify
   step cluster .ci/isolate cargo xtask marked gate
   step tutorial .ci/isolate tests/tutorial/run.py "$muster"
   together real_clients oauth_and_dns
