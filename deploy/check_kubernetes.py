@@ -357,6 +357,18 @@ def check_application():
     print("ok: an application", flush=True)
 
 
+def check_doctor() -> None:
+    """Checks that scaling has left no problem. The only one is the application, whose pod is terminating."""
+    command = ["kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "doctor"]
+    report = subprocess.run(command, capture_output=True, text=True)
+    problems = [line for line in report.stdout.splitlines() if line.startswith("- ")]
+    # The pods ask for almost no CPU, so this one depends on the load of the machine.
+    problems = [problem for problem in problems if "too little CPU time" not in problem]
+    if len(problems) != 1 or not problems[0].endswith("pod shop/orders is terminating"):
+        sys.exit(f"the doctor should report only the terminating pod:\n{report.stdout}{report.stderr}")
+    print("ok: the doctor", flush=True)
+
+
 def check(folder):
     start_kubernetes(folder)
     for name in IMAGES:
@@ -382,7 +394,7 @@ def check(folder):
     expect_members([1, 2, 3])
     run("kubectl", "scale", "statefulset/muster", "--replicas=1")
     expect_members([1])
-    print(muster("doctor"))
+    check_doctor()
 
 
 def get(*what: str) -> Any:
