@@ -16,7 +16,16 @@ gate() {
   step xtask cargo build --locked --package xtask
   cp target/debug/xtask target/ci/xtask || true
   together build_tests check_files
-  step verify .ci/isolate cargo xtask verify
+  together run_tests lint_rust
+}
+
+# Gets only the CPU time that the tests leave. It has its own folder, because cargo locks one while it compiles.
+lint_rust() {
+  step lints .ci/isolate env CARGO_TARGET_DIR=target/clippy chrt --idle 0 target/ci/xtask lints
+}
+
+run_tests() {
+  step verify .ci/isolate cargo xtask verify --without-lints
   step cluster .ci/isolate cargo xtask marked gate
   step tutorial .ci/isolate tests/tutorial/run.py "$muster"
   together real_clients oauth_and_dns

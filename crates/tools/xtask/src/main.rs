@@ -39,10 +39,12 @@ const USAGE: &str = "\
 cargo xtask COMMAND
 
 Before each commit:
-  verify                    checks formats, lints and docs, and runs `cargo test --workspace`; needs no root, writes no file
+  verify                    checks formats, lints and docs, and runs `cargo test --workspace`; needs no root, writes no file;
+                            --without-lints leaves out clippy
   fix                       formats, applies the fixes of clippy, writes the generated files
 
 Single checks:
+  lints                     runs clippy on all code, with the optional features
   layers                    fails if a crate uses one of a later group, if files of a crate use each other in a cycle,
                             or if `cargo run` and the tests need different features of a library
   layers --modules [CRATE]  only checks the files, of one crate or all
@@ -100,7 +102,8 @@ fn run(arguments: &[String]) -> anyhow::Result<()> {
         bail!("no command\n{USAGE}");
     };
     match command.as_str() {
-        "verify" => run_all(verify(), rest.iter().any(|argument| argument == "--fail-fast")),
+        "verify" => verify(rest),
+        "lints" => run_all(lints(), false),
         "fix" => run_all(fix(), true),
         "layers" => match rest {
             [] => layers::run()
@@ -139,11 +142,10 @@ fn run(arguments: &[String]) -> anyhow::Result<()> {
 /// The features that are off by default, because they add dependencies.
 const OPTIONAL_FEATURES: &str = "muster-sdk/reqwest,muster-sdk/traces,muster-shop/otlp";
 
-/// The checks that need only Rust: no root, no network and no other tool. The fast checks come first.
-fn verify() -> Vec<Step> {
-    let clippy =
-        |targets| format!("clippy --workspace --features {OPTIONAL_FEATURES} {targets} --locked -- -D warnings");
-    vec![
+/// Runs the checks that need only Rust: no root, no network and no other tool. The fast checks come first.
+fn verify(options: &[String]) -> anyhow::Result<()> {
+    let has = |wanted: &str| options.iter().any(|option| option == wanted);
+    let mut steps = vec![
         Step::cargo("format", "fmt --all --check"),
         Step::cargo("layers", "xtask layers"),
         Step::cargo("proto", "xtask proto --check"),
@@ -151,11 +153,22 @@ fn verify() -> Vec<Step> {
         // The README's two commands build these. Each step prints its time.
         Step::cargo("build", "build --locked"),
         Step::cargo("build of the tests", "test --workspace --locked --no-run"),
+    ];
+    if !has("--without-lints") {
+        steps.extend(lints());
+    }
+    steps.push(Step::cargo("tests", "test --workspace --locked --no-fail-fast"));
+    steps.push(Step::cargo("docs", "xtask docs --check"));
+    run_all(steps, has("--fail-fast"))
+}
+
+fn lints() -> Vec<Step> {
+    let clippy =
+        |targets| format!("clippy --workspace --features {OPTIONAL_FEATURES} {targets} --locked -- -D warnings");
+    vec![
         Step::cargo("lints", &clippy("--all-targets")),
         // `--all-targets` leaves this one out, as `cargo test` does.
         Step::cargo("cluster lints", &clippy("--test cluster")),
-        Step::cargo("tests", "test --workspace --locked --no-fail-fast"),
-        Step::cargo("docs", "xtask docs --check"),
     ]
 }
 
