@@ -266,27 +266,43 @@ def check_subchart() -> None:
                 sys.exit(f"with {value}, the subchart does not create the objects of the release {name}")
 
 
+# Times out as often as $FAILURES says, and then answers with $SCALE.
+FAKE_CURL = """
+cat > /dev/null
+echo >> "$MUSTER_DATA_DIR/requests"
+[ "$(wc -l < "$MUSTER_DATA_DIR/requests")" -gt "$FAILURES" ] || exit 28
+echo "$SCALE"
+"""
+
+
 def check_scaling(manifest):
     """Runs the scripts of the pods with a fake curl and a fake muster. Only a pod above the new number of replicas may leave."""
     [node] = objects(manifest)["StatefulSet", "muster"]["spec"]["template"]["spec"]["containers"]
     with tempfile.TemporaryDirectory() as folder:
-        programs = {"curl": 'cat > /dev/null; echo "$SCALE"', "muster": 'echo "$@" "$MUSTER_JOIN" "$MUSTER_MEMBERS"'}
+        programs = {"curl": FAKE_CURL, "sleep": "", "muster": 'echo "$@" "$MUSTER_JOIN" "$MUSTER_MEMBERS"'}
         for name, script in programs.items():
             Path(folder, name).write_text(f"#!/bin/sh\n{script}\n")
             Path(folder, name).chmod(0o755)
 
         def run_in(pod, command, **variables):
             variables |= {"PATH": f"{folder}:{os.environ['PATH']}", "HOSTNAME": pod, "MUSTER_DATA_DIR": folder}
-            return subprocess.run(command, env=variables, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
+            return subprocess.run(command, env=variables, capture_output=True, text=True)
 
-        for pod, spec, leaves in [("muster-2", {"replicas": 3}, False), ("muster-3", {"replicas": 3}, True), ("muster-4", {}, False)]:
+        for pod, spec, failures, leaves, status in [
+            ("muster-2", {"replicas": 3}, 0, False, 0),
+            ("muster-3", {"replicas": 3}, 0, True, 0),
+            ("muster-4", {}, 0, False, 0),
+            ("muster-3", {"replicas": 3}, 2, True, 0),
+            ("muster-3", {"replicas": 3}, 3, False, 1),
+        ]:
             scale = json.dumps({"kind": "Scale", "spec": spec, "status": {"replicas": 5}}, indent=2)
-            run_in(pod, node["lifecycle"]["preStop"]["exec"]["command"], SCALE=scale)
+            hook = run_in(pod, node["lifecycle"]["preStop"]["exec"]["command"], SCALE=scale, FAILURES=str(failures))
             leave = Path(folder, "leave")
-            if leave.exists() != leaves:
-                sys.exit(f"with {spec}, {pod} {'does not leave' if leaves else 'leaves'} the cluster")
+            if (leave.exists(), hook.returncode) != (leaves, status):
+                sys.exit(f"with {spec} and {failures} failed requests, {pod} leaves: {leave.exists()}; its hook exits with {hook.returncode}")
             leave.unlink(missing_ok=True)
-        started = run_in("muster-3", node["command"] + node["args"], MUSTER_MEMBERS="1@a:1", NODE_NAMESPACE="shop")
+            Path(folder, "requests").unlink()
+        started = run_in("muster-3", node["command"] + node["args"], MUSTER_MEMBERS="1@a:1", NODE_NAMESPACE="shop").stdout
         if started != "server --id 4 true 1@a:1,4@muster-3.muster-peers.shop.svc:8848\n":
             sys.exit(f"muster-3 starts muster {started}")
 

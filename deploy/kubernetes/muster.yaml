@@ -120,7 +120,7 @@ spec:
       # Otherwise Kubernetes sets variables such as MUSTER_PORT, and muster refuses to start because of an unknown setting.
       enableServiceLinks: false
       serviceAccountName: muster
-      # Must be longer than the sum of the [shutdown] settings and 13 s, which a node needs at most to leave the cluster.
+      # Must be longer than the sum of the [shutdown] settings and 21 s, which a node needs at most to leave the cluster.
       terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
@@ -187,7 +187,7 @@ spec:
           envFrom:
             - configMapRef: { name: muster-members }
           # When the number of replicas was reduced, the nodes above it leave the cluster. Otherwise they would still count for the
-          # majority. If the number is 0, or if Kubernetes does not answer, the node remains a member.
+          # majority. If the number is 0, or if three requests to Kubernetes fail, the node remains a member.
           lifecycle:
             preStop:
               exec:
@@ -197,9 +197,17 @@ spec:
                   - |
                     account=/var/run/secrets/kubernetes.io/serviceaccount
                     url=https://kubernetes.default.svc/apis/apps/v1/namespaces/$(cat $account/namespace)/statefulsets
-                    replicas=$(printf 'header = "Authorization: Bearer %s"' "$(cat $account/token)" |
-                      curl -fsS -m 3 --cacert $account/ca.crt -K - "$url/${HOSTNAME%-*}/scale" |
-                      tr -d '[:space:]' | sed -n 's/.*"spec":{"replicas":\([1-9][0-9]*\).*/\1/p')
+                    for pause in 0 1 1; do
+                      sleep $pause
+                      scale=$(printf 'header = "Authorization: Bearer %s"' "$(cat $account/token)" |
+                        curl -fsS -m 3 --cacert $account/ca.crt -K - "$url/${HOSTNAME%-*}/scale") && break
+                      scale=
+                    done
+                    if [ -z "$scale" ]; then
+                      echo "Kubernetes does not tell the number of replicas, so this node remains a member" >&2
+                      exit 1
+                    fi
+                    replicas=$(echo "$scale" | tr -d '[:space:]' | sed -n 's/.*"spec":{"replicas":\([1-9][0-9]*\).*/\1/p')
                     if [ -n "$replicas" ] && [ "${HOSTNAME##*-}" -ge "$replicas" ]; then
                       install -m 600 /dev/null "$MUSTER_DATA_DIR/leave"
                     fi
