@@ -166,6 +166,7 @@ def until(what, happens):
     while not (result := happens()):
         if time.monotonic() > end:
             subprocess.run("kubectl get pods,events --all-namespaces; tail -n 5 *.log", shell=True)
+            subprocess.run("kubectl logs muster-0 --tail=40; kubectl exec --namespace=shop orders -- muster cluster status", shell=True)
             sys.exit(f"not within {SECONDS_MAX} s: {what}")
         time.sleep(0.2)
     return result
