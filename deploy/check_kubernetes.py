@@ -457,6 +457,9 @@ def check_upgrade_after_scaling() -> None:
         found = (get("statefulset/muster")["spec"]["replicas"], has_job)
         if found != (replicas, needs_job):
             sys.exit(f"after {change} and an upgrade with {options}, the replicas and the use of the job are {found}")
+        owners = [entry["manager"] for entry in get("statefulset/muster", "--show-managed-fields")["metadata"]["managedFields"]]
+        if has_job and owners != ["helm"]:
+            sys.exit(f"after {change} and an upgrade with {options}, the job has left the owners {owners}")
     print("ok: upgrades after kubectl scale", flush=True)
 
 

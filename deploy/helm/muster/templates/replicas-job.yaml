@@ -28,6 +28,10 @@ from its other owners. The job does not scale: if the upgrade fails, the nodes s
     {{- $hasOtherOwner = true }}
     {{- /* $fieldsOfSpec is a part of $managedFields, so this changes the list that the job writes. */}}
     {{- $_ := unset $fieldsOfSpec "f:replicas" }}
+    {{- /* An empty spec would keep this owner. The next `kubectl scale` would list it twice, and Kubernetes would drop either entry. */}}
+    {{- if not $fieldsOfSpec }}
+      {{- $_ := unset .fieldsV1 "f:spec" }}
+    {{- end }}
   {{- end }}
 {{- end }}
 {{- $changesReplicas := ne (dig "spec" "replicas" 0 $live | int) (int .Values.nodes) }}
