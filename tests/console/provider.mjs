@@ -21,7 +21,8 @@ export async function startProvider(secret, redirectUri) {
     claims: { profile: ['preferred_username'], groups: ['groups'] },
     findAccount: (_context, id) => ({ accountId: id, claims: () => ({ sub: id, preferred_username: `${id}@acme`, groups: [id] }) }),
     pkce: { required: () => true },
-    jwks: { keys: [generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ format: 'jwk' })] },
+    // Not with `export`, in which Node 20 deadlocks if it collects the finished key generation.
+    jwks: { keys: [generateKeyPairSync('rsa', { modulusLength: 2048, privateKeyEncoding: { format: 'jwk' } }).privateKey] },
   })
   running.server.on('request', provider.callback())
   return running

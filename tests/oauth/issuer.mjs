@@ -4,7 +4,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { createServer } from 'node:http';
 import Provider from 'oidc-provider';
 
-const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+// Not with `export`, in which Node 20 deadlocks if it collects the finished key generation.
+const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048, privateKeyEncoding: { format: 'jwk' } });
 const client = (id) => ({
   client_id: id,
   client_secret: `secret-of-${id}`,
@@ -38,7 +39,7 @@ const server = createServer().listen(0, '127.0.0.1', () => {
         },
       },
     },
-    jwks: { keys: [privateKey.export({ format: 'jwk' })] },
+    jwks: { keys: [privateKey] },
   });
   server.on('request', provider.callback());
 });

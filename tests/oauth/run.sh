@@ -70,8 +70,8 @@ moved=(client create moved --secret-file - --role dev --redirect-uri "$page" --g
 "$muster" "${moved[@]}" <<< "$CHOSEN_SECRET"
 "$muster" client create app --public --grant-type={password,refresh_token}
 node -e '
-  const { privateKey } = require("node:crypto").generateKeyPairSync("ec", { namedCurve: "P-256" });
-  const { d, ...key } = privateKey.export({ format: "jwk" });
+  const { privateKey } = require("node:crypto").generateKeyPairSync("ec", { namedCurve: "P-256", privateKeyEncoding: { format: "jwk" } });
+  const { d, ...key } = privateKey;
   const write = (name, content) => require("node:fs").writeFileSync(`${process.argv[1]}/${name}`, JSON.stringify(content));
   write("signer.json", { ...key, d });
   write("signer-keys.json", { keys: [key] });
