@@ -122,6 +122,9 @@ RELEASE = "953a5942"
 RELEASED_CHART = "deploy/helm/muster"
 # The address of the cluster in other namespaces.
 ADDRESS = "muster.default.svc"
+# Runs a command in the pod of `APPLICATION`, whose command line has logged in.
+IN_APPLICATION = ["kubectl", "exec", "--namespace=shop", "orders", "--"]
+MUSTER = [*IN_APPLICATION, "muster"]
 # A pod that keeps itself registered with the command line. It is ready while a file exists.
 APPLICATION = f"""
 apiVersion: v1
@@ -166,7 +169,8 @@ def until(what, happens):
     while not (result := happens()):
         if time.monotonic() > end:
             subprocess.run("kubectl get pods,events --all-namespaces; tail -n 5 *.log", shell=True)
-            subprocess.run("kubectl logs muster-0 --tail=40; kubectl exec --namespace=shop orders -- muster cluster status", shell=True)
+            subprocess.run(["kubectl", "logs", "muster-0", "--tail=40"])
+            subprocess.run([*MUSTER, "cluster", "status"])
             sys.exit(f"not within {SECONDS_MAX} s: {what}")
         time.sleep(0.2)
     return result
@@ -273,12 +277,12 @@ def write_images(program):
         run(*buildah, "push", "--quiet", name, f"docker-archive:{name}.tar:localhost/{name}:latest")
 
 
-def in_application(*command, text=None):
-    return run("kubectl", "exec", "-i", "--namespace=shop", "orders", "--", *command, text=text)
+def in_application(*command):
+    return run(*IN_APPLICATION, *command)
 
 
-def muster(*command, text=None):
-    return in_application("muster", *command, text=text)
+def muster(*command):
+    return run(*MUSTER, *command)
 
 
 def secret(name, key):
@@ -294,7 +298,7 @@ def expect_members(ids):
 
     def are_ready():
         # The command fails while a member is not ready.
-        command = ["kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "cluster", "status", "--output", "json"]
+        command = [*MUSTER, "cluster", "status", "--output", "json"]
         status = subprocess.run(command, capture_output=True)
         members = json.loads(status.stdout)["members"] if status.returncode == 0 else []
         return [member["id"] for member in members if member["voter"] and member["ready"]] == ids == [member["id"] for member in members]
@@ -336,7 +340,7 @@ def check_application():
     login = ["--from-file=ca.crt", "--from-file=password=/dev/stdin"]
     run("kubectl", "create", "secret", "generic", "login", "--namespace=shop", *login, text=secret("muster-admin", "password"))
     run("kubectl", "apply", "-f", "-", text=APPLICATION)
-    until("the application runs", lambda: succeeds("kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "cluster", "status"))
+    until("the application runs", lambda: succeeds(*MUSTER, "cluster", "status"))
     if muster("config", "get", "kept").strip() != "old":
         sys.exit("the upgrade has lost a configuration")
     curl = ["curl", "-fsS", "--cacert", "/login/ca.crt"]
@@ -345,7 +349,7 @@ def check_application():
     in_application(*curl, f"https://{servers[2]}/health/ready")
     run("curl", "-fsS", "--noproxy", "*", "--cacert", "ca.crt", "--resolve", f"{ADDRESS}:30848:{HOST}", f"https://{ADDRESS}:30848/health/ready")
     own = in_application("printenv", "POD_IP").strip()
-    until("the application registers", lambda: succeeds("kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "service", "show", "orders"))
+    until("the application registers", lambda: succeeds(*MUSTER, "service", "show", "orders"))
 
     def expect(text):
         until(text, lambda: text in muster("instance", "why", "orders", f"{own}:80"))
@@ -360,7 +364,7 @@ def check_application():
 
 def check_doctor() -> None:
     """Checks that scaling has left no problem. The only one is the application, whose pod is terminating."""
-    command = ["kubectl", "exec", "--namespace=shop", "orders", "--", "muster", "doctor"]
+    command = [*MUSTER, "doctor"]
     report = subprocess.run(command, capture_output=True, text=True)
     problems = [line for line in report.stdout.splitlines() if line.startswith("- ")]
     # The pods ask for almost no CPU, so this one depends on the load of the machine.
