@@ -266,11 +266,11 @@ def check_subchart() -> None:
                 sys.exit(f"with {value}, the subchart does not create the objects of the release {name}")
 
 
-# Times out as often as $FAILURES says, and then answers with $SCALE.
+# Times out in the middle of its answer as often as $FAILURES says, and then answers with $SCALE.
 FAKE_CURL = """
 cat > /dev/null
 echo >> "$MUSTER_DATA_DIR/requests"
-[ "$(wc -l < "$MUSTER_DATA_DIR/requests")" -gt "$FAILURES" ] || exit 28
+[ "$(wc -l < "$MUSTER_DATA_DIR/requests")" -gt "$FAILURES" ] || { echo "$SCALE" | head -n 2; exit 28; }
 echo "$SCALE"
 """
 

@@ -362,6 +362,18 @@ def check_application():
     print("ok: an application", flush=True)
 
 
+def check_scaling_without_permission() -> None:
+    """Scales from three nodes to two while the API refuses their hook, and follows the advice in docs/nodes.md."""
+    run("kubectl", "delete", "rolebinding", "muster")
+    run("kubectl", "scale", "statefulset/muster", "--replicas=2")
+    failed_hook = "--field-selector=reason=FailedPreStopHook,involvedObject.name=muster-2"
+    until("the hook of muster-2 fails visibly", lambda: run("kubectl", "get", "events", failed_hook, "--ignore-not-found"))
+    until("muster-2 has stopped", lambda: get("pod/muster-2") is None)
+    muster("cluster", "remove", "3")
+    expect_members([1, 2])
+    print("ok: a node that could not leave", flush=True)
+
+
 def check_doctor() -> None:
     """Checks that scaling has left no problem. The only one is the application, whose pod is terminating."""
     command = [*MUSTER, "doctor"]
@@ -400,6 +412,9 @@ def check(folder):
     run("kubectl", "scale", "statefulset/muster", "--replicas=1")
     expect_members([1])
     check_doctor()
+    run("kubectl", "scale", "statefulset/muster", "--replicas=3")
+    expect_members([1, 2, 3])
+    check_scaling_without_permission()
 
 
 def get(*what: str) -> Any:

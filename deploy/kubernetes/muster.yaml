@@ -201,6 +201,7 @@ spec:
                       sleep $pause
                       scale=$(printf 'header = "Authorization: Bearer %s"' "$(cat $account/token)" |
                         curl -fsS -m 3 --cacert $account/ca.crt -K - "$url/${HOSTNAME%-*}/scale") && break
+                      # A request that timed out may have printed a part of the answer.
                       scale=
                     done
                     if [ -z "$scale" ]; then
