@@ -56,7 +56,7 @@ pub(crate) async fn run(
     loop {
         let (stream, peer) = tokio::select! {
             () = shutdown.begun() => break,
-            accepted = arrivals.next(log) => accepted,
+            accepted = service.limits.connections.accept(&mut arrivals, log) => accepted,
         };
         let client = service.limits.open(peer);
         let serving = serve(stream, client, grpc.clone(), service.clone(), watched.clone());

@@ -3,15 +3,21 @@
 //! At a limit, a new connection replaces one whose client has kept the node waiting: it has sent nothing or a part of a request,
 //! does not read its response, or has no further request. If there is none, the new connection gets one of a few spare places.
 //! There it waits for a real one. A server can answer some requests from a spare place, such as those about its health.
+//!
+//! A replaced connection keeps its file until its task has closed it. It counts for the limit until then, so that a burst of connections
+//! cannot take the files that the node needs for its data.
 
 use crate::metrics::CONNECTIONS_REPLACED;
+use crate::proxies::Arrivals;
 use muster_runtime::{Clock, Full, Permit, Quota, Shutdown, Source, SourceShare};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
-use std::net::IpAddr;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
+use tokio::net::TcpStream;
 use tokio::sync::Notify;
 
 /// How long a client may keep the node waiting before its connection can be replaced. Enough for three round trips with TLS and
@@ -22,8 +28,8 @@ const WAIT_MIN: Duration = Duration::from_secs(3);
 const PLACE_WAIT: Duration = Duration::from_secs(4);
 const PLACE_CHECK_EVERY: Duration = Duration::from_millis(100);
 
-/// The most spare places. They are a part of the limit, at most an eighth.
-const SPARE_MAX: usize = 128;
+/// The part of the limit that is kept for spare places and for replaced connections. It is at most an eighth.
+const RESERVED_MAX: usize = 128;
 
 /// Connections that are compared to find the one to replace. The next search begins behind them.
 const COMPARED_MAX: usize = 64;
@@ -39,9 +45,11 @@ pub struct ConnectionLimiter {
     began: Instant,
     quota: Arc<Quota>,
     spare_max: usize,
+    /// The limit of [`Open::count`]. It is above the real and spare places together, so that a newcomer can replace another connection.
+    open_max: usize,
     open: Mutex<Open>,
-    /// Notified when the last connection has ended.
-    all_ended: Notify,
+    /// Notified when a connection has ended.
+    ended: Notify,
 }
 
 #[derive(Default)]
@@ -72,15 +80,26 @@ pub struct OpenConnection {
 
 impl ConnectionLimiter {
     pub fn new(connections_max: usize, share: &SourceShare, clock: Clock) -> Arc<Self> {
-        let spare_max = (connections_max / 8).clamp(1, SPARE_MAX);
+        // Each kind needs at least one, even if that exceeds a limit below 16.
+        let reserved = (connections_max / 8).clamp(1, RESERVED_MAX);
+        let placed_max = connections_max.saturating_sub(reserved).max(1);
+        let replaced_max = (reserved / 4).max(1);
+        let spare_max = (reserved - replaced_max).max(1);
         Arc::new(Self {
             began: clock.now(),
             clock,
-            quota: Quota::new(connections_max.saturating_sub(spare_max).max(1), share),
+            quota: Quota::new(placed_max, share),
             spare_max,
+            open_max: placed_max + spare_max + replaced_max,
             open: Mutex::default(),
-            all_ended: Notify::new(),
+            ended: Notify::new(),
         })
+    }
+
+    /// Returns the next connection for [`Self::open`]. At the limit, it first waits until a replaced one has ended. Cancel safe.
+    pub async fn accept(&self, arrivals: &mut Arrivals, log: impl Fn(io::Error)) -> (TcpStream, SocketAddr) {
+        self.until_fewer_than(self.open_max).await;
+        arrivals.next(log).await
     }
 
     /// Adds a connection. If there is no place for it, it takes a spare one, from which it can replace an older connection.
@@ -123,16 +142,18 @@ impl ConnectionLimiter {
 
     /// Whether all connections end within `wait`.
     pub async fn all_end_within(&self, wait: Duration) -> bool {
-        let all_end = async {
-            loop {
-                let ended = self.all_ended.notified();
-                if self.open.lock().count == 0 {
-                    return;
-                }
-                ended.await;
+        tokio::time::timeout(wait, self.until_fewer_than(1)).await.is_ok()
+    }
+
+    async fn until_fewer_than(&self, count: usize) {
+        loop {
+            // Before the check, so that no end in between is missed.
+            let ended = self.ended.notified();
+            if self.open.lock().count < count {
+                return;
             }
-        };
-        tokio::time::timeout(wait, all_end).await.is_ok()
+            ended.await;
+        }
     }
 }
 
@@ -235,9 +256,8 @@ impl Drop for OpenConnection {
             place => drop(open.remove(place)),
         }
         open.count -= 1;
-        if open.count == 0 {
-            self.limiter.all_ended.notify_waiters();
-        }
+        drop(open);
+        self.limiter.ended.notify_waiters();
     }
 }
 
@@ -294,6 +314,26 @@ mod tests {
         );
         drop((open, newcomer, more));
         assert_eq!((limiter.quota.used(), limiter.open.lock().count), (0, 0));
+    }
+
+    #[tokio::test]
+    async fn replaced_connections_count_for_the_limit_until_they_have_ended() {
+        const LIMIT: u8 = 64;
+        let limiter = ConnectionLimiter::new(LIMIT.into(), &SourceShare::default(), Clock::manual(0));
+        let listener = crate::listener::listen(([127, 0, 0, 1], 0).into()).unwrap();
+        let address = listener.local_addr().unwrap();
+        let mut arrivals = Arrivals::new(listener, SourceShare::default().proxies);
+        let _clients = [(); 2].map(|()| std::net::TcpStream::connect(address).unwrap());
+
+        let mut open: Vec<_> = (1..LIMIT).map(|number| limiter.open(source(number))).collect();
+        let (_stream, peer) = limiter.accept(&mut arrivals, drop).await;
+        open.push(limiter.open(peer.ip()));
+
+        let mut next = std::pin::pin!(limiter.accept(&mut arrivals, drop));
+        assert!(next.as_mut().now_or_never().is_none(), "the limit is reached");
+        let replaced = open.iter().position(is_replaced).unwrap();
+        open.remove(replaced);
+        next.await;
     }
 
     #[tokio::test(start_paused = true)]

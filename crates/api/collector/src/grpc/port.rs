@@ -77,7 +77,7 @@ async fn accept(listener: TcpListener, config: GrpcConfig, shared: Arc<Shared>, 
     loop {
         let (stream, peer) = tokio::select! {
             () = stop.begun() => return,
-            accepted = arrivals.next(log) => accepted,
+            accepted = limiter.accept(&mut arrivals, log) => accepted,
         };
         let client = Client::new(shared.clone(), peer.ip(), limiter.open(peer.ip()));
         let (tls, stop) = (config.tls.clone(), stop.clone());
