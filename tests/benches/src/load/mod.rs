@@ -254,6 +254,9 @@ pub async fn send_each(server: SocketAddr, requests: Vec<Bytes>, connections: u3
     Ok(())
 }
 
+/// The names of the services of [`prepare`] begin with this. Always the same, because a longer name costs more.
+pub const COUNTED_RUN: &str = "counted";
+
 /// Registers what the scenario needs, and returns a future that sends `calls` calls on one connection.
 ///
 /// The connections stay open until the result of that future is dropped, so that their end is not part of the calls.
@@ -284,11 +287,9 @@ pub async fn prepare(
         shows_progress: false,
     };
     scenario.check(protocol)?;
-    // Always the same name, because a longer one costs more.
-    let run = "counted";
-    let filling = plan.fill(run).await?;
+    let filling = plan.fill(COUNTED_RUN).await?;
     let mut line = Line::open(protocol, plan.servers[0]).await?;
-    let requests = plan.requests(run, 0);
+    let requests = plan.requests(COUNTED_RUN, 0);
     tokio::time::sleep(WARM_UP).await;
     Ok(async move {
         for request in requests.iter().cycle().take(calls as usize) {

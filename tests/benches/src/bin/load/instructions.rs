@@ -6,7 +6,7 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use muster_benches::load::{Protocol, Scenario, Shape, prepare, switch_checks_off};
+use muster_benches::load::{COUNTED_RUN, Protocol, Scenario, Shape, prepare, switch_checks_off};
 use muster_benches::peers::{Program, start_program};
 use muster_benches::push::now;
 use muster_testkit::{Http, free_port, login, muster};
@@ -188,6 +188,9 @@ async fn count(scenario: Scenario, protocol: Protocol, with_login: bool) -> Resu
     let called = dump()?;
     tokio::time::sleep(IDLE).await;
     let rested = dump()?;
+    if scenario.wants_instances() {
+        check_instances(&server).await?;
+    }
     drop(connections);
     server.stop().await?;
     let (busy, idle) = (
@@ -196,6 +199,20 @@ async fn count(scenario: Scenario, protocol: Protocol, with_login: bool) -> Resu
     );
     let background = idle as f64 * (called - begun).div_duration_f64(rested - called);
     Ok(busy.saturating_sub(background as u64) / CALLS)
+}
+
+/// Fails if the first service lacks instances. Calls about missing instances succeed too, with fewer instructions.
+async fn check_instances(server: &Program) -> Result<()> {
+    let (address, service) = (server.http.to_string(), format!("{COUNTED_RUN}-0"));
+    let query = [("serviceName", service.as_str()), ("healthyOnly", "true")];
+    let answer = Http::new().get(&address, "/nacos/v1/ns/instance/list", &query).await?;
+    let listed = answer.ok()?.json()?["hosts"].as_array().map_or(0, Vec::len);
+    ensure!(
+        listed as u64 == SHAPE.per_service,
+        "{service} has {listed} healthy instances instead of {}",
+        SHAPE.per_service
+    );
+    Ok(())
 }
 
 fn control(what: &str, process: u32) -> Result<()> {
