@@ -364,9 +364,10 @@ def check_application():
 
 def check_scaling_without_permission() -> None:
     """Scales from three nodes to two while the API refuses their hook, and follows the advice in docs/nodes.md."""
+    pod = get("pod/muster-2")["metadata"]["uid"]
     run("kubectl", "delete", "rolebinding", "muster")
     run("kubectl", "scale", "statefulset/muster", "--replicas=2")
-    failed_hook = "--field-selector=reason=FailedPreStopHook,involvedObject.name=muster-2"
+    failed_hook = f"--field-selector=reason=FailedPreStopHook,involvedObject.uid={pod}"
     until("the hook of muster-2 fails visibly", lambda: run("kubectl", "get", "events", failed_hook, "--ignore-not-found"))
     until("muster-2 has stopped", lambda: get("pod/muster-2") is None)
     muster("cluster", "remove", "3")

@@ -4,8 +4,8 @@
 //! does not read its response, or has no further request. If there is none, the new connection gets one of a few spare places.
 //! There it waits for a real one. A server can answer some requests from a spare place, such as those about its health.
 //!
-//! A replaced connection keeps its file until its task has closed it. It counts for the limit until then, so that a burst of connections
-//! cannot take the files that the node needs for its data.
+//! A replaced connection keeps its file until its task has closed it. It counts for the limit until then. Otherwise a burst of connections
+//! would take the files that the node needs for its data. [`Arrivals`] has its own limit for proxies that have not yet named their client.
 
 use crate::metrics::CONNECTIONS_REPLACED;
 use crate::proxies::Arrivals;
@@ -265,6 +265,7 @@ impl Drop for OpenConnection {
 mod tests {
     use super::*;
     use futures_util::FutureExt;
+    use tokio::time::timeout;
 
     const LONG: Duration = Duration::from_secs(5);
 
@@ -319,6 +320,7 @@ mod tests {
     #[tokio::test]
     async fn replaced_connections_count_for_the_limit_until_they_have_ended() {
         const LIMIT: u8 = 64;
+        const HANGS: Duration = Duration::from_secs(60);
         let limiter = ConnectionLimiter::new(LIMIT.into(), &SourceShare::default(), Clock::manual(0));
         let listener = crate::listener::listen(([127, 0, 0, 1], 0).into()).unwrap();
         let address = listener.local_addr().unwrap();
@@ -326,14 +328,14 @@ mod tests {
         let _clients = [(); 2].map(|()| std::net::TcpStream::connect(address).unwrap());
 
         let mut open: Vec<_> = (1..LIMIT).map(|number| limiter.open(source(number))).collect();
-        let (_stream, peer) = limiter.accept(&mut arrivals, drop).await;
+        let (_stream, peer) = timeout(HANGS, limiter.accept(&mut arrivals, drop)).await.unwrap();
         open.push(limiter.open(peer.ip()));
 
         let mut next = std::pin::pin!(limiter.accept(&mut arrivals, drop));
         assert!(next.as_mut().now_or_never().is_none(), "the limit is reached");
         let replaced = open.iter().position(is_replaced).unwrap();
         open.remove(replaced);
-        next.await;
+        timeout(HANGS, next).await.unwrap();
     }
 
     #[tokio::test(start_paused = true)]
