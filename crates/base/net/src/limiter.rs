@@ -222,6 +222,10 @@ impl OpenConnection {
 
     fn leave_spare(&self) -> Result<(), Full> {
         let mut open = self.limiter.open.lock();
+        if self.connection.place.load(Ordering::Relaxed) != NO_PLACE {
+            // Another HTTP/2 call on this connection has got the place.
+            return Ok(());
+        }
         if !open.spare.iter().any(|spare| Arc::ptr_eq(spare, &self.connection)) {
             // Another connection has replaced it, and it is about to end.
             return Err(Full::Total);
@@ -346,6 +350,18 @@ mod tests {
         assert!(has_place(&limiter.open(source(2))));
         let spare = greedy.iter().filter(|one| !has_place(one) && !is_replaced(one));
         assert_eq!(spare.count(), 1, "the newest has the spare place");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn all_calls_that_wait_on_one_connection_get_its_place() {
+        let limiter = limiter(&Clock::manual(0));
+        let mut open: Vec<_> = (0..8).map(|number| limiter.open(source(number))).collect();
+        let newcomer = limiter.open(source(100));
+        let (first, second, ()) = tokio::join!(newcomer.placed(), newcomer.placed(), async {
+            tokio::time::sleep(PLACE_WAIT / 2).await;
+            open.pop();
+        });
+        assert_eq!((first, second), (Ok(()), Ok(())));
     }
 
     #[tokio::test(start_paused = true)]
