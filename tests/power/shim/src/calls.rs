@@ -278,7 +278,7 @@ pub(crate) unsafe extern "C" fn pwritev(fd: c_int, pieces: *const libc::iovec, c
     let bytes = unsafe { total(pieces, count) };
     // SAFETY: the arguments of the caller; the kernel takes the offset in two halves, and the upper one is zero on 64-bit
     pieces_with_room(fd, bytes, Some(at as u64), || unsafe {
-        libc::syscall(libc::SYS_pwritev, fd, pieces, count, at, 0)
+        libc::syscall(libc::SYS_pwritev, fd, pieces, count, at, system::LONG_ZERO)
     })
 }
 

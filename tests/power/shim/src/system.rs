@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 /// The current folder of the process.
 pub(crate) const HERE: c_int = libc::AT_FDCWD;
 
+/// Zero as an address or offset for `syscall`, which reads each argument as a `long`. A plain `0` would set only 32 of its bits.
+pub(crate) const LONG_ZERO: c_long = 0;
+
 /// Aborts the process with a message. The tracked data would be wrong if the process continued.
 pub(crate) fn give_up(why: &str) -> ! {
     let text = format!("muster-power-shim: {why}\n");
@@ -52,7 +55,17 @@ pub(crate) fn truncate(fd: c_int, length: u64) {
 pub(crate) fn map_shared(fd: c_int, bytes: usize) -> *mut c_void {
     let protection = libc::PROT_READ | libc::PROT_WRITE;
     // SAFETY: a new mapping at an address that the kernel chooses
-    let at = unsafe { libc::syscall(libc::SYS_mmap, 0, bytes, protection, libc::MAP_SHARED, fd, 0) };
+    let at = unsafe {
+        libc::syscall(
+            libc::SYS_mmap,
+            LONG_ZERO,
+            bytes,
+            protection,
+            libc::MAP_SHARED,
+            fd,
+            LONG_ZERO,
+        )
+    };
     checked(if at == -1 { -1 } else { 0 }, "mmap");
     at as *mut c_void
 }

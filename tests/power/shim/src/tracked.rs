@@ -198,7 +198,7 @@ impl Tracked {
         self.control.count(Word::WrittenBytes, bytes);
         let start = at.unwrap_or_else(|| {
             // SAFETY: no memory is passed
-            let place = unsafe { libc::syscall(libc::SYS_lseek, fd, 0, libc::SEEK_CUR) };
+            let place = unsafe { libc::syscall(libc::SYS_lseek, fd, system::LONG_ZERO, libc::SEEK_CUR) };
             (place as u64).saturating_sub(bytes)
         });
         locked(&changes).wrote(start..start + bytes);
