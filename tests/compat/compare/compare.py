@@ -35,8 +35,10 @@ NACOS = {"v1": "1.4.1", "v2": "2.2.4", "v3": "3.1.0", "v1-login": "2.2.4", "v3-l
 NACOS |= {"v1-fields": "3.1.0", "v2-fields": "3.1.0", "v3-fields": "3.1.0"}
 FILES = {"eureka": ["eureka"], "login": ["logins"], "fields": ["fields"]}
 TARGETS = ["eureka", *NACOS]
-# On a busy machine, the embedded database of Nacos fails concurrent writes of configurations with the status 500.
+# On a busy machine, the embedded database of Nacos fails concurrent writes with the status 500.
 DATABASE = threading.Lock()
+# Parts of the paths of what Nacos keeps in that database.
+IN_DATABASE = ["/cs/config", "/namespace", "/auth/"]
 # Nacos shows a change about half a second after its answer. A request that only reads is repeated while the answers differ.
 NACOS_DELAY_S = 0.8
 READ_ATTEMPTS = 3
@@ -84,9 +86,9 @@ def request(step: Step, variables: dict[str, str]) -> tuple[str, str, dict[str, 
 
 def send_to_real(port: int, sent: tuple[str, str, dict[str, str], str | None]) -> Answer:
     method, path, _, _ = sent
-    writes_config = method != "GET" and "/cs/config" in path and "/listener" not in path
+    writes_database = method != "GET" and any(part in path for part in IN_DATABASE) and "/listener" not in path
     try:
-        with DATABASE if writes_config else nullcontext():
+        with DATABASE if writes_database else nullcontext():
             return send(port, *sent)
     except BadStatusLine as error:
         # Nacos 2.2 answers a wrong password with the status 0.
