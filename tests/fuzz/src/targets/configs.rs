@@ -3,7 +3,8 @@
 use crate::files::{expanded, zipped};
 use crate::memory::peak_of;
 use muster_config_files::{Limits, Secrets, ZipFormat, check_syntax, diff, mask, read, write_zip};
-use std::time::{Duration, Instant};
+use rustix::time::{ClockId, clock_gettime};
+use std::time::Duration;
 
 const LIMITS: Limits = Limits {
     entries: 100,
@@ -12,7 +13,7 @@ const LIMITS: Limits = Limits {
 
 const LARGE_BYTES: usize = 128 << 10;
 /// Generous, because the counters of the fuzzer slow the code down.
-const TIME_PER_BYTE: Duration = Duration::from_micros(10);
+const CPU_TIME_PER_BYTE: Duration = Duration::from_micros(10);
 const FORMATS: [&str; 5] = ["yaml", "properties", "json", "xml", "toml"];
 
 /// No file or content causes a panic, what is imported can be exported, and masking keeps the lines.
@@ -51,13 +52,18 @@ pub(crate) fn large_files(input: &[u8]) {
     within("difference", 128, &|| drop(diff(old, new, Secrets::Masked)));
 }
 
-/// Only the fuzzer checks the time, because tests must also pass on a busy machine.
-#[allow(clippy::disallowed_methods, reason = "the time is measured")]
+/// Only the fuzzer checks the CPU time, because tests must also pass unoptimised and on a slow machine.
 fn check_cost(reader: &str, bytes: usize, bytes_per_byte: usize, work: &dyn Fn()) {
-    let (begun, bytes) = (Instant::now(), bytes.max(LARGE_BYTES));
+    let bytes = bytes.max(LARGE_BYTES);
+    let before = thread_cpu_time();
     let peak = peak_of(work);
-    let time = begun.elapsed();
+    let time = thread_cpu_time().saturating_sub(before);
     assert!(peak <= bytes * bytes_per_byte, "{reader}: {peak} bytes for {bytes}");
-    let is_slow = cfg!(feature = "engine") && time > TIME_PER_BYTE * bytes as u32;
-    assert!(!is_slow, "{reader}: {time:?} for {bytes} bytes");
+    let is_slow = cfg!(feature = "engine") && time > CPU_TIME_PER_BYTE * bytes as u32;
+    assert!(!is_slow, "{reader}: {time:?} of CPU time for {bytes} bytes");
+}
+
+/// Unlike the wall clock, this clock stops while other programs have the CPU.
+fn thread_cpu_time() -> Duration {
+    Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).expect("CPU time is not negative")
 }
