@@ -189,11 +189,13 @@ fn play(options: &Options, clients: &[&'static Client]) -> Result<()> {
     let mut report = Report::default();
     let played = play_all(options, clients, &mut report);
     report.print();
+    let has_passed = played.is_ok() && report.bad() == 0;
+    let logs = if has_passed { scene::logs() } else { scene::keep_logs()? };
     println!(
         "{} steps in {:.0} s; logs in {}",
         report.len(),
         start.elapsed().as_secs_f64(),
-        scene::logs().display()
+        logs.display()
     );
     if let Some(path) = &options.markdown {
         report.write_markdown(path)?;

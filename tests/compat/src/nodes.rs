@@ -10,14 +10,14 @@ use anyhow::{Context, Result, ensure};
 use muster_testkit::{Cluster, Node, Place, Signal, cluster_prepared_at};
 use tokio::runtime::{Builder, Runtime};
 
-use crate::folders::cache;
+use crate::scene::logs;
 
 /// How long an election or a shutdown may take. A node that stops gives its clients time to move to another one.
 const WITHIN: Duration = Duration::from_secs(60);
 
 /// How the nodes of a cluster are started.
 pub(crate) struct Plan {
-    /// Also the name of the folder in `.cache` for data and logs.
+    /// Also the name of the folder in [`logs`] for data and logs.
     pub(crate) name: &'static str,
     /// Where each node listens. They may share an address, but not a port.
     pub(crate) listen: Vec<Place>,
@@ -38,11 +38,8 @@ pub(crate) struct Nodes {
 impl Nodes {
     /// Starts the nodes on empty data and waits until all are ready.
     pub(crate) fn start(bin: &Path, plan: Plan) -> Result<Self> {
-        let (start, folder) = (Instant::now(), cache().join(plan.name));
-        if folder.exists() {
-            fs::remove_dir_all(&folder).context("cannot remove the data of the last run")?;
-        }
-        fs::create_dir_all(&folder).context("cannot create the folder of the nodes")?;
+        let (start, folder) = (Instant::now(), logs().join(plan.name));
+        fs::create_dir(&folder).context("cannot create the folder of the nodes")?;
         let flags: Vec<&str> = plan.settings.iter().flat_map(|setting| ["--set", setting]).collect();
         let prepare = |node: &mut Node| {
             *node = Node::new(node.id, node.place.clone(), &folder);

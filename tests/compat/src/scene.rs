@@ -240,6 +240,13 @@ pub(crate) fn clear_logs() -> Result<()> {
     fs::create_dir_all(&logs).context("cannot make the folder for logs")
 }
 
+/// Moves the logs of a failed run to a new folder, and returns it. CI goes on after a failure, and its next run would clear them.
+pub(crate) fn keep_logs() -> Result<PathBuf> {
+    let kept = tempfile::Builder::new().prefix("failed-").tempdir_in(cache())?.keep();
+    fs::rename(logs(), &kept).context("cannot keep the logs")?;
+    Ok(kept)
+}
+
 /// Returns the local address that reaches the servers. Connecting a UDP socket finds it without sending anything.
 fn own_address(server: &str) -> Result<String> {
     let socket = UdpSocket::bind("0.0.0.0:0").context("no socket")?;
