@@ -196,6 +196,9 @@ class Watch(KubernetesCase):
         def resident_mib() -> float:
             return int(re.findall(r"RssAnon:\s*(\d+)", Path(f"/proc/{self.nodes[0].pid}/status").read_text())[0]) / 1024
 
+        # An unoptimised node uses glibc's allocator, which keeps the buffers of the pod list after they are freed. With a fixed
+        # threshold, it returns them to the system, as an optimised node does.
+        self.environment["MALLOC_MMAP_THRESHOLD_"] = str(128 * 1024)
         # Both measured nodes start from a data folder that was left by a kill.
         self.start_cluster("off")
         kill(self.nodes[0])
