@@ -67,14 +67,12 @@ impl Applier {
         changed
     }
 
-    /// Ensures that a snapshot covers the start of the log. Called before Raft starts.
+    /// Empties a log whose end contradicts the state, because openraft would refuse to start. Called before Raft starts.
     ///
     /// After a power loss the applied state can be ahead of the local log: an entry is applied when a majority has it
-    /// on disk, and this member need not be part of that majority. openraft then lets the log start after the state.
-    /// Members that need earlier entries get a snapshot, so one must exist.
-    ///
-    /// In that case the end of the log may hold entries of an old leader that were never committed. They are removed.
-    pub(crate) async fn ensure_snapshot(&self, log: &RaftLog) -> io::Result<()> {
+    /// on disk, and this member need not be part of that majority. The log may then still end with entries of an old leader that
+    /// were never committed. openraft lets an empty log start after the state, and writes a snapshot.
+    pub(crate) fn remove_overtaken_entries(&self, log: &RaftLog) -> io::Result<()> {
         let known = log.state();
         let applied = self.machine.applied().map(|applied| applied.position);
         let log_lacks_state = applied > known.last;
@@ -82,16 +80,7 @@ impl Applier {
             tracing::warn!(?applied, last = ?known.last, "removed uncommitted entries of an old leader from the log");
             log.truncate_after(index_of(known.purged))?;
         }
-        let log_start = if log_lacks_state { applied } else { known.purged };
-        let newest = self.snapshots.newest().and_then(|file| file.meta.position);
-        if newest >= log_start || applied < log_start {
-            // If the state is behind the start of the log, it was lost. openraft restores it from the snapshot.
-            return Ok(());
-        }
-        tracing::info!(?applied, last = ?known.last, "the log starts after the newest snapshot; writing a new one");
-        write_snapshot(self.snapshots.clone(), self.machine.freeze())
-            .await
-            .map(drop)
+        Ok(())
     }
 
     pub(crate) fn applied_index(&self) -> AppliedIndex {

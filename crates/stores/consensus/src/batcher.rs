@@ -16,6 +16,7 @@ use muster_model::MemberId;
 use muster_runtime::Clock;
 use muster_transport::{Route, Transport};
 use openraft::errors::ChangeMembershipError;
+use openraft::raft::WriteOption;
 use std::iter::repeat;
 use std::pin::pin;
 use std::sync::Arc;
@@ -149,7 +150,10 @@ async fn write(raft: &Raft, space: &DiskSpace, commands: Vec<Bytes>, answers: Ve
         Some(Refusal::HandOver) => return send(answers, repeat(Outcome::NotDone(()))),
         Some(Refusal::Full(ids)) => return send(answers, repeat(Outcome::DiskFull(MembersMessage { ids }))),
     }
-    match raft.client_write_many(commands.into_iter().map(Command)).await {
+    match raft
+        .client_write_many(commands.into_iter().map(Command), WriteOption::default())
+        .await
+    {
         Ok(results) => send_results(results, answers).await,
         // openraft did not accept the commands.
         Err(fatal) => send(answers, repeat(Outcome::Refused(fatal.to_string()))),
@@ -180,7 +184,10 @@ pub(crate) fn failed_write(error: ClientWriteError) -> Outcome {
         ClientWriteError::ForwardToLeader(_) => Outcome::NotDone(()),
         // Appended, but then another member became the leader. A majority may still have the entry.
         ClientWriteError::LogEntryDiscarded(_) => Outcome::Unknown(()),
-        ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(_)) => Outcome::NotDone(()),
+        // An earlier change, or the first entry of this leader, is not committed yet.
+        ClientWriteError::ChangeMembershipError(
+            ChangeMembershipError::InProgress(_) | ChangeMembershipError::UncommittedLeaderLog(_),
+        ) => Outcome::NotDone(()),
         error @ (ClientWriteError::ChangeMembershipError(_) | ClientWriteError::PreconditionFailed(_)) => {
             Outcome::Refused(error.to_string())
         }

@@ -76,9 +76,7 @@ impl Config {
         let keep = (self.snapshot_every_entries / 4).min(50_000);
         let config = openraft::Config {
             cluster_name: "muster".into(),
-            // The timeout of a heartbeat, which must be below the election timeout. `heartbeat_task` sends them.
-            heartbeat_interval: self.heartbeat.max(self.election_min * 9 / 10).as_millis() as u64,
-            enable_heartbeat: false,
+            heartbeat_interval: self.heartbeat.as_millis() as u64,
             election_timeout_min: self.election_min.as_millis() as u64,
             election_timeout_max: self.election_max.as_millis() as u64,
             install_snapshot_timeout: INSTALL_WITHIN.as_millis() as u64,
@@ -87,12 +85,13 @@ impl Config {
             snapshot_policy: openraft::SnapshotPolicy::LogsSinceLast(self.snapshot_every_entries),
             // A member that restarts needs only these entries, and not a whole snapshot.
             max_in_snapshot_log_to_keep: keep,
-            replication_lag_threshold: self.snapshot_every_entries + keep + 1_000,
             // A follower that has lost the end of its log gets it again. `doubt.rs` keeps its votes safe meanwhile.
             allow_log_reversion: Some(true),
             enable_pre_vote: Some(true),
             // `start` allows elections when it knows whether this member catches up.
             enable_elect: false,
+            // A restarted leader would campaign without a pre-vote, and could depose its successor.
+            enable_leader_restore: Some(false),
             ..openraft::Config::default()
         };
         config

@@ -10,8 +10,7 @@ use muster_model::MemberId;
 use muster_storage::{LogEntry, Position};
 use muster_transport::Route;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
-    VoteResponse,
+    AppendEntriesRequest, AppendError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
 /// The number of kinds of messages.
@@ -25,10 +24,10 @@ pub fn read_and_write(kind: u8, bytes: Bytes) -> Result<Bytes, String> {
     let written = match kind % KINDS {
         0 => append_request(bytes),
         1 => wire::decode::<AppendResponseMessage>(bytes)
-            .and_then(AppendEntriesResponse::<Types>::try_from)
+            .and_then(|message| message.into_result(&heartbeat()))
             .map(|it| wire::encode(&AppendResponseMessage::from(it))),
         2 => wire::decode::<VoteRequestMessage>(bytes)
-            .and_then(VoteRequest::<Types>::try_from)
+            .and_then(|message| message.into_request(heartbeat().vote))
             .map(|it| wire::encode(&VoteRequestMessage::from(&it))),
         3 => wire::decode::<VoteResponseMessage>(bytes)
             .and_then(VoteResponse::<Types>::try_from)
@@ -52,6 +51,16 @@ pub fn read_and_write(kind: u8, bytes: Bytes) -> Result<Bytes, String> {
 fn append_request(bytes: Bytes) -> Result<Bytes, DecodeError> {
     let request: AppendEntriesRequest<Types> = wire::decode::<AppendRequestMessage>(bytes)?.try_into()?;
     Ok(wire::encode(&AppendRequestMessage::from(&request)))
+}
+
+/// The request that the responses answer.
+fn heartbeat() -> AppendEntriesRequest<Types> {
+    AppendEntriesRequest {
+        vote: crate::types::vote(4, 1, true),
+        prev_log_id: Some(crate::types::log_id(3, 2, 9)),
+        entries: Vec::new(),
+        leader_commit: None,
+    }
 }
 
 /// An entry of the log: one byte of tag, then the payload.
@@ -117,9 +126,9 @@ pub fn samples() -> Vec<(u8, Bytes)> {
         (0, wire::encode(&AppendRequestMessage::from(&append))),
         (
             1,
-            wire::encode(&AppendResponseMessage::from(
-                AppendEntriesResponse::<Types>::HigherVote(crate::types::vote(6, 3, false)),
-            )),
+            wire::encode(&AppendResponseMessage::from(Err(AppendError::<Types>::HigherVote(
+                crate::types::vote(6, 3, false),
+            )))),
         ),
         (2, wire::encode(&VoteRequestMessage::from(&vote))),
         (3, wire::encode(&VoteResponseMessage::from(granted))),
@@ -173,7 +182,7 @@ pub fn harmful_calls(caller: MemberId) -> Vec<(Route, Bytes)> {
         payload: openraft::EntryPayload::Membership(alone.expect("a membership of its own node")),
     };
     let mut vote = VoteRequest::<Types>::new(crate::types::vote(1_000, caller.0, false), None);
-    vote.leadership_transfer = true;
+    vote.leadership_transfer_from = Some(crate::types::vote(999, caller.0, true));
     let chunk = SnapshotChunkMessage {
         vote: Some((&crate::types::vote(1_000, caller.0, true)).into()),
         transfer: 1,

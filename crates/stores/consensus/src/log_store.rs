@@ -20,48 +20,13 @@ const APPEND_BYTES_MAX: usize = 1 << 20;
 #[derive(Clone)]
 pub(crate) struct LogStore {
     log: Arc<RaftLog>,
-    /// The member that may not continue to lead after a restart; see [`LogStore::of_member`].
-    local: Option<u64>,
     fatal: FatalError,
     syncs: SyncTimer,
 }
 
 impl LogStore {
-    /// Creates a store that returns the vote as it was saved.
-    #[cfg(test)]
-    pub(crate) fn new(log: Arc<RaftLog>) -> Self {
-        Self {
-            log,
-            local: None,
-            fatal: FatalError::default(),
-            syncs: SyncTimer::new(muster_runtime::Clock::system()),
-        }
-    }
-
-    /// Creates the store of member `local`. After a restart this member does not continue to lead in its old term.
-    ///
-    /// openraft would let it continue, and that would break two guarantees:
-    /// - A leader sends an entry before it is on its own disk, so the others may commit it without the leader. If only
-    ///   the leader then loses power, it would write a different entry with the same term and index.
-    /// - The leader no longer knows which entries are committed. Without a first entry in a new term, a linearizable
-    ///   read could get an index below an acknowledged write.
-    pub(crate) fn of_member(log: Arc<RaftLog>, local: u64, fatal: FatalError, syncs: SyncTimer) -> Self {
-        Self {
-            log,
-            local: Some(local),
-            fatal,
-            syncs,
-        }
-    }
-
-    pub(crate) fn last_index(&self) -> u64 {
-        self.log.state().last.map_or(0, |last| last.index)
-    }
-
-    /// Returns the id of the entry at `index`, if the log has one there.
-    pub(crate) async fn id_at(&self, index: u64) -> io::Result<Option<LogId>> {
-        let found = self.read(index..index + 1, usize::MAX).await?;
-        Ok(found.first().map(|entry| entry.log_id))
+    pub(crate) fn new(log: Arc<RaftLog>, fatal: FatalError, syncs: SyncTimer) -> Self {
+        Self { log, fatal, syncs }
     }
 
     async fn read(&self, range: Range<u64>, bytes_max: usize) -> io::Result<Vec<Entry>> {
@@ -97,10 +62,7 @@ impl RaftLogReader<Types> for LogStore {
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
         let vote = self.log.state().vote;
-        // The vote of this member for itself stays valid. It is only not committed, so the member has to win another
-        // election.
-        let led = |vote: &muster_storage::Vote| self.local == Some(vote.leader);
-        Ok(vote.map(|vote| crate::types::vote(vote.term, vote.leader, vote.committed && !led(&vote))))
+        Ok(vote.map(|vote| crate::types::vote(vote.term, vote.leader, vote.committed)))
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {

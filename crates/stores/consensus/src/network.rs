@@ -5,8 +5,6 @@ use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
 use crate::level::Level;
 use crate::level_guard::LevelGuard;
-use crate::log_store::LogStore;
-use crate::match_search::MatchSearch;
 use crate::term_limit::TermLimit;
 use crate::types::{Types, Vote};
 use crate::vote_relay::Relays;
@@ -18,13 +16,14 @@ use bytes::Bytes;
 use futures_util::future::{BoxFuture, Either, select};
 use futures_util::stream::{BoxStream, Stream, StreamExt, unfold};
 use muster_model::MemberId;
+use muster_runtime::Shutdown;
 use muster_storage::{SnapshotFile, Snapshots};
 use muster_transport::{Error, Route, Transport};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{RPCOption, stream_append_sequential};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use openraft::{OptionalSend, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use prost::Message;
@@ -43,32 +42,24 @@ const CHUNK_WITHIN: Duration = Duration::from_secs(10);
 const ENTRIES_WITHIN: Duration = Duration::from_secs(5);
 
 /// Creates a [`Connection`] to each member.
+#[derive(Clone)]
 pub(crate) struct Network {
     pub(crate) transport: Arc<dyn Transport>,
-    pub(crate) log: LogStore,
     pub(crate) terms: TermLimit,
     pub(crate) votes: Arc<VoteGuard>,
     pub(crate) space: Arc<DiskSpace>,
     pub(crate) levels: Arc<LevelGuard>,
     pub(crate) snapshots: Arc<Snapshots>,
     pub(crate) relays: Arc<Relays>,
-    /// Timeout for an append without entries.
-    pub(crate) append_within: Duration,
+    pub(crate) ending: Shutdown,
+    /// See [`Config::election_max`](crate::Config::election_max).
+    pub(crate) election_max: Duration,
 }
 
 pub(crate) struct Connection {
-    transport: Arc<dyn Transport>,
-    log: LogStore,
-    search: MatchSearch,
-    terms: TermLimit,
-    votes: Arc<VoteGuard>,
-    space: Arc<DiskSpace>,
-    levels: Arc<LevelGuard>,
-    snapshots: Arc<Snapshots>,
-    relays: Arc<Relays>,
+    network: Network,
     to: MemberId,
     peer_address: String,
-    append_within: Duration,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -78,20 +69,9 @@ impl RaftNetworkFactory<Types> for Network {
         // Nobody has watched the member since this one last called it.
         self.levels.distrust(MemberId(target));
         Connection {
-            transport: self.transport.clone(),
-            log: self.log.clone(),
-            search: MatchSearch::Unasked {
-                last: self.log.last_index(),
-            },
-            terms: self.terms.clone(),
-            votes: self.votes.clone(),
-            space: self.space.clone(),
-            levels: self.levels.clone(),
-            snapshots: self.snapshots.clone(),
-            relays: self.relays.clone(),
+            network: self.clone(),
             to: MemberId(target),
             peer_address: peer.peer_address.clone(),
-            append_within: self.append_within,
         }
     }
 }
@@ -104,13 +84,18 @@ impl Connection {
         body: Bytes,
         within: Duration,
     ) -> Result<A, RPCError<Types>> {
-        let answer = self.transport.call(self.to, route, body, within).await;
-        let answer = match answer.inspect_err(|_| self.levels.distrust(self.to)) {
+        let answer = tokio::select! {
+            biased;
+            answer = self.network.transport.call(self.to, route, body, within) => answer,
+            // openraft never cancels a call. It would keep the state machine and its files open after the stop.
+            () = self.network.ending.begun() => return Err(RPCError::Unreachable(Unreachable::from_string("this member is stopping"))),
+        };
+        let answer = match answer.inspect_err(|_| self.network.levels.distrust(self.to)) {
             Ok(answer) => answer,
             Err(Error::NoAnswer { .. }) => {
                 return Err(RPCError::Timeout(Timeout {
                     action,
-                    id: self.transport.local().0,
+                    id: self.network.transport.local().0,
                     target: self.to.0,
                     timeout: within,
                 }));
@@ -124,57 +109,22 @@ impl Connection {
         &self,
         request: &AppendEntriesRequest<Types>,
         within: Duration,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let mut message = AppendRequestMessage::from(request);
-        message.cluster_level = self.levels.cluster().0;
+        message.cluster_level = self.network.levels.cluster().0;
         let body = wire::encode(&message);
         let message: AppendResponseMessage = self
             .call(Route::RaftAppend, RPCTypes::AppendEntries, body, within)
             .await?;
-        self.space.report(self.to, message.disk_is_low);
+        self.network.space.report(self.to, message.disk_is_low);
         if let Some(level) = Level::reported(message.known_level) {
-            self.levels.report(self.to, level);
+            self.network.levels.report(self.to, level);
         }
-        let response = message.try_into().map_err(unreachable)?;
-        if let AppendEntriesResponse::HigherVote(vote) = &response {
+        let response = message.into_result(request).map_err(unreachable)?;
+        if let Err(AppendError::HigherVote(vote)) = &response {
             self.check(vote)?;
         }
         Ok(response)
-    }
-
-    /// Asks the follower where its log ends, unless that is known.
-    ///
-    /// Returns whether `request` is a step of openraft's search whose result is known; see [`MatchSearch`].
-    async fn search_and_skip(
-        &mut self,
-        request: &AppendEntriesRequest<Types>,
-        within: Duration,
-    ) -> Result<bool, RPCError<Types>> {
-        let previous = request.prev_log_id.map_or(0, |id| id.index);
-        for index in self.search.candidates(previous) {
-            // The entry can be purged by now.
-            let Some(id) = self.log.id_at(index).await.map_err(unreachable)? else {
-                break;
-            };
-            let question = AppendEntriesRequest {
-                vote: request.vote,
-                prev_log_id: Some(id),
-                entries: Vec::new(),
-                leader_commit: None,
-            };
-            match self.append(&question, within).await? {
-                AppendEntriesResponse::Conflict => continue,
-                AppendEntriesResponse::Success => {
-                    self.search = MatchSearch::Found {
-                        matched: index,
-                        reported: 0,
-                    }
-                }
-                _ => {}
-            }
-            break;
-        }
-        Ok(self.search.skip(previous))
     }
 
     async fn ask_vote(
@@ -183,13 +133,16 @@ impl Connection {
         request: &VoteRequest<Types>,
         within: Duration,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.votes.check_own(request).map_err(unreachable)?;
+        self.network.votes.check_own(request).map_err(unreachable)?;
         let body = wire::encode(&VoteRequestMessage::from(request));
         let direct = pin!(self.call::<VoteResponseMessage>(route, RPCTypes::Vote, body, within));
-        let relayed = pin!(
-            self.relays
-                .ask(&*self.transport, (self.to, &self.peer_address), route, request, within)
-        );
+        let relayed = pin!(self.network.relays.ask(
+            &*self.network.transport,
+            (self.to, &self.peer_address),
+            route,
+            request,
+            within
+        ));
         let message = match select(direct, relayed).await {
             Either::Left((Ok(message), _)) | Either::Right((Some(message), _)) => message,
             Either::Left((Err(error), relayed)) => relayed.await.ok_or(error)?,
@@ -197,13 +150,13 @@ impl Connection {
         };
         let response = VoteResponse::try_from(message).map_err(unreachable)?;
         self.check(&response.vote)?;
-        self.relays.record(self.to, request, &response);
+        self.network.relays.record(self.to, request, &response);
         Ok(response)
     }
 
     /// Checks the vote of a response. This member would adopt its term.
     fn check(&self, vote: &Vote) -> Result<(), RPCError<Types>> {
-        self.terms.check(vote.leader_id.term).map_err(unreachable)
+        self.network.terms.check(vote.leader_id.term).map_err(unreachable)
     }
 }
 
@@ -219,18 +172,15 @@ impl RaftNetworkV2<Types> for Connection {
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         // An outdated member still gets heartbeats. While it knows a leader that it cannot catch up with, it is not ready.
         if request.entries.is_empty() {
-            return self.append(&request, self.append_within).await;
+            // A later answer would not extend the leader's lease, and the next heartbeat waits for this one.
+            return self.append(&request, self.network.election_max).await;
         }
-        self.levels.admit(self.to).await.map_err(unreachable)?;
-        let within = self.append_within.max(ENTRIES_WITHIN);
-        if self.search_and_skip(&request, within).await? {
-            // This confirms none of the request's entries. So openraft does not take it for an answer that extends the leader's lease.
-            return Ok(AppendEntriesResponse::PartialSuccess(request.prev_log_id));
-        }
-        self.append(&request, within).await
+        self.network.levels.admit(self.to).await.map_err(unreachable)?;
+        self.append(&request, self.network.election_max.max(ENTRIES_WITHIN))
+            .await
     }
 
     /// Sends one request at a time, as openraft does, but yields before each. So Raft first handles the previous response, and the
@@ -239,7 +189,7 @@ impl RaftNetworkV2<Types> for Connection {
         &'s mut self,
         requests: S,
         option: RPCOption,
-    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>, RPCError<Types>>>
+    ) -> BoxFuture<'s, Result<BoxStream<'s, Result<AppendResult<Types>, RPCError<Types>>>, RPCError<Types>>>
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
     {
@@ -301,7 +251,7 @@ impl RaftNetworkV2<Types> for Connection {
 impl Connection {
     /// Finds out whether a transfer has failed because of the own file. `disk_task` replaces a damaged one.
     async fn verify_snapshot(&self) {
-        let snapshots = self.snapshots.clone();
+        let snapshots = self.network.snapshots.clone();
         // After a panic, the next transfer fails too, and tries again.
         let _ = muster_runtime::blocking(move || snapshots.verify_newest()).await;
     }
@@ -311,8 +261,8 @@ impl Connection {
         vote: Vote,
         file: SnapshotFile,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
-        self.levels.admit(self.to).await.map_err(unreachable)?;
-        if self.snapshots.is_newest_damaged() {
+        self.network.levels.admit(self.to).await.map_err(unreachable)?;
+        if self.network.snapshots.is_newest_damaged() {
             let text = "the snapshot is damaged, and the next one is not written yet";
             return Err(StreamingError::Unreachable(Unreachable::from_string(text)));
         }

@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 111393e6c1343b95
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: dd14e5432beedce9
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -68,12 +68,10 @@ pub(crate) struct AppendRequestMessage {
     #[prost(uint32, tag = "20")]
     pub cluster_level: u32,
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub(crate) struct AppendResponseMessage {
     #[prost(enumeration = "AppendOutcome", tag = "1")]
     pub outcome: i32,
-    #[prost(message, optional, tag = "2")]
-    pub matched: ::core::option::Option<LogIdMessage>,
     #[prost(message, optional, tag = "3")]
     pub vote: ::core::option::Option<VoteMessage>,
     /// The free disk space of the follower is below its reserve.
@@ -82,6 +80,15 @@ pub(crate) struct AppendResponseMessage {
     /// The highest feature level that the follower knows; 0 from the first two releases.
     #[prost(uint32, tag = "20")]
     pub known_level: u32,
+    /// With a conflict. Without it, the leader bisects its log to find the last entry that the follower has. Since 0.6.0.
+    #[prost(message, optional, tag = "80")]
+    pub hint: ::core::option::Option<ConflictHintMessage>,
+}
+/// Some entries of the follower's log, ordered by index. The last one is the end of the log.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub(crate) struct ConflictHintMessage {
+    #[prost(message, repeated, tag = "1")]
+    pub ids: ::prost::alloc::vec::Vec<LogIdMessage>,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct VoteRequestMessage {
@@ -438,7 +445,6 @@ pub(crate) enum AppendOutcome {
     /// Never sent.
     Unknown = 0,
     Success = 1,
-    Partial = 2,
     Conflict = 3,
     HigherVote = 4,
 }
@@ -451,7 +457,6 @@ impl AppendOutcome {
         match self {
             Self::Unknown => "APPEND_OUTCOME_UNKNOWN",
             Self::Success => "APPEND_OUTCOME_SUCCESS",
-            Self::Partial => "APPEND_OUTCOME_PARTIAL",
             Self::Conflict => "APPEND_OUTCOME_CONFLICT",
             Self::HigherVote => "APPEND_OUTCOME_HIGHER_VOTE",
         }
@@ -461,7 +466,6 @@ impl AppendOutcome {
         match value {
             "APPEND_OUTCOME_UNKNOWN" => Some(Self::Unknown),
             "APPEND_OUTCOME_SUCCESS" => Some(Self::Success),
-            "APPEND_OUTCOME_PARTIAL" => Some(Self::Partial),
             "APPEND_OUTCOME_CONFLICT" => Some(Self::Conflict),
             "APPEND_OUTCOME_HIGHER_VOTE" => Some(Self::HigherVote),
             _ => None,

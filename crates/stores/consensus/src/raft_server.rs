@@ -21,7 +21,7 @@ use crate::wire::{
 use muster_model::MemberId;
 use muster_storage::{Position, RaftLog, SnapshotFile, SnapshotReceiver, Snapshots};
 use muster_transport::{HandlerError, Route, Transport};
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
 use parking_lot::Mutex;
 use prost::Message;
 use std::fmt::Display;
@@ -186,7 +186,7 @@ impl RaftServer {
             return Err(failed("the disk is almost full"));
         }
         let response = self.raft.append_entries(request).await.map_err(failed)?;
-        if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
+        if !matches!(response, Err(AppendError::HigherVote(_))) {
             self.leader.heard();
         }
         let mut message = AppendResponseMessage::from(response);
@@ -196,7 +196,7 @@ impl RaftServer {
     }
 
     fn check_candidate(&self, from: MemberId, message: VoteRequestMessage) -> Result<VoteRequest<Types>, HandlerError> {
-        let request = VoteRequest::try_from(message).map_err(failed)?;
+        let request = message.into_request(current(&self.raft).vote).map_err(failed)?;
         // A relay has checked that the candidate has sent the request.
         let candidate = MemberId(request.vote.leader_id.node_id);
         let is_member = || {

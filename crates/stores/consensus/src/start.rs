@@ -22,7 +22,7 @@ use crate::state_guard::StateGuard;
 use crate::state_machine::StateMachine;
 use crate::status::Status;
 use crate::term_limit::TermLimit;
-use crate::{bootstrap, disk_task, doubt_task, health_task, heartbeat_task, metrics, state_check, status_task};
+use crate::{bootstrap, disk_task, doubt_task, health_task, metrics, state_check, status_task};
 use futures_util::future::BoxFuture;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
 use muster_storage::{Sync, random_id};
@@ -105,24 +105,25 @@ impl Consensus {
         let guard = StateGuard::open(machine.clone(), disk.clone(), config.data_dir.clone(), fatal.clone()).await;
         let mut applier = Applier::new(machine, snapshots.clone(), guard.clone()).map_err(&io_error)?;
         applier.levels = Some(levels.clone());
-        applier.ensure_snapshot(&log).await.map_err(io_error)?;
+        applier.remove_overtaken_entries(&log).map_err(io_error)?;
         let applied_index = applier.applied_index();
         let space = DiskSpace::new(disk.clone(), config.data_dir.clone(), config.disk_reserve_bytes);
         let space = Arc::new(space);
         let local = config.local.id;
         let last_leader = log.state().vote.map(|vote| vote.leader);
         let syncs = SyncTimer::new(clock.clone());
-        let store = LogStore::of_member(log.clone(), local.0, fatal.clone(), syncs.clone());
+        let store = LogStore::new(log.clone(), fatal.clone(), syncs.clone());
+        let ending = Shutdown::new();
         let network = Network {
             transport: transport.clone(),
-            log: store.clone(),
             terms: TermLimit::new(log.clone()),
             votes: votes.clone(),
             space: space.clone(),
             levels: levels.clone(),
             snapshots: snapshots.clone(),
             relays: Arc::default(),
-            append_within: config.election_max,
+            ending: ending.clone(),
+            election_max: config.election_max,
         };
         let raft = Raft::new(local.0, Arc::new(config.raft()?), network, store, applier)
             .await
@@ -188,7 +189,7 @@ impl Consensus {
             guard,
             dispute: Dispute::default(),
             fatal,
-            ending: Shutdown::new(),
+            ending,
             config,
         });
         node.monitor.lock().foreign.has_grown = has_grown;
@@ -211,7 +212,6 @@ impl Consensus {
         );
         tasks.spawn("raft-state-check", TaskKind::Critical, state_check::run(node.clone()));
         tasks.spawn("raft-doubt", TaskKind::Critical, doubt_task::run(node.clone()));
-        tasks.spawn("raft-heartbeats", TaskKind::Critical, heartbeat_task::run(node.clone()));
         tasks.spawn("raft-health", TaskKind::Critical, health_task::run(node.clone()));
         let joining = bootstrap::run(node.clone(), snapshots, identity, mode);
         tasks.spawn("raft-bootstrap", TaskKind::Critical, joining);

@@ -2,10 +2,12 @@
 
 use crate::applier::Applier;
 use crate::fatal::FatalError;
+use crate::health::SyncTimer;
 use crate::log_store::LogStore;
 use crate::state_guard::StateGuard;
 use crate::testing::Journal;
 use crate::types::{Command, Entry, Types, log_id, vote};
+use muster_runtime::Clock;
 use muster_storage::testing::FaultyDisk;
 use muster_storage::{LogConfig, RaftLog, Snapshots};
 use openraft::StorageError;
@@ -13,6 +15,10 @@ use openraft::entry::RaftEntry;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
 use openraft::testing::log::{StoreBuilder, Suite};
 use std::sync::Arc;
+
+fn store(log: RaftLog) -> LogStore {
+    LogStore::new(Arc::new(log), FatalError::default(), SyncTimer::new(Clock::system()))
+}
 
 struct Builder;
 
@@ -29,7 +35,7 @@ impl StoreBuilder<Types, LogStore, Applier> for Builder {
         let journal = Arc::new(Journal::new());
         let guard = StateGuard::open(journal.clone(), disk, "/".into(), FatalError::default()).await;
         let applier = Applier::new(journal, snapshots, guard).unwrap();
-        Ok(((), LogStore::new(Arc::new(log)), applier))
+        Ok(((), store(log), applier))
     }
 }
 
@@ -43,7 +49,7 @@ fn store_without_sync() -> LogStore {
     let disk = FaultyDisk::new(1);
     let log = RaftLog::open(LogConfig::new("/log".into()), Arc::new(disk.clone()), Box::new(|_| {})).unwrap();
     disk.fail_syncs();
-    LogStore::new(Arc::new(log))
+    store(log)
 }
 
 #[tokio::test]

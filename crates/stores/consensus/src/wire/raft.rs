@@ -2,7 +2,7 @@
 
 use super::codec::{DecodeError, missing};
 use super::log::{decode_entry, encode_entry, own_copy, position};
-use crate::proto::{AppendOutcome, EntryMessage};
+use crate::proto::{AppendOutcome, ConflictHintMessage, EntryMessage};
 pub(crate) use crate::proto::{
     AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage, TransferRequestMessage,
     TransferResponseMessage, VoteRequestMessage, VoteResponseMessage,
@@ -10,8 +10,8 @@ pub(crate) use crate::proto::{
 use crate::types::{LogId, Types, Vote};
 use muster_storage::LogEntry;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, ConflictHint, TransferLeaderError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 
 impl From<&AppendEntriesRequest<Types>> for AppendRequestMessage {
@@ -89,36 +89,53 @@ fn check_terms<'a>(vote: &Vote, ids: impl IntoIterator<Item = &'a LogId>) -> Res
     Ok(())
 }
 
-impl From<AppendEntriesResponse<Types>> for AppendResponseMessage {
-    fn from(response: AppendEntriesResponse<Types>) -> Self {
-        let (outcome, matched, vote) = match response {
-            AppendEntriesResponse::Success => (AppendOutcome::Success, None, None),
-            AppendEntriesResponse::PartialSuccess(matched) => (AppendOutcome::Partial, matched, None),
-            AppendEntriesResponse::Conflict => (AppendOutcome::Conflict, None, None),
-            AppendEntriesResponse::HigherVote(vote) => (AppendOutcome::HigherVote, None, Some(vote)),
-        };
-        Self {
-            outcome: outcome.into(),
-            matched: matched.as_ref().map(Into::into),
-            vote: vote.as_ref().map(Into::into),
-            disk_is_low: false,
-            known_level: 0,
+impl From<AppendResult<Types>> for AppendResponseMessage {
+    fn from(result: AppendResult<Types>) -> Self {
+        let mut message = Self::default();
+        match result {
+            // A follower accepts all entries of a request, or none.
+            Ok(_) => message.set_outcome(AppendOutcome::Success),
+            Err(AppendError::Conflict { hint, .. }) => {
+                message.set_outcome(AppendOutcome::Conflict);
+                message.hint = hint.map(|hint| ConflictHintMessage {
+                    ids: hint.log_ids.iter().map(Into::into).collect(),
+                });
+            }
+            Err(AppendError::HigherVote(vote)) => {
+                message.set_outcome(AppendOutcome::HigherVote);
+                message.vote = Some((&vote).into());
+            }
         }
+        message
     }
 }
 
-impl TryFrom<AppendResponseMessage> for AppendEntriesResponse<Types> {
-    type Error = DecodeError;
-
-    fn try_from(message: AppendResponseMessage) -> Result<Self, DecodeError> {
-        match message.outcome() {
-            AppendOutcome::Success => Ok(Self::Success),
-            AppendOutcome::Partial => Ok(Self::PartialSuccess(message.matched.map(Into::into))),
-            AppendOutcome::Conflict => Ok(Self::Conflict),
-            AppendOutcome::HigherVote => Ok(Self::HigherVote(message.vote.ok_or_else(|| missing("vote"))?.into())),
-            AppendOutcome::Unknown => Err(DecodeError("unknown response to an append".into())),
-        }
+impl AppendResponseMessage {
+    /// Returns the result of `request`. Its positions come from the request, so a follower cannot confirm more than it was sent.
+    pub(crate) fn into_result(self, request: &AppendEntriesRequest<Types>) -> Result<AppendResult<Types>, DecodeError> {
+        let last_sent = request.entries.last().map(|entry| entry.log_id);
+        let result = match self.outcome() {
+            AppendOutcome::Success => Ok(last_sent.or(request.prev_log_id)),
+            AppendOutcome::Conflict => Err(AppendError::Conflict {
+                log_id: request.prev_log_id.ok_or_else(|| missing("entry of the conflict"))?,
+                hint: self.hint.map(conflict_hint).transpose()?,
+            }),
+            AppendOutcome::HigherVote => Err(AppendError::HigherVote(
+                self.vote.ok_or_else(|| missing("vote"))?.into(),
+            )),
+            AppendOutcome::Unknown => return Err(DecodeError("unknown response to an append".into())),
+        };
+        Ok(result)
     }
+}
+
+fn conflict_hint(message: ConflictHintMessage) -> Result<ConflictHint<Types>, DecodeError> {
+    let ids: Vec<LogId> = message.ids.into_iter().map(Into::into).collect();
+    // openraft computes the index after the last one.
+    if !ids.is_sorted_by_key(|id| id.index) || ids.last().is_some_and(|id| id.index == u64::MAX) {
+        return Err(DecodeError("the hint of a conflict describes no log".into()));
+    }
+    Ok(ConflictHint::new(ids))
 }
 
 impl From<&VoteRequest<Types>> for VoteRequestMessage {
@@ -126,20 +143,23 @@ impl From<&VoteRequest<Types>> for VoteRequestMessage {
         Self {
             vote: Some((&request.vote).into()),
             last: request.last_log_id.as_ref().map(Into::into),
-            leadership_transfer: request.leadership_transfer,
+            leadership_transfer: request.leadership_transfer_from.is_some(),
             is_relayed: false,
         }
     }
 }
 
-impl TryFrom<VoteRequestMessage> for VoteRequest<Types> {
-    type Error = DecodeError;
-
-    fn try_from(message: VoteRequestMessage) -> Result<Self, DecodeError> {
-        let vote = message.vote.ok_or_else(|| missing("vote"))?.into();
-        let mut request = VoteRequest::new(vote, message.last.map(Into::into));
+impl VoteRequestMessage {
+    /// Returns the request for a voter whose vote is `own`.
+    ///
+    /// The message does not name the leader that has handed over. A successor campaigns in the term after that leader's, so a
+    /// delayed request does not end the lease of a leader of another term.
+    pub(crate) fn into_request(self, own: Vote) -> Result<VoteRequest<Types>, DecodeError> {
+        let vote = self.vote.ok_or_else(|| missing("vote"))?.into();
+        let mut request = VoteRequest::<Types>::new(vote, self.last.map(Into::into));
         check_terms(&request.vote, &request.last_log_id)?;
-        request.leadership_transfer = message.leadership_transfer;
+        let is_next_term = own.leader_id.term.checked_add(1) == Some(request.vote.leader_id.term);
+        request.leadership_transfer_from = (self.leadership_transfer && is_next_term).then_some(own);
         Ok(request)
     }
 }
@@ -269,19 +289,66 @@ mod tests {
         assert_eq!(kept.entries.len(), 1);
     }
 
+    fn heartbeat(previous: Option<LogId>) -> AppendEntriesRequest<Types> {
+        AppendEntriesRequest {
+            vote: types::vote(3, 1, true),
+            prev_log_id: previous,
+            entries: Vec::new(),
+            leader_commit: None,
+        }
+    }
+
+    fn conflict(hinted: Option<&[u64]>) -> AppendResult<Types> {
+        let ids = hinted.map(|indexes| indexes.iter().map(|index| types::log_id(1, 2, *index)).collect());
+        Err(AppendError::Conflict {
+            log_id: types::log_id(1, 2, 9),
+            hint: ids.map(ConflictHint::new),
+        })
+    }
+
     #[test]
     fn every_append_response_decodes_to_the_same_response() {
+        let request = heartbeat(Some(types::log_id(1, 2, 9)));
         for answer in [
-            AppendEntriesResponse::<Types>::Success,
-            AppendEntriesResponse::PartialSuccess(None),
-            AppendEntriesResponse::PartialSuccess(Some(types::log_id(1, 2, 3))),
-            AppendEntriesResponse::Conflict,
-            AppendEntriesResponse::HigherVote(types::vote(9, 2, false)),
+            Ok(request.prev_log_id),
+            conflict(None),
+            conflict(Some(&[])),
+            conflict(Some(&[3, 5])),
+            Err(AppendError::HigherVote(types::vote(9, 2, false))),
         ] {
             let bytes = encode(&AppendResponseMessage::from(answer.clone()));
-            let back = AppendEntriesResponse::try_from(decode::<AppendResponseMessage>(bytes).unwrap()).unwrap();
-            assert_eq!(back, answer);
+            let back = decode::<AppendResponseMessage>(bytes).unwrap().into_result(&request);
+            assert_eq!(back.unwrap(), answer);
         }
+    }
+
+    #[test]
+    fn a_conflict_that_no_log_can_have_is_refused() {
+        let is_refused = |answer, previous| {
+            AppendResponseMessage::from(answer)
+                .into_result(&heartbeat(previous))
+                .is_err()
+        };
+        let previous = Some(types::log_id(1, 2, 9));
+        assert!(is_refused(conflict(None), None));
+        assert!(is_refused(conflict(Some(&[5, 3])), previous));
+        assert!(is_refused(conflict(Some(&[u64::MAX])), previous));
+    }
+
+    #[test]
+    fn a_transfer_ends_only_the_lease_of_the_leader_of_the_previous_term() {
+        let ends_lease = |leadership_transfer, own_term| {
+            let message = VoteRequestMessage {
+                vote: Some((&types::vote(5, 2, false)).into()),
+                leadership_transfer,
+                ..VoteRequestMessage::default()
+            };
+            let own = types::vote(own_term, 1, true);
+            message.into_request(own).unwrap().leadership_transfer_from == Some(own)
+        };
+        assert!(ends_lease(true, 4));
+        assert!(!ends_lease(true, 5));
+        assert!(!ends_lease(false, 4));
     }
 
     #[test]
@@ -308,8 +375,12 @@ mod tests {
     #[test]
     fn a_message_without_a_vote_is_refused() {
         assert!(AppendEntriesRequest::try_from(AppendRequestMessage::default()).is_err());
-        assert!(AppendEntriesResponse::try_from(AppendResponseMessage::default()).is_err());
-        assert!(VoteRequest::try_from(VoteRequestMessage::default()).is_err());
+        assert!(AppendResponseMessage::default().into_result(&heartbeat(None)).is_err());
+        assert!(
+            VoteRequestMessage::default()
+                .into_request(types::vote(1, 1, true))
+                .is_err()
+        );
         assert!(VoteResponse::try_from(VoteResponseMessage::default()).is_err());
     }
 }

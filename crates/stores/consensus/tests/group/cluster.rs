@@ -209,6 +209,14 @@ impl Cluster {
         }
     }
 
+    pub(crate) fn delay_all_links(&self, round_trip: Duration) {
+        for from in &self.founders {
+            for to in self.founders.iter().filter(|to| to.id != from.id) {
+                self.network.delay(from.id, to.id, round_trip / 2);
+            }
+        }
+    }
+
     pub(crate) fn node(&self, id: u64) -> &Consensus {
         &self.nodes[&id].consensus
     }

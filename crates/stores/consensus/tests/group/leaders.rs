@@ -136,9 +136,7 @@ async fn a_new_leader_with_a_long_log_commits_within_six_round_trips_and_stays()
     }
     cluster.settled().await;
     let round_trip = Duration::from_millis(400);
-    for (from, to) in [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)] {
-        cluster.network.delay(MemberId(from), MemberId(to), round_trip / 2);
-    }
+    cluster.delay_all_links(round_trip);
     let new = cluster.node(old).transfer_leader(None, cluster.soon()).await.unwrap().0;
     let (term, deadline) = (cluster.status(new).term, cluster.clock.now() + 6 * round_trip);
     cluster.node(new).propose(command("after"), deadline).await.unwrap();
@@ -148,10 +146,29 @@ async fn a_new_leader_with_a_long_log_commits_within_six_round_trips_and_stays()
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_new_leader_finds_the_end_of_a_shorter_log_within_six_round_trips() {
+    let mut cluster = Cluster::started(3).await;
+    let old = cluster.leader().await;
+    let late = cluster.follower_of(old);
+    for _ in 0..20 {
+        write_entries(&cluster, old, 1_000).await;
+    }
+    cluster.settled().await;
+    cluster.network.cut(MemberId(old), MemberId(late));
+    write_entries(&cluster, old, 10).await;
+    cluster.crash(old).await;
+    let round_trip = Duration::from_millis(400);
+    cluster.delay_all_links(round_trip);
+    let new = cluster.leader().await;
+    let deadline = cluster.clock.now() + 6 * round_trip;
+    cluster.node(new).propose(command("after"), deadline).await.unwrap();
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_follower_gets_the_entries_that_it_lacks_from_a_new_leader_with_a_long_log() {
     let mut cluster = Cluster::started(3).await;
     write_entries(&cluster, 1, 500).await;
-    // On both sides of the entries that the leader asks for, and before the middle of the log.
     for missed in [1, 64, 65, 1_000] {
         cluster.settled().await;
         let old = cluster.leader().await;

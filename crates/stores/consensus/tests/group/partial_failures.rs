@@ -40,13 +40,7 @@ async fn until_written(cluster: &Cluster, id: u64, command: Bytes) {
 async fn writes_and_strong_reads_work_after_a_pause_with_round_trips_of_300_ms() {
     let cluster = Cluster::started(3).await;
     let leader = cluster.leader().await;
-    for from in 1..=3 {
-        for to in others(from) {
-            cluster
-                .network
-                .delay(MemberId(from), MemberId(to), Duration::from_millis(150));
-        }
-    }
+    cluster.delay_all_links(Duration::from_millis(300));
     tokio::time::sleep(SILENCE).await;
     for id in 1..=3 {
         until_written(&cluster, id, command("far")).await;

@@ -22,7 +22,7 @@ struct Part {
 }
 
 /// The arguments of git that print the last commit which has changed the server.
-const LAST_CHANGE: &str = "log -1 --abbrev=8 --format=%h -- crates patches proto Cargo.toml Cargo.lock";
+const LAST_CHANGE: &str = "log -1 --abbrev=8 --format=%h -- crates proto Cargo.toml Cargo.lock";
 const SERVER: Column = ("server", "/peer");
 const CALLS: &[Column] = &[
     SERVER,
