@@ -4,7 +4,7 @@
 //! of a sync among many commands.
 
 use crate::disk_space::{DiskSpace, Refusal};
-use crate::leader_tracker::LeaderTracker;
+use crate::leadership::tracker::LeaderTracker;
 use crate::metrics;
 use crate::raft::{Raft, current, current_term};
 use crate::types::{ClientWriteError, Command, Fatal, WriteResult};

@@ -107,7 +107,7 @@ async fn join(node: &Node, identity: &mut Identity, server: RaftServer) -> Resul
         }
         Entrance::Learner(cluster) => {
             record_cluster(node, identity, cluster)?;
-            node.standing.catches_up.store(true, Ordering::Release);
+            node.participation.catches_up.store(true, Ordering::Release);
             node.raft.runtime_config().elect(false);
             server.serve(&*node.transport);
         }
@@ -367,7 +367,7 @@ async fn readmit(node: &Node, others: &[MemberId], again: bool) -> Readmitted {
 async fn keep_record(node: &Node, identity: &mut Identity) -> Result<(), Stopped> {
     loop {
         node.clock.tick(CHECK_EVERY).await;
-        let catches_up = node.standing.catches_up.load(Ordering::Acquire) && !has_caught_up(node).await;
+        let catches_up = node.participation.catches_up.load(Ordering::Acquire) && !has_caught_up(node).await;
         node.raft.runtime_config().elect(!catches_up || is_needed(node));
         let status = node.current_status();
         node.check_membership(&status).await;

@@ -63,7 +63,7 @@ impl Node {
         );
         self.transport.gate().set(Affiliation::Withdrawn);
         self.monitor.lock().foreign.original = Some(address);
-        self.standing.is_behind.store(true, Ordering::Release);
+        self.participation.is_behind.store(true, Ordering::Release);
     }
 
     pub(crate) async fn answer_claim(&self, from: MemberId, claim: Claim) -> Outcome {

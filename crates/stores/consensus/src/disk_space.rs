@@ -126,7 +126,7 @@ impl DiskSpace {
         is_low.then_some(Refusal::HandOver)
     }
 
-    /// Returns whether `member` may become the leader.
+    /// Whether another member has its reserve, as far as it has reported.
     pub(crate) fn has_space(&self, member: u64) -> bool {
         !self.low_members.lock().contains(&member)
     }

@@ -1,6 +1,7 @@
 //! Keeps the log within its limits, replaces a damaged snapshot, and moves the leadership away from a member whose disk is almost full.
 
 use crate::disk_space::{Free, Refusal};
+use crate::leadership::successor::Cause;
 use crate::node::Node;
 use crate::raft::current;
 use muster_storage::Snapshots;
@@ -26,8 +27,8 @@ pub(crate) async fn run(node: Arc<Node>, snapshots: Arc<Snapshots>) {
         let free = node.folder.space.free();
         limit_log(&node, free).await;
         keep_first_release_out(&node).await;
-        if free != Free::Enough && node.leader.leader() == Some(node.local()) {
-            hand_over(&node).await;
+        if node.leads() && node.folder.space.refusal(|| current(&node.raft)) == Some(Refusal::HandOver) {
+            node.hand_over_for_fault(Cause::FullDisk).await;
         }
     }
 }
@@ -64,14 +65,4 @@ async fn keep_first_release_out(node: &Node) {
         // Fails only if Raft has stopped, and the status task reports that.
         let _ = node.raft.trigger().snapshot().await;
     }
-}
-
-async fn hand_over(node: &Node) {
-    if node.folder.space.refusal(|| current(&node.raft)) != Some(Refusal::HandOver) {
-        return;
-    }
-    let voters = current(&node.raft).membership_config;
-    let with_space = |id: &u64| *id != node.local().0 && node.folder.space.has_space(*id);
-    tracing::info!("disk space is low; handing over the raft leadership");
-    node.hand_over(voters.voter_ids().filter(with_space).collect()).await;
 }

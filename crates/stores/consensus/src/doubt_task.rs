@@ -59,7 +59,7 @@ async fn ask_voters(node: &Node, doubt: Doubt) {
         // Those that were not asked yet count as missing.
         others.extend(other_voters(node, &later));
         // So does a voter that this member no longer knows.
-        let has_lost_voters = others.is_empty() && node.standing.catches_up.load(Ordering::Acquire);
+        let has_lost_voters = others.is_empty() && node.participation.catches_up.load(Ordering::Acquire);
         let survey = Survey {
             asked: others.len() + usize::from(has_lost_voters),
             answers: ends,

@@ -103,7 +103,7 @@ impl fmt::Display for Fault {
         let (member, address, fault) = match self {
             Fault::DiskFull => return f.write_str("the disk is almost full: free some space"),
             Fault::SlowDisk => {
-                return f.write_str("the disk needs more than a second for a sync: find its other users");
+                return f.write_str("the disk needs more than 400 ms for a sync, which slows writes and elections: check its other users, and the limits of a cloud disk");
             }
             Fault::Starved => {
                 return f

@@ -4,17 +4,16 @@ use crate::batcher::Proposal;
 use crate::disk_io::{blocking, flushed};
 use crate::error::{FailedProposal, MemberChangeError, ProposeError};
 use crate::files::discard_log_later;
+use crate::leadership::successor::Cause;
 use crate::level::{Level, MemberLevel};
-use crate::membership_change::next_leader;
 use crate::metrics;
 use crate::node::{BACKOFF, Node};
-use crate::raft::{current, current_term};
+use crate::raft::current_term;
 use crate::requests::Retry;
 use crate::status::{Role, Status};
 use crate::wire::{MemberMessage, Operation, Outcome};
 use bytes::Bytes;
 use muster_model::{Member, MemberId};
-use std::cmp::Reverse;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -116,7 +115,7 @@ impl Consensus {
 
     /// Returns [`Health::is_behind`](crate::Health::is_behind). Much cheaper than [`Consensus::status`].
     pub fn is_behind(&self) -> bool {
-        self.node.standing.is_behind.load(Ordering::Acquire)
+        self.node.participation.is_behind.load(Ordering::Acquire)
     }
 
     /// Syncs the log, so that [`Status::health`] names a slow disk also while nothing is written.
@@ -176,9 +175,8 @@ impl Consensus {
     /// [`MemberChangeError`], for example if the others are no majority. Then this member still belongs to the group.
     pub async fn leave(&self, deadline: Instant) -> Result<(), MemberChangeError> {
         let node = &self.node;
-        node.standing.leaving.begin();
+        node.participation.leaving.begin();
         loop {
-            self.hand_over_before_leaving(deadline).await;
             let until = deadline.min(node.clock.now() + LEAVE_ATTEMPT_WITHIN);
             let Err(error) = self.remove_itself(until).await else {
                 break;
@@ -186,7 +184,7 @@ impl Consensus {
             // The response may be lost. After the removal, this member hears no leader any more.
             let status = node.current_status();
             node.check_membership(&status).await;
-            if node.standing.is_removed.load(Ordering::Acquire) {
+            if node.participation.is_removed.load(Ordering::Acquire) {
                 break;
             }
             // The only member can never leave, so a retry does not help.
@@ -224,28 +222,7 @@ impl Consensus {
         ))
     }
 
-    /// Hands over the leadership before this member leaves. Kubernetes stops the members with the highest ids, all at once. So the
-    /// one with the lowest id stays, and the leadership does not go from one leaving member to the next. A member that is down cannot
-    /// take over.
-    async fn hand_over_before_leaving(&self, deadline: Instant) {
-        let (local, status, metrics) = (self.node.local(), self.status(), current(&self.node.raft));
-        let others = status
-            .members
-            .iter()
-            .filter(|known| known.voter && known.member.id != local)
-            .map(|known| known.member.id.0);
-        let Some(lowest) = next_leader(others, |id| self.node.is_alive(&metrics, id), Reverse) else {
-            return;
-        };
-        let until = deadline.min(self.node.clock.now() + HAND_OVER_WITHIN);
-        if status.role == Role::Leader
-            && let Err(error) = self.transfer_leader(Some(MemberId(lowest)), until).await
-        {
-            tracing::warn!(%error, "cannot hand over the raft leadership");
-        }
-    }
-
-    /// Hands the leadership to voter `to`, or to the other living voter with the longest log. Returns the new leader.
+    /// Hands the leadership to voter `to`, or to the best other voter. Returns the new leader.
     pub async fn transfer_leader(
         &self,
         to: Option<MemberId>,
@@ -286,10 +263,8 @@ impl Consensus {
         let status = node.current_status();
         let voters = status.members.iter().filter(|member| member.voter).count();
         if status.role == Role::Leader && voters > 1 {
-            let deadline = node.clock.now() + HAND_OVER_WITHIN;
-            if let Err(error) = self.transfer_leader(None, deadline).await {
-                tracing::warn!(%error, "cannot hand over the raft leadership");
-            }
+            node.hand_over(Cause::Shutdown, node.clock.now() + HAND_OVER_WITHIN)
+                .await;
         }
         node.ending.begin();
         if let Err(error) = node.raft.shutdown().await {
@@ -327,10 +302,12 @@ impl Node {
             }
         };
         if self.wait_applied(index, deadline).await {
-            self.standing.catches_up.store(false, Ordering::Release);
+            self.participation.catches_up.store(false, Ordering::Release);
             let mut monitor = self.monitor.lock();
             monitor.has_loaded(self.clock.now());
-            self.standing.is_behind.store(monitor.is_behind(), Ordering::Release);
+            self.participation
+                .is_behind
+                .store(monitor.is_behind(), Ordering::Release);
             Ok(index)
         } else {
             Err(self.no_leader(started))

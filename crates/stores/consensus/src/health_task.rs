@@ -4,6 +4,7 @@ use crate::disk_io::flushed;
 use crate::disk_space::Free;
 use crate::fault::{Fault, Health};
 use crate::health::{Group, Size};
+use crate::leadership::successor::Cause;
 use crate::metrics;
 use crate::node::Node;
 use crate::proto::Probe;
@@ -61,7 +62,9 @@ pub(crate) async fn run(node: Arc<Node>) {
             let mut monitor = node.monitor.lock();
             monitor.foreign.look(node.transport.gate(), &group.status, group.now);
             let probes = monitor.begin_round(&group, due.elapsed());
-            node.standing.is_behind.store(monitor.is_behind(), Ordering::Release);
+            node.participation
+                .is_behind
+                .store(monitor.is_behind(), Ordering::Release);
             *node.ignored.lock() = monitor.ignored(&group);
             (probes, monitor.hand_over(&group), monitor.health(group.now))
         };
@@ -70,7 +73,9 @@ pub(crate) async fn run(node: Arc<Node>) {
         }
         if let Some(hand_over) = hand_over {
             tracing::warn!(reason = ?hand_over.reason, "the other members would lead better; handing over the raft leadership");
-            under_way.push(Box::pin(node.hand_over(hand_over.successors)));
+            under_way.push(Box::pin(
+                node.hand_over_for_fault(Cause::Complaints(hand_over.successors)),
+            ));
         }
         if node.folder.syncs.needs_check() {
             under_way.push(Box::pin(node.check_disk(group.now + PROBE_WITHIN)));
@@ -146,6 +151,7 @@ impl Node {
         Group {
             local: self.local(),
             has_lease: status.role == Role::Leader && has_lease,
+            lease: self.config.election_max,
             status,
             is_disk_full: self.folder.space.free() != Free::Enough,
             is_disk_slow: self.folder.syncs.is_slow(),

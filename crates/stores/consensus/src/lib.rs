@@ -89,7 +89,7 @@ mod handle;
 mod hash_history;
 mod health;
 mod health_task;
-mod leader_tracker;
+mod leadership;
 mod level;
 mod level_check;
 mod level_guard;
@@ -117,7 +117,6 @@ mod term_limit;
 pub mod testing;
 mod types;
 mod unnamed;
-mod vote_relay;
 mod wire;
 
 pub use config::{Config, StartError};

@@ -3,9 +3,10 @@
 use crate::disk_io::{blocking, flushed};
 use crate::fatal::FatalError;
 use crate::health::SyncTimer;
-use crate::types::{Entry, LogId, Types, Vote};
+use crate::leadership::election::ElectionPacer;
+use crate::types::{Entry, LogId, Types, Vote, vote};
 use crate::wire;
-use muster_storage::{LogEntry, RaftLog, Reading};
+use muster_storage::{LogEntry, Position, RaftLog, Reading};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
 use std::fmt::Debug;
@@ -19,16 +20,37 @@ const APPEND_BYTES_MAX: usize = 1 << 20;
 
 #[derive(Clone)]
 pub(crate) struct LogStore {
-    log: Arc<RaftLog>,
-    fatal: FatalError,
-    syncs: SyncTimer,
+    pub(crate) log: Arc<RaftLog>,
+    pub(crate) fatal: FatalError,
+    pub(crate) syncs: SyncTimer,
+    pub(crate) elections: Arc<ElectionPacer>,
+    /// `None` only in the test suite of openraft, which expects a vote as it was saved.
+    pub(crate) restart: Option<Restart>,
+}
+
+/// The facts by which a starting member corrects its saved vote. openraft assumes that the log has lost nothing.
+#[derive(Clone, Copy)]
+pub(crate) struct Restart {
+    pub(crate) local: u64,
+    /// The last entry in the state or in the snapshot.
+    pub(crate) applied: Option<Position>,
+}
+
+impl Restart {
+    /// Invariant: this member never leads twice in one term. It could write two different entries with the same id.
+    fn correct(self, saved: Vote) -> Vote {
+        let (term, leader) = (saved.leader_id.term, saved.leader_id.node_id);
+        match self.applied {
+            // The log has lost the vote for the leader of an applied entry.
+            Some(entry) if (entry.term, entry.leader) > (term, leader) => vote(entry.term, entry.leader, false),
+            // openraft ends the old leadership only if the log still names this member as a member.
+            _ if leader == self.local => vote(term, leader, false),
+            _ => saved,
+        }
+    }
 }
 
 impl LogStore {
-    pub(crate) fn new(log: Arc<RaftLog>, fatal: FatalError, syncs: SyncTimer) -> Self {
-        Self { log, fatal, syncs }
-    }
-
     async fn read(&self, range: Range<u64>, bytes_max: usize) -> io::Result<Vec<Entry>> {
         let found = match self.log.read(range, bytes_max) {
             Reading::Ready(found) => found,
@@ -61,8 +83,11 @@ impl RaftLogReader<Types> for LogStore {
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
-        let vote = self.log.state().vote;
-        Ok(vote.map(|vote| crate::types::vote(vote.term, vote.leader, vote.committed)))
+        let Some(saved) = self.log.state().vote else {
+            return Ok(None);
+        };
+        let saved = vote(saved.term, saved.leader, saved.committed);
+        Ok(Some(self.restart.map_or(saved, |restart| restart.correct(saved))))
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
@@ -91,7 +116,10 @@ impl RaftLogStorage<Types> for LogStore {
             leader: vote.leader_id.node_id,
             committed: vote.committed,
         };
-        flushed(|done| self.log.save_vote(vote, done)).await
+        self.elections.saving_vote();
+        let saved = flushed(|done| self.log.save_vote(vote, self.syncs.timed(done))).await;
+        self.elections.vote_saved();
+        saved
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {

@@ -1,16 +1,17 @@
-//! Changes of the membership and of the leader, as the leader carries them out.
+//! Changes of the membership, as the leader carries them out.
 
 use crate::batcher::failed_write;
 use crate::disk_io::blocking;
+use crate::leadership::successor::Cause;
 use crate::node::Node;
-use crate::raft::{current, is_alone};
-use crate::types::{LogId, Metrics, Peer};
+use crate::raft::{current, is_alone, matched};
+use crate::types::{Metrics, Peer};
 use crate::wire::{NodeMessage, Operation, Outcome, Readmit};
 use muster_model::MemberId;
 use muster_storage::Identity;
 use muster_transport::Error;
+use openraft::ChangeMembers;
 use openraft::errors::RaftError;
-use openraft::{ChangeMembers, Instant as _};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 use tokio::sync::MutexGuard;
@@ -25,10 +26,6 @@ const JOINING_WITHIN: Duration = Duration::from_secs(3);
 const PURGE_WITHIN: Duration = Duration::from_secs(5);
 /// Pause between two attempts to reach a new member.
 const PROBE_EVERY: Duration = Duration::from_millis(100);
-/// Timeout for a leader that hands over because of a fault.
-const HAND_OVER_WITHIN: Duration = Duration::from_secs(5);
-/// Interval between two checks of a condition.
-const CHECK_EVERY: Duration = Duration::from_millis(10);
 
 fn voters(metrics: &Metrics) -> BTreeSet<u64> {
     metrics.membership_config.membership().voter_ids().collect()
@@ -39,20 +36,6 @@ fn voters_without(metrics: &Metrics, id: u64) -> BTreeSet<u64> {
     let mut remaining = voters(metrics);
     remaining.remove(&id);
     remaining
-}
-
-/// The last entry that member `id` is known to have.
-fn matched(metrics: &Metrics, id: u64) -> Option<LogId> {
-    *metrics.replication.as_ref()?.get(&id)?
-}
-
-/// Chooses the next leader among the voters: the one with the highest rank among those that are alive, or among all if none is.
-pub(crate) fn next_leader<R: Ord>(
-    voters: impl IntoIterator<Item = u64>,
-    is_alive: impl Fn(u64) -> bool,
-    rank: impl Fn(u64) -> R,
-) -> Option<u64> {
-    voters.into_iter().max_by_key(|id| (is_alive(*id), rank(*id)))
 }
 
 impl Node {
@@ -159,7 +142,7 @@ impl Node {
         }
         if id == self.local().0 {
             // The caller retries at the new leader.
-            return match self.transfer_leader(None, deadline).await {
+            return match self.hand_over(Cause::Removal, deadline).await {
                 Outcome::Member(_) => Outcome::NotDone(()),
                 other => other,
             };
@@ -255,8 +238,9 @@ impl Node {
     /// Refuses a change if no majority of the `remaining` voters answers. Such a change could never be committed, and
     /// would block all later ones. A new leader has not heard of every member yet, so this waits for a moment.
     async fn check_majority(&self, remaining: &BTreeSet<u64>, deadline: Instant) -> Result<(), Outcome> {
-        let alive = |metrics: &Metrics| remaining.iter().filter(|id| self.is_alive(metrics, **id)).count();
-        let until = deadline.min(self.clock.now() + self.silence_max());
+        let is_alive = |metrics: &Metrics, id| id == metrics.id || self.leader.answered_ago(metrics, id).is_some();
+        let alive = |metrics: &Metrics| remaining.iter().filter(|id| is_alive(metrics, **id)).count();
+        let until = deadline.min(self.clock.now() + self.leader.silence_max());
         if self
             .wait_until(until, |metrics| alive(metrics) * 2 > remaining.len())
             .await
@@ -270,17 +254,6 @@ impl Node {
         )))
     }
 
-    /// Whether member `id` has answered lately. Only the leader knows this.
-    pub(crate) fn is_alive(&self, metrics: &Metrics, id: u64) -> bool {
-        let heard = metrics.heartbeat.as_ref().and_then(|heard| *heard.get(&id)?);
-        id == self.local().0 || heard.is_some_and(|heard| heard.elapsed() < self.silence_max())
-    }
-
-    /// A member that has not answered for this time is not alive.
-    fn silence_max(&self) -> Duration {
-        self.config.election_max * 2
-    }
-
     /// Waits until member `id` has caught up, or cannot, because it does not know the level of the cluster or another member leads.
     async fn caught_up(&self, id: u64, deadline: Instant) -> bool {
         self.wait_until(deadline, |metrics| {
@@ -290,87 +263,6 @@ impl Node {
                 || !self.leads()
         })
         .await
-    }
-
-    /// Hands the leadership to voter `to`, or to the other living voter with the longest log.
-    pub(crate) async fn transfer_leader(&self, to: Option<u64>, deadline: Instant) -> Outcome {
-        let local = self.local().0;
-        if to == Some(local) {
-            return Outcome::Member(local);
-        }
-        let to = match self.successor(to) {
-            Ok(successor) => successor,
-            Err(reason) => return Outcome::Refused(reason),
-        };
-        if let Err(error) = self.raft.trigger().transfer_leader(to).await {
-            return Outcome::Refused(error.to_string());
-        }
-        // The transfer is an election, which a third voter can win. The caller learns who leads.
-        let is_other = |metrics: &Metrics| metrics.current_leader.is_some_and(|leader| leader != local);
-        let moved = self.wait_until(deadline, is_other).await;
-        match current(&self.raft).current_leader {
-            Some(leader) if moved && leader != local => Outcome::Member(leader),
-            _ => Outcome::Refused(format!("member {to} has not taken over the leadership in time")),
-        }
-    }
-
-    /// Returns the voter that is to lead after this member: the `named` one, or else the best one. The error is the reason to refuse.
-    fn successor(&self, named: Option<u64>) -> Result<u64, String> {
-        let metrics = current(&self.raft);
-        let others: Vec<u64> = voters(&metrics)
-            .into_iter()
-            .filter(|id| *id != self.local().0)
-            .collect();
-        match named {
-            Some(named) if others.contains(&named) => Ok(named),
-            Some(named) => Err(format!("member {named} is not a voter")),
-            None => next_leader(others, |id| self.is_alive(&metrics, id), |id| matched(&metrics, id))
-                .ok_or_else(|| "there is no other voter".to_owned()),
-        }
-    }
-
-    /// Hands the leadership to the voter that a caller has named, if it can lead. A transfer that fails deposes this leader all the same.
-    pub(crate) async fn transfer_to_named(&self, to: u64, deadline: Instant) -> Outcome {
-        // A new leader has not heard of every member yet.
-        let until = deadline.min(self.clock.now() + self.silence_max());
-        let answers = |metrics: &Metrics| !voters(metrics).contains(&to) || self.is_alive(metrics, to);
-        if !self.wait_until(until, answers).await {
-            return Outcome::Refused(format!("nothing was changed, because member {to} does not answer"));
-        }
-        if !self.folder.space.has_space(to) {
-            return Outcome::Refused(format!(
-                "nothing was changed, because the disk of member {to} is almost full"
-            ));
-        }
-        match self.transfer_leader(Some(to), deadline).await {
-            Outcome::Member(other) if other != to => Outcome::Refused(format!(
-                "member {to} has not taken over the leadership, and member {other} leads"
-            )),
-            outcome => outcome,
-        }
-    }
-
-    /// Hands the leadership to the one of `successors` that is alive and has the longest log.
-    pub(crate) async fn hand_over(&self, successors: Vec<u64>) {
-        let metrics = current(&self.raft);
-        if let Some(next) = next_leader(successors, |id| self.is_alive(&metrics, id), |id| matched(&metrics, id)) {
-            let deadline = self.clock.now() + HAND_OVER_WITHIN;
-            let outcome = self.transfer_leader(Some(next), deadline).await;
-            tracing::info!(?outcome, "handed over the raft leadership");
-        }
-    }
-
-    /// Waits until the metrics meet the condition. Returns `false` at the deadline.
-    async fn wait_until(&self, deadline: Instant, is_met: impl Fn(&Metrics) -> bool) -> bool {
-        loop {
-            if is_met(&current(&self.raft)) {
-                return true;
-            }
-            if self.clock.now() >= deadline {
-                return false;
-            }
-            tokio::time::sleep(CHECK_EVERY).await;
-        }
     }
 
     /// Allows one change of the membership at a time. Returns `None` at the deadline.
@@ -403,18 +295,4 @@ impl Node {
 /// The outcome of a change of `member`.
 fn done(member: u64, changed: Result<(), Outcome>) -> Outcome {
     changed.map_or_else(|failed| failed, |()| Outcome::Member(member))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::cmp::Reverse;
-
-    #[test]
-    fn a_member_that_does_not_answer_is_the_next_leader_only_if_none_answers() {
-        let highest = |alive: &[u64]| next_leader([2, 3, 4], |id| alive.contains(&id), |id| id);
-        assert_eq!(highest(&[2, 3]), Some(3));
-        assert_eq!(highest(&[]), Some(4));
-        assert_eq!(next_leader([2, 3, 4], |id| id != 2, Reverse), Some(3));
-    }
 }

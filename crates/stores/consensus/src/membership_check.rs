@@ -18,7 +18,7 @@ impl Node {
     /// Updates `is_removed`. Asks the other members if this one hears no leader.
     pub(crate) async fn check_membership(&self, status: &Status) {
         if self.leader.leader().is_some() {
-            self.standing.is_removed.store(false, Ordering::Release);
+            self.participation.is_removed.store(false, Ordering::Release);
             self.monitor.lock().foreign.is_unclaimed = false;
             return;
         }
@@ -33,13 +33,13 @@ impl Node {
             let deadline = self.clock.now() + ANSWER_WITHIN;
             match self.ask_member(other, Operation::CheckMembership(()), deadline).await {
                 Outcome::NotAMember(()) => {
-                    if !self.standing.is_removed.swap(true, Ordering::AcqRel) {
+                    if !self.participation.is_removed.swap(true, Ordering::AcqRel) {
                         tracing::warn!(leader = other.0, "the cluster has removed this member");
                     }
                     return;
                 }
                 Outcome::Member(_) => {
-                    self.standing.is_removed.store(false, Ordering::Release);
+                    self.participation.is_removed.store(false, Ordering::Release);
                     // The leader may send its entries to another process.
                     return self.claim(self.cluster_id().id(), [other]).await;
                 }

@@ -3,11 +3,12 @@
 use crate::config::INSTALL_WITHIN;
 use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
+use crate::leadership::election::ElectionPacer;
+use crate::leadership::vote_relay::Relays;
 use crate::level::Level;
 use crate::level_guard::LevelGuard;
 use crate::term_limit::TermLimit;
 use crate::types::{Types, Vote};
-use crate::vote_relay::Relays;
 use crate::wire::{
     self, AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage,
     TransferRequestMessage, TransferResponseMessage, VoteRequestMessage, VoteResponseMessage,
@@ -40,6 +41,10 @@ const CHUNK_WITHIN: Duration = Duration::from_secs(10);
 /// Timeout for an append with entries. A member with a slow disk or link must get to the end of it, or it would never catch up. A
 /// connection that is broken ends earlier.
 const ENTRIES_WITHIN: Duration = Duration::from_secs(5);
+/// Timeout for a vote or a transfer of the leadership. Their receiver syncs its disk first, and openraft also counts late answers.
+const ELECTION_CALL_WITHIN: Duration = Duration::from_secs(60);
+/// Timeout for a pre-vote, in longest election timeouts. It is short, because a member without a leader keeps sending new ones.
+const PRE_VOTE_ELECTIONS: u32 = 2;
 
 /// Creates a [`Connection`] to each member.
 #[derive(Clone)]
@@ -47,6 +52,7 @@ pub(crate) struct Network {
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) terms: TermLimit,
     pub(crate) votes: Arc<VoteGuard>,
+    pub(crate) elections: Arc<ElectionPacer>,
     pub(crate) space: Arc<DiskSpace>,
     pub(crate) levels: Arc<LevelGuard>,
     pub(crate) snapshots: Arc<Snapshots>,
@@ -203,17 +209,19 @@ impl RaftNetworkV2<Types> for Connection {
     async fn vote(
         &mut self,
         request: VoteRequest<Types>,
-        option: RPCOption,
+        _: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.ask_vote(Route::RaftVote, &request, option.hard_ttl()).await
+        self.ask_vote(Route::RaftVote, &request, ELECTION_CALL_WITHIN).await
     }
 
     async fn pre_vote(
         &mut self,
         request: VoteRequest<Types>,
-        option: RPCOption,
+        _: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.ask_vote(Route::RaftPreVote, &request, option.hard_ttl()).await
+        self.network.elections.check_own().map_err(unreachable)?;
+        let within = self.network.election_max * PRE_VOTE_ELECTIONS;
+        self.ask_vote(Route::RaftPreVote, &request, within).await
     }
 
     async fn full_snapshot(
@@ -233,7 +241,7 @@ impl RaftNetworkV2<Types> for Connection {
     async fn transfer_leader(
         &mut self,
         request: TransferLeaderRequest<Types>,
-        option: RPCOption,
+        _: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
         let body = wire::encode(&TransferRequestMessage::from(&request));
         let answer: TransferResponseMessage = self
@@ -241,7 +249,7 @@ impl RaftNetworkV2<Types> for Connection {
                 Route::RaftTransferLeader,
                 RPCTypes::TransferLeader,
                 body,
-                option.hard_ttl(),
+                ELECTION_CALL_WITHIN,
             )
             .await?;
         Ok(answer.into())

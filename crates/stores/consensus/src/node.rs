@@ -9,13 +9,15 @@ use crate::doubt::VoteGuard;
 use crate::error::ProposeError;
 use crate::fatal::FatalError;
 use crate::health::{Monitor, SyncTimer};
-use crate::leader_tracker::LeaderTracker;
+use crate::leadership::election::ElectionPacer;
+use crate::leadership::tracker::LeaderTracker;
 use crate::level::Level;
 use crate::level_guard::LevelGuard;
 use crate::metrics::CLUSTER_INFO;
 use crate::raft::{Raft, current};
 use crate::state_guard::StateGuard;
 use crate::status::{Role, Status};
+use crate::types::Metrics;
 use crate::wire::{Operation, Outcome};
 use muster_model::MemberId;
 use muster_runtime::{Backoff, Clock, Shutdown};
@@ -33,6 +35,8 @@ use tokio::sync::{Semaphore, mpsc, watch};
 
 /// First pause before a retry.
 pub(crate) const BACKOFF: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(50));
+/// Interval between two checks of a condition.
+const CHECK_EVERY: Duration = Duration::from_millis(10);
 
 pub(crate) struct Node {
     pub(crate) config: Config,
@@ -40,6 +44,7 @@ pub(crate) struct Node {
     pub(crate) clock: Clock,
     pub(crate) raft: Raft,
     pub(crate) leader: Arc<LeaderTracker>,
+    pub(crate) elections: Arc<ElectionPacer>,
     pub(crate) log: Arc<RaftLog>,
     pub(crate) votes: Arc<VoteGuard>,
     pub(crate) folder: DataFolder,
@@ -57,7 +62,7 @@ pub(crate) struct Node {
     pub(crate) levels: Arc<LevelGuard>,
     /// See [`Monitor::ignored`].
     pub(crate) ignored: Arc<Mutex<Vec<MemberId>>>,
-    pub(crate) standing: Standing,
+    pub(crate) participation: Participation,
     pub(crate) guard: Arc<StateGuard>,
     pub(crate) dispute: Dispute,
     pub(crate) fatal: FatalError,
@@ -99,7 +104,7 @@ pub(crate) struct Founding {
 }
 
 /// The reasons for which this member may not be a full member of the group.
-pub(crate) struct Standing {
+pub(crate) struct Participation {
     /// Whether this member gets its data from the others, and does not have all of it yet. Until then its membership can be an old one,
     /// in which it is the only voter. Then it does not stand for election, because it would elect itself at once.
     pub(crate) catches_up: Arc<AtomicBool>,
@@ -148,11 +153,11 @@ impl Node {
         status.health = self.monitor.lock().health(self.clock.now());
         let followers = metrics.replication.iter().flat_map(BTreeMap::keys);
         status.levels = self.levels.status(followers.map(|id| MemberId(*id)));
-        if self.standing.is_removed.load(Ordering::Acquire) {
+        if self.participation.is_removed.load(Ordering::Acquire) {
             let local = self.local();
             status.members.retain(|known| known.member.id != local);
         }
-        if self.standing.catches_up.load(Ordering::Acquire) {
+        if self.participation.catches_up.load(Ordering::Acquire) {
             status.initialized = false;
             // In that old membership, this member would be a whole cluster, and would wait for no other one.
             if status.members.iter().all(|known| known.member.id == self.local()) {
@@ -169,7 +174,7 @@ impl Node {
         caller != self.local()
             && stored.log_id().is_some_and(|id| id.index == 0)
             && stored.voter_ids().eq([self.local().0])
-            && !self.standing.catches_up.load(Ordering::Acquire)
+            && !self.participation.catches_up.load(Ordering::Acquire)
     }
 
     pub(crate) fn leads(&self) -> bool {
@@ -208,7 +213,7 @@ impl Node {
     pub(crate) async fn departing(&self) {
         tokio::select! {
             () = self.ending.begun() => {}
-            () = self.standing.leaving.begun() => {}
+            () = self.participation.leaving.begun() => {}
         }
     }
 
@@ -239,6 +244,19 @@ impl Node {
             () = self.applied_index.wait(index) => true,
             () = tokio::time::sleep_until(deadline.into()) => false,
             _ = status.wait_for(|status| status.role == Role::Stopped) => false,
+        }
+    }
+
+    /// Waits until the metrics meet the condition. Returns `false` at the deadline.
+    pub(crate) async fn wait_until(&self, deadline: Instant, is_met: impl Fn(&Metrics) -> bool) -> bool {
+        loop {
+            if is_met(&current(&self.raft)) {
+                return true;
+            }
+            if self.clock.now() >= deadline {
+                return false;
+            }
+            tokio::time::sleep(CHECK_EVERY).await;
         }
     }
 

@@ -1,7 +1,7 @@
 //! openraft with the types of this crate, and functions that read its metrics.
 
 use crate::applier::Applier;
-use crate::types::{Metrics, Types};
+use crate::types::{LogId, Metrics, Types};
 use muster_model::MemberId;
 use openraft::async_runtime::watch::WatchReceiver;
 
@@ -19,4 +19,9 @@ pub(crate) fn current_term(raft: &Raft) -> u64 {
 /// Returns `true` if `member` is the only voter.
 pub(crate) fn is_alone(metrics: &Metrics, member: MemberId) -> bool {
     metrics.membership_config.membership().voter_ids().eq([member.0])
+}
+
+/// The last entry that member `id` is known to have. Only the leader knows it.
+pub(crate) fn matched(metrics: &Metrics, id: u64) -> Option<LogId> {
+    *metrics.replication.as_ref()?.get(&id)?
 }

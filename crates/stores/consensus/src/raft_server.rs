@@ -5,7 +5,8 @@ use crate::disk_io::blocking;
 use crate::disk_space::{DiskSpace, Free};
 use crate::doubt::VoteGuard;
 use crate::fatal::FatalError;
-use crate::leader_tracker::LeaderTracker;
+use crate::leadership::election::ElectionPacer;
+use crate::leadership::tracker::LeaderTracker;
 use crate::level::Level;
 use crate::level_guard::LevelGuard;
 use crate::network::CHUNK_BYTES;
@@ -21,7 +22,7 @@ use crate::wire::{
 use muster_model::MemberId;
 use muster_storage::{Position, RaftLog, SnapshotFile, SnapshotReceiver, Snapshots};
 use muster_transport::{HandlerError, Route, Transport};
-use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderRequest, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderError, TransferLeaderRequest, VoteRequest};
 use parking_lot::Mutex;
 use prost::Message;
 use std::fmt::Display;
@@ -33,6 +34,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 pub(crate) struct RaftServer {
     raft: Raft,
     leader: Arc<LeaderTracker>,
+    elections: Arc<ElectionPacer>,
     terms: TermLimit,
     votes: Arc<VoteGuard>,
     space: Arc<DiskSpace>,
@@ -56,6 +58,7 @@ impl RaftServer {
         Self {
             raft: node.raft.clone(),
             leader: node.leader.clone(),
+            elections: node.elections.clone(),
             terms: TermLimit::new(node.log.clone()),
             votes: node.votes.clone(),
             space: node.folder.space.clone(),
@@ -63,7 +66,7 @@ impl RaftServer {
             log: node.log.clone(),
             guard: node.guard.clone(),
             fatal: node.fatal.clone(),
-            catches_up: node.standing.catches_up.clone(),
+            catches_up: node.participation.catches_up.clone(),
             levels: node.levels.clone(),
             fenced_term: node.proposals.fenced_term.clone(),
             ignored: node.ignored.clone(),
@@ -233,6 +236,7 @@ impl RaftServer {
         message: VoteRequestMessage,
     ) -> Result<VoteResponseMessage, HandlerError> {
         let request = self.check_candidate(from, message)?;
+        self.elections.check_other().map_err(failed)?;
         Ok(self.raft.pre_vote(request).await.map_err(failed)?.into())
     }
 
@@ -242,8 +246,19 @@ impl RaftServer {
         request: TransferLeaderRequest<Types>,
     ) -> Result<TransferResponseMessage, HandlerError> {
         self.check(from, request.from_leader())?;
-        let response = self.raft.handle_transfer_leader(request).await;
-        Ok(response.map_err(failed)?.into())
+        self.elections.transfer_begun();
+        loop {
+            // openraft lets the successor wait one election timeout for the leader's last entries. A slow disk needs longer.
+            let response = self
+                .raft
+                .handle_transfer_leader(request.clone())
+                .await
+                .map_err(failed)?;
+            let lacks_entries = matches!(response, Err(TransferLeaderError::LogNotFlushed { .. }));
+            if !(lacks_entries && self.elections.is_under_way()) {
+                return Ok(response.into());
+            }
+        }
     }
 
     /// Writes a chunk of a snapshot, and installs the snapshot after the last one. Receives one snapshot at a time: the

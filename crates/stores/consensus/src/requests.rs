@@ -3,10 +3,11 @@
 use crate::batcher::write_forwarded;
 use crate::cluster_id::ClusterId;
 use crate::error::ProposeError;
+use crate::leadership::successor::Cause;
+use crate::leadership::vote_relay;
 use crate::node::{BACKOFF, Node};
 use crate::proto::RelayVote;
 use crate::raft::{current, current_term};
-use crate::vote_relay;
 use crate::wire::{self, Hello, HelloResponse, Operation, Outcome, Request, Response};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -146,8 +147,8 @@ impl Node {
             Operation::AddMember(node) => self.add(node, true, deadline).await,
             Operation::MoveMember(node) => self.add(node, false, deadline).await,
             Operation::RemoveMember(member) => self.remove(member.id, deadline).await,
-            Operation::TransferLeader(to) if to.id == 0 => self.transfer_leader(None, deadline).await,
-            Operation::TransferLeader(to) => self.transfer_to_named(to.id, deadline).await,
+            Operation::TransferLeader(to) if to.id == 0 => self.hand_over(Cause::Command(None), deadline).await,
+            Operation::TransferLeader(to) => self.hand_over(Cause::Command(Some(to.id)), deadline).await,
             Operation::Readmit(readmit) => self.readmit(readmit, deadline).await,
             Operation::CheckMembership(()) => self.is_member(from, deadline).await,
         };

@@ -10,11 +10,12 @@ use crate::doubt::VoteGuard;
 use crate::files::{Files, refused};
 use crate::handle::Consensus;
 use crate::health::{Monitor, SyncTimer};
-use crate::leader_tracker::LeaderTracker;
+use crate::leadership::election::ElectionPacer;
+use crate::leadership::tracker::LeaderTracker;
 use crate::level_guard::LevelGuard;
-use crate::log_store::LogStore;
+use crate::log_store::{LogStore, Restart};
 use crate::network::Network;
-use crate::node::{DataFolder, Dispute, Founding, Node, Proposals, Standing};
+use crate::node::{DataFolder, Dispute, Founding, Node, Participation, Proposals};
 use crate::raft::{Raft, current};
 use crate::requests::RequestHandler;
 use crate::start_mode::{Found, StartMode};
@@ -96,7 +97,8 @@ impl Consensus {
         let levels = Arc::new(levels);
         levels.start().await?;
         let in_snapshot = snapshots.newest().and_then(|file| file.meta.position);
-        if machine.applied().map(|applied| applied.position).max(in_snapshot) > log.state().last {
+        let applied = machine.applied().map(|applied| applied.position).max(in_snapshot);
+        if applied > log.state().last {
             // The log did not reach the disk in time, or it was cut off.
             let log = log.clone();
             blocking(move || log.begin_doubt()).await.map_err(&io_error)?;
@@ -112,12 +114,23 @@ impl Consensus {
         let local = config.local.id;
         let last_leader = log.state().vote.map(|vote| vote.leader);
         let syncs = SyncTimer::new(clock.clone());
-        let store = LogStore::new(log.clone(), fatal.clone(), syncs.clone());
+        let elections = Arc::new(ElectionPacer::new(clock.clone(), syncs.clone()));
+        let store = LogStore {
+            log: log.clone(),
+            fatal: fatal.clone(),
+            syncs: syncs.clone(),
+            elections: elections.clone(),
+            restart: Some(Restart {
+                local: local.0,
+                applied,
+            }),
+        };
         let ending = Shutdown::new();
         let network = Network {
             transport: transport.clone(),
             terms: TermLimit::new(log.clone()),
             votes: votes.clone(),
+            elections: elections.clone(),
             space: space.clone(),
             levels: levels.clone(),
             snapshots: snapshots.clone(),
@@ -157,6 +170,7 @@ impl Consensus {
             clock,
             raft,
             leader: Arc::new(leader),
+            elections,
             log,
             votes,
             folder: DataFolder {
@@ -180,7 +194,7 @@ impl Consensus {
             process: random_id(),
             levels,
             ignored: Arc::default(),
-            standing: Standing {
+            participation: Participation {
                 catches_up: Arc::new(AtomicBool::new(catches_up)),
                 is_removed: AtomicBool::new(false),
                 is_behind: AtomicBool::new(false),

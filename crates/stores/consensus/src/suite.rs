@@ -3,6 +3,7 @@
 use crate::applier::Applier;
 use crate::fatal::FatalError;
 use crate::health::SyncTimer;
+use crate::leadership::election::ElectionPacer;
 use crate::log_store::LogStore;
 use crate::state_guard::StateGuard;
 use crate::testing::Journal;
@@ -17,7 +18,14 @@ use openraft::testing::log::{StoreBuilder, Suite};
 use std::sync::Arc;
 
 fn store(log: RaftLog) -> LogStore {
-    LogStore::new(Arc::new(log), FatalError::default(), SyncTimer::new(Clock::system()))
+    let syncs = SyncTimer::new(Clock::system());
+    LogStore {
+        log: Arc::new(log),
+        fatal: FatalError::default(),
+        elections: Arc::new(ElectionPacer::new(Clock::system(), syncs.clone())),
+        syncs,
+        restart: None,
+    }
 }
 
 struct Builder;

@@ -204,17 +204,25 @@ impl Link {
         if self.is_lossy() {
             return Some(LinkFault::Lossy);
         }
-        let latest = || {
-            self.samples
-                .iter()
-                .rev()
-                .filter_map(Sample::round_trip)
-                .take(FAR_PROBES)
-        };
-        let fastest = latest().min().filter(|_| latest().count() == FAR_PROBES)?;
-        (fastest >= FAR_AFTER).then(|| LinkFault::Far {
-            round_trip_ms: fastest.as_millis() as u64 / 10 * 10,
+        let round_trip = self.round_trip().filter(|took| *took >= FAR_AFTER)?;
+        Some(LinkFault::Far {
+            round_trip_ms: round_trip.as_millis() as u64 / 10 * 10,
         })
+    }
+
+    /// Whether a leader would keep its lease over this link.
+    pub(super) fn is_quick(&self, lease: Duration) -> bool {
+        // A heartbeat extends the lease from the time of its sending, and the next one is answered two round trips later.
+        self.round_trip().is_none_or(|took| took * 2 < lease)
+    }
+
+    /// The shortest of the last [`FAR_PROBES`] round trips.
+    fn round_trip(&self) -> Option<Duration> {
+        let latest = || {
+            let answered = self.samples.iter().rev().filter_map(Sample::round_trip);
+            answered.take(FAR_PROBES)
+        };
+        latest().min().filter(|_| latest().count() == FAR_PROBES)
     }
 
     fn fastest(&self) -> Option<Duration> {

@@ -6,8 +6,8 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// A disk is slow if the log waits this long for it.
-const SLOW_SYNC: Duration = Duration::from_secs(1);
+/// A disk is slow if the log waits this long for it. An election then takes seconds longer.
+const SLOW_SYNC: Duration = Duration::from_millis(400);
 /// A slow disk is tried again if nothing was written for this time.
 const CHECK_AFTER: Duration = Duration::from_secs(3);
 /// A timer is late after this time. A process that has used up its CPU limit waits for up to 100 ms.
@@ -29,8 +29,8 @@ struct Syncs {
     waiting: usize,
     /// Since when writes wait and none has ended.
     waiting_since: Option<Instant>,
-    /// When the last write ended, if it was slow.
-    slow_at: Option<Instant>,
+    /// How long the last write took, and when it ended.
+    last: Option<(Duration, Instant)>,
 }
 
 impl SyncTimer {
@@ -57,18 +57,28 @@ impl SyncTimer {
         let (now, mut syncs) = (self.clock.now(), self.syncs.lock());
         syncs.waiting -= 1;
         syncs.waiting_since = (syncs.waiting > 0).then_some(now);
-        syncs.slow_at = (now >= begun + SLOW_SYNC).then_some(now);
+        syncs.last = Some((now.saturating_duration_since(begun), now));
+    }
+
+    /// The time of the last write, or of the one that is waiting if that is longer.
+    pub(crate) fn latest(&self) -> Duration {
+        let (now, syncs) = (self.clock.now(), self.syncs.lock());
+        let waiting = syncs.waiting_since.map(|since| now.saturating_duration_since(since));
+        let last = syncs.last.map(|(took, _)| took);
+        waiting.max(last).unwrap_or_default()
     }
 
     pub(crate) fn is_slow(&self) -> bool {
-        let (now, syncs) = (self.clock.now(), self.syncs.lock());
-        syncs.waiting_since.is_some_and(|since| now >= since + SLOW_SYNC) || syncs.slow_at.is_some()
+        self.latest() >= SLOW_SYNC
     }
 
     /// Whether the last sync was slow, and no write will show soon that the disk is quick again.
     pub(crate) fn needs_check(&self) -> bool {
         let (now, syncs) = (self.clock.now(), self.syncs.lock());
-        syncs.waiting == 0 && syncs.slow_at.is_some_and(|at| now >= at + CHECK_AFTER)
+        syncs.waiting == 0
+            && syncs
+                .last
+                .is_some_and(|(took, at)| took >= SLOW_SYNC && now >= at + CHECK_AFTER)
     }
 }
 

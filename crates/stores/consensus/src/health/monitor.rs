@@ -20,6 +20,8 @@ const STALLED_AFTER: Duration = Duration::from_millis(1_500);
 const REPORT_KEPT: Duration = Duration::from_millis(1_500);
 /// How long a follower calls a leader slow that has not served it. A leader that loses packets fails its followers in turns.
 const COMPLAINT_KEPT: Duration = Duration::from_secs(30);
+/// A leader that has not served a follower for this time is more than slow.
+const STUCK_AFTER: Duration = Duration::from_secs(60);
 /// A leader that is still there this long after it has handed over tries again.
 const HAND_OVER_AGAIN: Duration = Duration::from_secs(5);
 
@@ -38,6 +40,8 @@ pub(crate) struct Group {
     pub(crate) status: Status,
     /// Whether it leads, and Raft accepts its writes because a majority has answered lately.
     pub(crate) has_lease: bool,
+    /// How long an answered heartbeat lets a leader accept writes.
+    pub(crate) lease: Duration,
     pub(crate) is_disk_full: bool,
     pub(crate) is_disk_slow: bool,
     pub(crate) now: Instant,
@@ -220,7 +224,7 @@ impl Monitor {
             majority_worked_ms_ago: self.lag.majority_worked_at().max(followed_at).map(ms_ago),
             talks_with_majority: self.talks_with_majority(group),
             complaint: self.complaint(group).into(),
-            can_take_over: !group.is_disk_slow && !group.is_disk_full && self.has_majority(group, Link::works),
+            can_take_over: self.can_take_over(group),
             late_timers: self.timers.late(),
             paused_ms_ago: self.paused_at.map(ms_ago),
             examines_leader: self.undecided_link_to_leader().is_some_and(Link::has_late_probes),
@@ -308,6 +312,12 @@ impl Monitor {
         Some(hand_over)
     }
 
+    /// Whether `member` has reported lately that it can take over.
+    pub(crate) fn offers_to_take_over(&self, member: MemberId, now: Instant) -> bool {
+        self.recent_report(member, now)
+            .is_some_and(|report| report.can_take_over)
+    }
+
     fn recent_report(&self, member: MemberId, now: Instant) -> Option<&Probe> {
         let (report, at) = self.peers.get(&member)?.report.as_ref()?;
         (now < *at + REPORT_KEPT).then_some(report)
@@ -366,7 +376,8 @@ impl Monitor {
             return Complaint::None;
         }
         if group.now >= served_at + UNSERVED_AFTER {
-            self.unserved = Some((term, group.now));
+            // A slow member cannot tell whose fault it is. It must not replace the leader when both have recovered.
+            self.unserved = (!self.is_slow(group)).then_some((term, group.now));
             return Complaint::Unserved;
         }
         let was_unserved = self
@@ -379,6 +390,22 @@ impl Monitor {
         } else {
             Complaint::None
         }
+    }
+
+    /// Whether the disk, the CPU or the links of this member would make it a slow leader.
+    fn is_slow(&self, group: &Group) -> bool {
+        let is_far = !self.has_majority(group, |link| link.is_quick(group.lease));
+        group.is_disk_slow || self.timers.is_starved() || is_far
+    }
+
+    /// Whether this member offers to replace the leader.
+    ///
+    /// A slow member offers that only if the leader seems stuck. Otherwise the leadership would travel among equally slow members.
+    fn can_take_over(&self, group: &Group) -> bool {
+        let (_, served_at) = self.served;
+        let is_leader_stuck = group.now >= served_at + STUCK_AFTER;
+        let can_lead = !group.is_disk_full && self.has_majority(group, Link::works);
+        can_lead && (is_leader_stuck || !self.is_slow(group))
     }
 
     /// Whether this member and the other followers to which it has a `good` link are a majority of the voters.

@@ -200,6 +200,12 @@ impl Cluster {
         assert!(node.tasks.ended_within(SOON).await, "tasks of {id} go on");
     }
 
+    /// Stops a node in order, so that a leader hands over.
+    pub(crate) async fn shut_down(&mut self, id: u64) {
+        self.nodes.remove(&id).unwrap().consensus.stop().await;
+        self.network.leave(MemberId(id));
+    }
+
     /// Removes all nodes from the network at once, so that there is no further election, and stops them.
     pub(crate) async fn crash_all(&mut self) {
         let ids: Vec<_> = self.nodes.keys().copied().collect();

@@ -1,6 +1,6 @@
 //! Logs that grow too large, and disks that are almost full.
 
-use crate::cluster::{Cluster, command, eventually};
+use crate::cluster::{Cluster, SILENCE, command, eventually};
 use bytes::Bytes;
 use muster_consensus::{ProposeError, Role};
 
@@ -65,4 +65,25 @@ async fn a_leader_whose_disk_is_almost_full_hands_over_and_writes_go_on() {
     cluster.disks[&full].fill_up_after(u64::MAX);
     cluster.holds(full, &["after"]).await;
     cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn neither_a_command_nor_a_shutdown_hands_the_leadership_to_a_member_with_a_full_disk() {
+    for (step, is_shutdown) in [(0, false), (1, false), (0, true), (1, true)] {
+        let mut cluster = Cluster::started(3).await;
+        let old = cluster.leader().await;
+        let full = (old + step) % 3 + 1;
+        cluster.settled().await;
+        cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
+        tokio::time::sleep(SILENCE).await;
+        let term = cluster.status(old).term;
+        if is_shutdown {
+            cluster.shut_down(old).await;
+        } else {
+            cluster.node(old).transfer_leader(None, cluster.soon()).await.unwrap();
+        }
+        let new = cluster.leader_but(old).await;
+        assert_eq!((new, cluster.status(new).term), (6 - old - full, term + 1));
+        cluster.stop().await;
+    }
 }

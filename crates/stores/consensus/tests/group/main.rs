@@ -14,6 +14,7 @@ mod lost_ends;
 mod membership;
 mod partial_failures;
 mod restarts;
+mod slow_clusters;
 mod state_ahead_of_log;
 mod strays;
 mod writes;

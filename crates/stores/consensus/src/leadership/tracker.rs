@@ -35,6 +35,17 @@ impl LeaderTracker {
         }
     }
 
+    /// A member that has sent no message for this time counts as lost.
+    pub(crate) fn silence_max(&self) -> Duration {
+        self.timeout
+    }
+
+    /// As the leader: the age of the last heartbeat that `follower` has answered, unless the follower counts as lost.
+    pub(crate) fn answered_ago(&self, metrics: &Metrics, follower: u64) -> Option<Duration> {
+        let sent = (*metrics.heartbeat.as_ref()?.get(&follower)?)?;
+        Some(sent.elapsed()).filter(|age| *age < self.timeout)
+    }
+
     /// Records that this member has accepted a message of its leader.
     pub(crate) fn heard(&self) {
         *self.heard.lock() = Some(self.clock.now());

@@ -1,0 +1,7 @@
+//! Who leads now, and who leads next.
+
+pub(crate) mod election;
+pub(crate) mod successor;
+pub(crate) mod tracker;
+mod transfer;
+pub(crate) mod vote_relay;
