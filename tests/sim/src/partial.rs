@@ -11,6 +11,8 @@ const FIRST_AFTER_MS: u64 = 4_000;
 const LASTS_MS: (u64, u64) = (20_000, 40_000);
 /// After the longer two, already the first write must succeed.
 const IDLE_MS: [u64; 4] = [3_000, 4_000, 10_000, 12_000];
+/// A starved process runs for this part of the time.
+const STARVED_SHARE: u64 = 20;
 /// Longer than a node may need to be ready again.
 pub const CALM_MS: u64 = 21_000;
 
@@ -25,10 +27,25 @@ pub const WORLDS: [(&str, &str); 7] = [
     ("starved", "a process gets 5 % of a core"),
 ];
 
+/// The worlds in which all nodes are equally slow, and the leader stands still once.
+pub const SLOW_WORLDS: [(&str, &str); 3] = [
+    ("all-slow-disks", "each sync takes between 0.1 and 2 s"),
+    (
+        "all-starved",
+        "each process gets 5 % of a core, in periods of up to 0.8 s",
+    ),
+    ("all-far", "each round trip takes between 0.1 and 0.8 s"),
+];
+/// In these worlds: how long the fault lasts, and when the leader stops.
+const SLOW_LASTS_MS: u64 = 70_000;
+const LEADER_PAUSES_AFTER_MS: u64 = 15_000;
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fault {
     Network(Defect, Direction),
-    SlowDisk,
+    SlowDisk {
+        sync_ms: u64,
+    },
     FullDisk {
         free_bytes: u64,
     },
@@ -78,6 +95,8 @@ pub struct Episode {
     pub lasts_ms: u64,
     /// How long nobody writes after it has begun. Unless this is 0, the writes also pause later.
     pub idle_ms: u64,
+    /// How long the leader also stands still. Only the [`SLOW_WORLDS`] have this.
+    pub leader_pause_ms: Option<u64>,
 }
 
 impl Episode {
@@ -99,13 +118,41 @@ impl Episode {
                 after_ms: after_ms + random.below(1_000),
                 lasts_ms: random.between(LASTS_MS.0, LASTS_MS.1),
                 idle_ms: *random.pick(&IDLE_MS) * (seed % 2),
+                leader_pause_ms: None,
             }
         };
         [FIRST_AFTER_MS, CALM_MS].map(episode).into()
     }
 
+    /// Draws the fault of a seed in one of the [`SLOW_WORLDS`].
+    pub fn draw_slow(seed: u64, world: &str) -> Self {
+        let mut random = Random::new(seed, "slow episode");
+        let fault = match world {
+            "all-slow-disks" => Fault::SlowDisk {
+                sync_ms: *random.pick(&[100, 250, 380, 500, 600, 900, 1_400, 2_000]),
+            },
+            "all-starved" => Fault::Starved {
+                period_ms: *random.pick(&[120, 200, 400, 600, 800]),
+            },
+            _ => Fault::Network(
+                Defect::Far {
+                    one_way_ms: random.between(50, 400),
+                },
+                Direction::Both,
+            ),
+        };
+        Self {
+            fault,
+            site: Site::Everywhere,
+            after_ms: FIRST_AFTER_MS + random.below(1_000),
+            lasts_ms: SLOW_LASTS_MS,
+            idle_ms: 0,
+            leader_pause_ms: Some(*random.pick(&[2_500, 2_500, 6_000, SLOW_LASTS_MS])),
+        }
+    }
+
     pub fn shorten(&mut self) {
-        self.lasts_ms = LASTS_MS.0;
+        self.lasts_ms = LASTS_MS.0 + self.leader_pause_ms.map_or(0, |_| LEADER_PAUSES_AFTER_MS);
     }
 
     /// Whether a healthy majority can talk. Members that are only far from each other are healthy.
@@ -138,7 +185,7 @@ fn draw_fault(world: &str, random: &mut Random) -> Fault {
             let directions = [Direction::In, Direction::Out, Direction::Both, Direction::Both];
             Fault::Network(Defect::SmallPackets, *random.pick(&directions))
         }
-        "slow-disk" => Fault::SlowDisk,
+        "slow-disk" => Fault::SlowDisk { sync_ms: 2_000 },
         "full-disk" => Fault::FullDisk {
             free_bytes: *random.pick(&[0, 1 << 20, 1 << 20, 1 << 20]),
         },
@@ -156,11 +203,26 @@ pub struct Strike {
     /// The node of the fault, both ends of its link with the leader first, or all nodes.
     pub victims: Vec<MemberId>,
     pub begun_ms: u64,
+    /// The leader at that time.
+    pub leader: MemberId,
 }
 
 impl Strike {
     pub fn ends_ms(&self) -> u64 {
         self.begun_ms + self.episode.lasts_ms
+    }
+
+    /// Whether the process of `member` gets no CPU time now.
+    pub fn stops(&self, member: MemberId, now_ms: u64) -> bool {
+        let is_starved = match self.episode.fault {
+            // Each machine has its own rhythm.
+            Fault::Starved { period_ms } => (now_ms + member.0 * 234) % period_ms >= period_ms / STARVED_SHARE,
+            _ => false,
+        };
+        let from_ms = self.begun_ms + LEADER_PAUSES_AFTER_MS;
+        let pause = from_ms..from_ms + self.episode.leader_pause_ms.unwrap_or(0);
+        let is_paused = member == self.leader && pause.contains(&now_ms);
+        now_ms < self.ends_ms() && (is_starved || is_paused)
     }
 
     /// Whether `member` exchanges no message with any other member.

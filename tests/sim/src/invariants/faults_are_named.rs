@@ -1,7 +1,7 @@
 //! G16: the status of a node names each fault with its cause, while the fault lasts.
 //!
 //! A fault of a machine must be named by that machine. A fault of the network must be named by one end of a link that has it. A
-//! process whose disk has no byte left may end before it says why.
+//! process whose disk has no byte left may end before it says why. A sync below 400 ms is no fault.
 
 use super::{Invariant, Violation};
 use crate::network::{Defect, Place};
@@ -24,7 +24,7 @@ fn named_by(node: &Node) -> Vec<Named> {
 fn is_right(world: &World, node: &Node, fault: Fault, named: &Named) -> bool {
     let is_victim = world.strike().is_some_and(|it| it.victims.contains(&node.id()));
     match (fault, named) {
-        (Fault::SlowDisk, Named::SlowDisk)
+        (Fault::SlowDisk { .. }, Named::SlowDisk)
         | (Fault::FullDisk { .. }, Named::DiskFull)
         | (Fault::Starved { .. }, Named::Starved) => is_victim,
         (Fault::Network(defect, _), Named::Link { member, fault, .. }) => {
@@ -49,7 +49,11 @@ impl Invariant for FaultsAreNamed {
         };
         let (fault, nodes) = (strike.episode.fault, &world.field.nodes);
         let names_it = |node: &Node| named_by(node).iter().any(|named| is_right(world, node, fault, named));
-        if fault == (Fault::FullDisk { free_bytes: 0 }) || nodes.iter().any(names_it) {
+        let needs_no_name = matches!(
+            fault,
+            Fault::FullDisk { free_bytes: 0 } | Fault::SlowDisk { sync_ms: ..400 }
+        );
+        if needs_no_name || nodes.iter().any(names_it) {
             self.named = Some(strike.begun_ms);
         } else if world.now_ms() >= strike.ends_ms() {
             let named: Vec<_> = nodes.iter().map(named_by).collect();

@@ -2,6 +2,8 @@
 //!
 //! While a healthy majority can talk, a fault and the calm after it may bring two new leaders: an election cannot know which
 //! member is best, so the first winner may be one that the fault touches too. Without a healthy majority there is no limit.
+//!
+//! If all nodes are equally slow, only the pause of the leader may bring a new one.
 
 use super::{Invariant, Violation};
 use crate::world::World;
@@ -27,11 +29,16 @@ impl Invariant for LeadersStay {
                 self.leaders.push((world.now_ms(), leader.0, leader.1));
             }
         }
-        let Some(strike) = world.strike().filter(|strike| strike.episode.spares_a_majority()) else {
+        let Some(strike) = world.strike() else {
             return Ok(());
         };
+        let changes_max = match strike.episode.leader_pause_ms {
+            Some(_) => 1,
+            None if strike.episode.spares_a_majority() => CHANGES_MAX,
+            None => return Ok(()),
+        };
         let new = &self.leaders[self.leaders.partition_point(|(at_ms, ..)| *at_ms <= strike.begun_ms)..];
-        if new.len() <= CHANGES_MAX {
+        if new.len() <= changes_max {
             return Ok(());
         }
         Err(Violation {

@@ -19,6 +19,7 @@ mod ready_again;
 mod ready_are_current;
 mod ready_are_equal;
 mod same_order;
+mod slow_clusters_progress;
 mod stores_converge;
 mod subscribers_converge;
 mod writes_succeed;
@@ -74,11 +75,16 @@ pub fn all(plan: &Plan) -> Vec<Box<dyn Invariant>> {
     if plan.has_long_partitions() {
         all.push(Box::new(clients_reach_the_majority::ClientsReachTheMajority::default()));
     }
-    if plan.is_partial() {
+    if plan.is_slow() {
+        all.push(Box::new(slow_clusters_progress::SlowClustersProgress::default()));
+    } else if plan.is_partial() {
+        // These expect one fault at a time.
         all.push(Box::new(writes_succeed::WritesSucceed::default()));
         all.push(Box::new(ready_are_current::ReadyAreCurrent::default()));
-        all.push(Box::new(listeners_go_forward::ListenersGoForward::default()));
         all.push(Box::new(readiness_is_steady::ReadinessIsSteady::default()));
+    }
+    if plan.is_partial() {
+        all.push(Box::new(listeners_go_forward::ListenersGoForward::default()));
         all.push(Box::new(leaders_stay::LeadersStay::default()));
         all.push(Box::new(faults_are_named::FaultsAreNamed::default()));
     }

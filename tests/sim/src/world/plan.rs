@@ -62,6 +62,8 @@ pub struct Plan {
 
 /// As the name of a world: the seed chooses one of [`partial::WORLDS`].
 pub const PARTIAL: &str = "partial";
+/// The same for [`partial::SLOW_WORLDS`].
+pub const SLOW: &str = "slow";
 
 /// The worlds that a seed draws from, and their purposes.
 const WORLDS: [(&str, &str); 11] = [
@@ -104,6 +106,7 @@ pub fn worlds() -> impl Iterator<Item = (&'static str, &'static str)> {
         .into_iter()
         .chain([BALANCE, REPLICAS, MINORITY])
         .chain(partial::WORLDS)
+        .chain(partial::SLOW_WORLDS)
 }
 
 impl Plan {
@@ -113,6 +116,7 @@ impl Plan {
         let drawn = WORLDS[random.below(WORLDS.len() as u64) as usize].0;
         let name = match world {
             Some(PARTIAL) => partial::WORLDS[(seed % partial::WORLDS.len() as u64) as usize].0,
+            Some(SLOW) => partial::SLOW_WORLDS[(seed % partial::SLOW_WORLDS.len() as u64) as usize].0,
             _ => world.unwrap_or(drawn),
         };
         let (name, _) = worlds().find(|(known, _)| *known == name)?;
@@ -137,11 +141,14 @@ impl Plan {
             writers: 5,
             config_listeners: 0,
         };
-        if partial::WORLDS.iter().any(|(known, _)| *known == name) {
+        if plan.is_slow() || partial::WORLDS.iter().any(|(known, _)| *known == name) {
             (plan.ephemeral_services, plan.persistent_services) = (1, 1);
             (plan.beaters, plan.connected, plan.subscribers, plan.writers) = (3, 3, 1, 1);
             plan.config_listeners = 3;
-            plan.set_episodes(Episode::draw(seed, name));
+            plan.set_episodes(match plan.is_slow() {
+                true => vec![Episode::draw_slow(seed, name)],
+                false => Episode::draw(seed, name),
+            });
             return Some(plan);
         }
         let crashes = Weights {
@@ -286,6 +293,10 @@ impl Plan {
 
     pub fn has_long_partitions(&self) -> bool {
         self.world == MINORITY.0
+    }
+
+    pub fn is_slow(&self) -> bool {
+        partial::SLOW_WORLDS.iter().any(|(name, _)| *name == self.world)
     }
 
     pub fn is_partial(&self) -> bool {

@@ -5,10 +5,6 @@ use crate::network::Link;
 use crate::partial::{Direction, Episode, Fault, Site, Strike};
 use std::time::Duration;
 
-const SLOW_SYNC: Duration = Duration::from_secs(2);
-/// A starved process runs for this part of the time.
-const STARVED_SHARE: u64 = 20;
-
 impl World {
     /// The partial fault that runs, or the last one.
     pub fn strike(&self) -> Option<&Strike> {
@@ -20,9 +16,7 @@ impl World {
         let now_ms = self.now_ms();
         if let Some(strike) = self.strike().filter(|_| self.is_struck).cloned() {
             self.is_struck = now_ms < strike.ends_ms();
-            if let Fault::Starved { period_ms } = strike.episode.fault {
-                self.starve(&strike, period_ms);
-            }
+            self.stop_processes(&strike);
             if !self.is_struck {
                 self.heal(&strike);
             }
@@ -60,7 +54,7 @@ impl World {
                     self.field.link(&those, &these, link);
                 }
             }
-            Fault::SlowDisk => nodes.for_each(|node| node.disk.delay_syncs(SLOW_SYNC)),
+            Fault::SlowDisk { sync_ms } => nodes.for_each(|node| node.disk.delay_syncs(Duration::from_millis(sync_ms))),
             Fault::FullDisk { free_bytes } => {
                 for node in nodes {
                     node.disk.fill_up_after(free_bytes);
@@ -76,19 +70,19 @@ impl World {
             episode,
             victims: victims.iter().map(|index| self.field.nodes[*index].id()).collect(),
             begun_ms: self.now_ms(),
+            leader: self.field.nodes[leader].id(),
         };
         self.field.disturb(&strike.to_string());
         self.strikes.push(strike);
         self.is_struck = true;
     }
 
-    fn starve(&mut self, strike: &Strike, period_ms: u64) {
+    fn stop_processes(&mut self, strike: &Strike) {
         let now_ms = self.now_ms();
         for id in &strike.victims {
             let Some(index) = self.field.index(*id) else { continue };
             let node = &mut self.field.nodes[index];
-            // Each machine has its own rhythm.
-            if self.is_struck && (now_ms + id.0 * 234) % period_ms >= period_ms / STARVED_SHARE {
+            if strike.stops(*id, now_ms) {
                 node.paused_ms.get_or_insert(now_ms);
             } else if let Some(since_ms) = node.paused_ms.take()
                 && let Some(running) = &node.running
