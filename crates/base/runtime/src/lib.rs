@@ -4,6 +4,7 @@
 //! - [`HybridClock`] issues [`Stamp`](muster_model::Stamp)s: wall time that never goes back and never falls behind a peer.
 //! - [`Tasks`] spawns tasks, decides what a panic means, and lets the shutdown wait for them.
 //! - [`Threads`] is a separate tokio runtime, for tasks that must not wait behind others.
+//! - [`Pauses`] tells for how long the tasks of a runtime did not run. Each user has its own threshold.
 //! - [`Quota`] limits the concurrent use of a resource, in total and for each source address.
 //! - [`Locality`] says whether a connection comes from a program of this machine.
 //! - [`Backoff`] gives the growing pauses between attempts.
@@ -20,6 +21,7 @@ pub mod files;
 mod hybrid;
 mod locality;
 mod metric;
+mod pauses;
 mod quota;
 pub mod system;
 mod tasks;
@@ -34,6 +36,7 @@ pub use blocking::{
 pub use clock::Clock;
 pub use hybrid::HybridClock;
 pub use locality::Locality;
+pub use pauses::Pauses;
 pub use quota::{Full, Permit, Quota, Source, SourceShare};
 pub use tasks::{Shutdown, TaskKind, Tasks};
 pub use threads::Threads;

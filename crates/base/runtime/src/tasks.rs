@@ -104,10 +104,15 @@ impl Tasks {
                 }
             }
         });
+        self.spawn_untracked(watched);
+    }
+
+    /// Spawns a task that the shutdown does not wait for.
+    pub(crate) fn spawn_untracked(&self, task: impl Future<Output = ()> + Send + 'static) {
         drop(match &self.runtime {
-            Some(runtime) => runtime.spawn(watched),
+            Some(runtime) => runtime.spawn(task),
             #[allow(clippy::disallowed_methods, reason = "this is where tasks are spawned")]
-            None => tokio::spawn(watched),
+            None => tokio::spawn(task),
         });
     }
 
