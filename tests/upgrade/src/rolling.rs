@@ -95,6 +95,11 @@ async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Progr
                 }
                 clients.load.progress().await?;
             }
+            if what == "upgraded" && id == 1 {
+                send_snapshot(cluster, 1, 3).await?;
+                send_snapshot(cluster, 2, 1).await?;
+                println!("an upgraded node has sent a snapshot to an old one, and has received one");
+            }
             let rounds = clients.check(cluster).await?;
             println!("node {id} is {what}: all nodes have the writes of {rounds} rounds");
         }
@@ -153,6 +158,27 @@ async fn replace(cluster: &mut Cluster, id: u64, program: &Program, flags: &[&st
         .lines()
         .find(|line| line.contains("ERROR") || line.contains("damaged"));
     problem.map_or(Ok(()), |line| Err(anyhow::anyhow!("node {id} logs: {line}")))
+}
+
+/// Stops node `to` until the leader `from` has purged the entries that it lacks.
+async fn send_snapshot(cluster: &mut Cluster, from: u64, to: u64) -> anyhow::Result<()> {
+    lead(cluster, from).await?;
+    cluster.stop(to).await?;
+    let written = |cluster: &Cluster| cluster.node(from).log().matches("snapshot written").count();
+    let before = written(cluster);
+    // The first one may have begun before the stop, and the log is purged a moment after the second.
+    for count in before + 1..=before + 3 {
+        eventually(WITHIN, &format!("node {from} writes a snapshot"), || async {
+            ensure!(written(cluster) >= count, "it has not");
+            Ok(())
+        })
+        .await?;
+    }
+    let logged = cluster.node(to).log().len();
+    cluster.restart(to).await?;
+    let has_received = cluster.node(to).log()[logged..].contains("snapshot received");
+    ensure!(has_received, "node {to} has caught up without a snapshot");
+    Ok(())
 }
 
 async fn lead(cluster: &Cluster, id: u64) -> anyhow::Result<()> {

@@ -22,10 +22,11 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
 
-/// About twice a second. It is no multiple of 100 ms, the period of a CPU limit, so that the timer meets each part of that period.
+/// About twice a second. It is no multiple of 100 ms, the period of a CPU limit, so that the probes meet each part of that period.
 const PROBE_EVERY: Duration = Duration::from_millis(487);
-/// The period of the timer that notices pauses of this process. It is shorter than a pause that makes a probe late.
-const WATCH_EVERY: Duration = Duration::from_millis(100);
+/// The period of the timer that notices pauses of this process. It is shorter than a pause that makes a probe late, and also drifts
+/// against a CPU limit.
+pub(crate) const WATCH_EVERY: Duration = Duration::from_millis(93);
 /// The period of that timer while the links are examined, and so the shortest time between two probes of a link.
 const EXAMINE_EVERY: Duration = Duration::from_millis(20);
 const PROBE_WITHIN: Duration = Duration::from_secs(2);
@@ -42,26 +43,26 @@ pub(crate) async fn run(node: Arc<Node>) {
     rounds.set_missed_tick_behavior(MissedTickBehavior::Skip);
     let mut under_way: FuturesUnordered<BoxFuture<'_, ()>> = FuturesUnordered::new();
     let mut published = Health::default();
-    let mut watch = pin!(tokio::time::sleep(WATCH_EVERY));
+    let mut watch = pin!(node.clock.tick(WATCH_EVERY));
     loop {
-        let due = tokio::select! {
-            due = rounds.tick() => due,
+        tokio::select! {
+            _ = rounds.tick() => {}
             () = &mut watch => {
-                let (members, period) = node.watch(watch.deadline().elapsed());
+                let (members, period) = node.watch();
                 for member in members {
                     under_way.push(Box::pin(node.examine(member)));
                 }
-                watch.set(tokio::time::sleep(period));
+                watch.set(node.clock.tick(period));
                 continue;
             }
             Some(()) = under_way.next() => continue,
             () = node.ending.begun() => return,
-        };
+        }
         let group = node.group();
         let (probes, hand_over, health) = {
             let mut monitor = node.monitor.lock();
             monitor.foreign.look(node.transport.gate(), &group.status, group.now);
-            let probes = monitor.begin_round(&group, due.elapsed());
+            let probes = monitor.begin_round(&group);
             node.participation
                 .is_behind
                 .store(monitor.is_behind(), Ordering::Release);
@@ -160,15 +161,16 @@ impl Node {
     }
 
     /// Handles the timer between the rounds. Returns the members to examine, and the time until the next call.
-    fn watch(&self, late_by: Duration) -> (Vec<MemberId>, Duration) {
+    fn watch(&self) -> (Vec<MemberId>, Duration) {
         let now = self.clock.now();
         let mut monitor = self.monitor.lock();
-        monitor.timer_fired(late_by, now);
+        monitor.note_last_pause();
         let period = if monitor.is_examining(now) {
             EXAMINE_EVERY
         } else {
             WATCH_EVERY
         };
+        monitor.pauses.set_period(period);
         (monitor.examine(now), period)
     }
 

@@ -202,6 +202,7 @@ impl Node {
             return failed;
         }
         // The member may have diverged. Then it needs a snapshot instead of the log.
+        self.dispute.allow_purge();
         let until = deadline.min(self.clock.now() + PURGE_WITHIN);
         self.wait_until(until, |_| self.pending_purge().is_none()).await;
         let change = ChangeMembers::AddNodes(BTreeMap::from([(node.id, Peer::from(&node))]));

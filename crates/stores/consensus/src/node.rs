@@ -121,8 +121,19 @@ pub(crate) struct Participation {
 pub(crate) struct Dispute {
     /// Whether other members have another state, and no majority has decided yet.
     pub(crate) is_open: AtomicBool,
-    /// The log is purged at least up to this index, because members have different states there. 0 if they do not.
-    pub(crate) purge_through: AtomicU64,
+    /// The last index at which another member has had another state. 0 if none has.
+    pub(crate) differs_at: AtomicU64,
+    /// The log is purged at least up to this index, so that such a member gets a snapshot.
+    purge_through: AtomicU64,
+}
+
+impl Dispute {
+    /// Call this only when others have confirmed this member, because it may be the one that differs. Its log would then show the
+    /// others that they must not follow it, but its snapshot would replace their data unnoticed.
+    pub(crate) fn allow_purge(&self) {
+        self.purge_through
+            .fetch_max(self.differs_at.load(Ordering::Acquire), Ordering::AcqRel);
+    }
 }
 
 impl Node {

@@ -25,7 +25,7 @@ use crate::status::Status;
 use crate::term_limit::TermLimit;
 use crate::{bootstrap, disk_task, doubt_task, health_task, metrics, state_check, status_task};
 use futures_util::future::BoxFuture;
-use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
+use muster_runtime::{Clock, Pauses, Shutdown, TaskKind, Tasks};
 use muster_storage::{Sync, random_id};
 use muster_transport::{Affiliation, Route, Transport};
 use openraft::async_runtime::watch::WatchReceiver;
@@ -164,9 +164,10 @@ impl Consensus {
         let (proposals, waiting) = mpsc::channel(waiting_max);
         let (status, _) = watch::channel(Status::new(&current(&raft), None, None));
         let leader = LeaderTracker::new(raft.clone(), local, clock.clone(), config.election_max);
+        let pauses = Pauses::watch(clock.clone(), tasks, health_task::WATCH_EVERY);
         let node = Arc::new(Node {
             transport,
-            monitor: Mutex::new(Monitor::new(clock.now())),
+            monitor: Mutex::new(Monitor::new(pauses, clock.now())),
             clock,
             raft,
             leader: Arc::new(leader),

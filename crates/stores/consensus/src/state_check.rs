@@ -73,6 +73,7 @@ impl Node {
     fn follow(&self, verdict: Verdict, index: u64, hashes: &BTreeMap<u64, u64>) {
         let outcome = match verdict {
             Verdict::Confirmed => {
+                self.dispute.allow_purge();
                 if self.dispute.is_open.swap(false, Ordering::AcqRel) {
                     tracing::info!(
                         index,
@@ -112,7 +113,7 @@ impl Node {
         if hash != theirs.hash {
             // The caller may reload. If it applied the same entries again, it could arrive at the same wrong state: for
             // example if an old binary has skipped one of them here. So it must get a snapshot.
-            self.dispute.purge_through.fetch_max(theirs.index, Ordering::AcqRel);
+            self.dispute.differs_at.fetch_max(theirs.index, Ordering::AcqRel);
         }
         Outcome::StateHash(hash)
     }

@@ -15,7 +15,7 @@ struct Suite {
     command: fn(u64) -> String,
 }
 
-static SUITES: [Suite; 7] = [
+static SUITES: [Suite; 8] = [
     Suite {
         name: "sim",
         weight: 4,
@@ -25,6 +25,11 @@ static SUITES: [Suite; 7] = [
         name: "partial",
         weight: 2,
         command: |minutes| format!("sim --world partial --seeds 1000000 --minutes {minutes}"),
+    },
+    Suite {
+        name: "slow",
+        weight: 1,
+        command: |minutes| format!("sim --world slow --seeds 1000000 --minutes {minutes}"),
     },
     Suite {
         name: "sites",

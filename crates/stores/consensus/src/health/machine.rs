@@ -1,6 +1,6 @@
 //! Notices that the disk or the CPU of this member is slow.
 
-use muster_runtime::Clock;
+use muster_runtime::{Clock, Pauses};
 use muster_storage::Done;
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -10,10 +10,9 @@ use std::time::{Duration, Instant};
 const SLOW_SYNC: Duration = Duration::from_millis(400);
 /// A slow disk is tried again if nothing was written for this time.
 const CHECK_AFTER: Duration = Duration::from_secs(3);
-/// A timer is late after this time. A process that has used up its CPU limit waits for up to 100 ms.
-pub(super) const LATE_TIMER: Duration = Duration::from_millis(50);
-/// The number of timers that are remembered: those of 10 s.
-const TIMERS_KEPT: u32 = 20;
+/// A probe tells which share of the timers of this time were late, as a number out of [`TIMERS`].
+const TIMERS_WINDOW: Duration = Duration::from_secs(10);
+const TIMERS: f64 = 20.0;
 /// A process is starved if this many of them were late.
 pub(super) const STARVED_TIMERS: u32 = 6;
 
@@ -82,27 +81,19 @@ impl SyncTimer {
     }
 }
 
-/// Which of the latest timers were late, one bit for each.
-#[derive(Default)]
-pub(super) struct Timers(u32);
+/// Returns how many of 20 recent timers were late.
+pub(super) fn late_timers(pauses: &Pauses) -> u32 {
+    (pauses.late_share(TIMERS_WINDOW) * TIMERS).round() as u32
+}
 
-impl Timers {
-    pub(super) fn record(&mut self, late_by: Duration) {
-        self.0 = (self.0 << 1 | u32::from(late_by >= LATE_TIMER)) & ((1 << TIMERS_KEPT) - 1);
-    }
-
-    pub(super) fn late(&self) -> u32 {
-        self.0.count_ones()
-    }
-
-    pub(super) fn is_starved(&self) -> bool {
-        self.late() >= STARVED_TIMERS
-    }
+pub(super) fn is_starved(pauses: &Pauses) -> bool {
+    late_timers(pauses) >= STARVED_TIMERS
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use muster_runtime::{Shutdown, Tasks};
 
     #[tokio::test(start_paused = true)]
     async fn a_disk_is_slow_while_a_sync_hangs_and_until_one_is_quick() {
@@ -119,14 +110,21 @@ mod tests {
         assert!(!timer.is_slow());
     }
 
-    #[test]
-    fn one_long_pause_is_no_starvation_but_many_short_ones_are() {
-        let mut timers = Timers::default();
-        timers.record(Duration::from_secs(30));
-        assert!(!timers.is_starved());
-        (1..STARVED_TIMERS).for_each(|_| timers.record(LATE_TIMER));
-        assert!(timers.is_starved());
-        (0..TIMERS_KEPT).for_each(|_| timers.record(Duration::from_millis(1)));
-        assert!(!timers.is_starved());
+    #[tokio::test(start_paused = true)]
+    async fn one_long_pause_is_no_starvation_but_many_short_ones_are() {
+        let pauses = Pauses::watch(
+            Clock::manual(0),
+            &Tasks::new(Shutdown::new()),
+            Duration::from_millis(100),
+        );
+        tokio::time::advance(Duration::from_secs(30)).await;
+        assert!(!is_starved(&pauses));
+        for _ in 0..30 {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+            tokio::time::advance(Duration::from_millis(200)).await;
+        }
+        assert!(is_starved(&pauses));
+        tokio::time::sleep(TIMERS_WINDOW).await;
+        assert!(!is_starved(&pauses));
     }
 }

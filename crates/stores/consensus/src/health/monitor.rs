@@ -3,12 +3,13 @@
 use super::hand_over::{HandOver, Leader, UNSERVED_AFTER};
 use super::lag::Lag;
 use super::link::Link;
-use super::machine::{LATE_TIMER, STARVED_TIMERS, Timers};
+use super::machine::{STARVED_TIMERS, is_starved, late_timers};
 use super::stray::Strays;
 use crate::fault::{Fault, Health, LinkFault};
 use crate::proto::{Complaint, Probe};
 use crate::status::{Role, Status};
 use muster_model::MemberId;
+use muster_runtime::Pauses;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
@@ -75,9 +76,7 @@ pub(crate) struct Monitor {
     lag: Lag,
     pub(crate) foreign: Strays,
     peers: BTreeMap<MemberId, Peer>,
-    timers: Timers,
-    /// When a timer of this process was last late.
-    paused_at: Option<Instant>,
+    pub(crate) pauses: Pauses,
     /// The leader of the last round, if this member has followed one.
     followed: Option<MemberId>,
     rounds: u64,
@@ -93,13 +92,12 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    pub(crate) fn new(now: Instant) -> Self {
+    pub(crate) fn new(pauses: Pauses, now: Instant) -> Self {
         Self {
             lag: Lag::new(now),
             foreign: Strays::default(),
             peers: BTreeMap::new(),
-            timers: Timers::default(),
-            paused_at: None,
+            pauses,
             followed: None,
             rounds: 0,
             served: (0, now),
@@ -123,11 +121,10 @@ impl Monitor {
         self.lag.is_behind() || self.foreign.fault().is_some()
     }
 
-    /// Begins a round, whose timer was late by `late_by`. Returns the probes to send.
-    pub(crate) fn begin_round(&mut self, group: &Group, late_by: Duration) -> Vec<(MemberId, Size)> {
+    /// Begins a round. Returns the probes to send.
+    pub(crate) fn begin_round(&mut self, group: &Group) -> Vec<(MemberId, Size)> {
         self.rounds += 1;
-        self.timers.record(late_by);
-        self.timer_fired(late_by, group.now);
+        self.note_last_pause();
         self.followed = group.status.leader.filter(|_| group.status.role == Role::Follower);
         self.peers.retain(|id, _| group.others().any(|(other, _)| other == *id));
         if self.leads_well(group) {
@@ -149,21 +146,20 @@ impl Monitor {
         probes
     }
 
-    /// Records that a timer of this process has fired, and how late.
-    pub(crate) fn timer_fired(&mut self, late_by: Duration, now: Instant) {
-        if late_by < LATE_TIMER {
+    /// Tells the links of the last pause of this process, which explains late probes.
+    pub(crate) fn note_last_pause(&mut self) {
+        let Some(ended) = self.pauses.last_of(Pauses::SHORTEST) else {
             return;
-        }
-        self.paused_at = Some(now);
+        };
         for peer in self.peers.values_mut() {
-            peer.link.paused(now);
+            peer.link.paused(ended);
         }
     }
 
     /// Returns the link to the leader, if further probes can show whether it loses packets.
     fn undecided_link_to_leader(&self) -> Option<&Link> {
         // The probes of a starved process are late anyway, and would only add to its load.
-        if self.timers.is_starved() {
+        if is_starved(&self.pauses) {
             return None;
         }
         let link = &self.peers.get(&self.followed?)?.link;
@@ -225,8 +221,8 @@ impl Monitor {
             talks_with_majority: self.talks_with_majority(group),
             complaint: self.complaint(group).into(),
             can_take_over: self.can_take_over(group),
-            late_timers: self.timers.late(),
-            paused_ms_ago: self.paused_at.map(ms_ago),
+            late_timers: late_timers(&self.pauses),
+            paused_ms_ago: self.pauses.last_of(Pauses::SHORTEST).map(ms_ago),
             examines_leader: self.undecided_link_to_leader().is_some_and(Link::has_late_probes),
             padding: bytes::Bytes::new(),
             is_for_voter: false,
@@ -289,7 +285,7 @@ impl Monitor {
             voters: group.voters().count(),
             talks_with_majority: self.talks_with_majority(group),
             has_lease: group.has_lease,
-            is_starved: self.timers.is_starved(),
+            is_starved: is_starved(&self.pauses),
             handed_over_at: self.handed_over.map(|(_, at)| at),
         };
         let mut reports: Vec<_> = group
@@ -375,7 +371,8 @@ impl Monitor {
         if group.status.role != Role::Follower {
             return Complaint::None;
         }
-        if group.now >= served_at + UNSERVED_AFTER {
+        // A process that does not run sends no probes, which is not the leader's fault.
+        if group.now >= served_at + UNSERVED_AFTER + self.pauses.away_since(served_at) {
             // A slow member cannot tell whose fault it is. It must not replace the leader when both have recovered.
             self.unserved = (!self.is_slow(group)).then_some((term, group.now));
             return Complaint::Unserved;
@@ -395,7 +392,7 @@ impl Monitor {
     /// Whether the disk, the CPU or the links of this member would make it a slow leader.
     fn is_slow(&self, group: &Group) -> bool {
         let is_far = !self.has_majority(group, |link| link.is_quick(group.lease));
-        group.is_disk_slow || self.timers.is_starved() || is_far
+        group.is_disk_slow || is_starved(&self.pauses) || is_far
     }
 
     /// Whether this member offers to replace the leader.
@@ -455,7 +452,7 @@ impl Monitor {
 
     /// Names the faults again.
     pub(crate) fn update_faults(&mut self, group: &Group) {
-        let is_starved = self.timers.is_starved();
+        let is_starved = is_starved(&self.pauses);
         let of_machine = [
             group.is_disk_full.then_some(Fault::DiskFull),
             group.is_disk_slow.then_some(Fault::SlowDisk),
@@ -487,26 +484,4 @@ impl Monitor {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use muster_runtime::Clock;
-
-    #[test]
-    fn a_follower_complains_when_its_leader_has_not_served_it_for_three_seconds() {
-        let start = Clock::system().now();
-        let follower = |after| Group {
-            local: MemberId(1),
-            status: Status {
-                role: Role::Follower,
-                ..Status::new(&crate::types::Metrics::new_initial(1), None, None)
-            },
-            has_lease: false,
-            is_disk_full: false,
-            is_disk_slow: false,
-            now: start + after,
-        };
-        let mut monitor = Monitor::new(start);
-        assert_eq!(monitor.complaint(&follower(UNSERVED_AFTER / 2)), Complaint::None);
-        assert_eq!(monitor.complaint(&follower(UNSERVED_AFTER)), Complaint::Unserved);
-    }
-}
+mod tests;

@@ -167,7 +167,14 @@ async fn a_member_notices_a_leader_that_has_led_in_the_same_term_before() {
 async fn members_keep_their_data_against_a_leader_that_differs_from_all_of_them() {
     let mut cluster = Cluster::started(3).await;
     let [holder, one, other] = lose_writes(&mut cluster, 10).await;
+    // The others compare their states with the holder's before the holder can campaign.
+    for id in [one, other] {
+        cluster.network.close(MemberId(holder), MemberId(id));
+    }
     cluster.start(holder).await;
+    cluster.node(one).check_state().await;
+    cluster.node(other).check_state().await;
+    cluster.network.heal();
     cluster.network.cut(MemberId(one), MemberId(other));
     cluster.network.cut(MemberId(other), MemberId(one));
     let both_refuse = || async { (cluster.status(one).disputed && cluster.status(other).disputed).then_some(()) };

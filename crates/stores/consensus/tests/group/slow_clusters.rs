@@ -22,7 +22,7 @@ fn slow_down(cluster: &Cluster, syncs_ms: &[u64]) {
     }
 }
 
-/// Checks that a write succeeds within `seconds` of simulated time after the loss, and that the next leader stays.
+/// Checks that the loss stops the writes for at most `seconds` of simulated time, and that the next leader stays.
 async fn recovers(syncs_ms: &[u64], round_trip_ms: u64, loss: Loss, seconds: u64) {
     let case = format!("syncs of {syncs_ms:?} ms, round trips of {round_trip_ms} ms, {loss:?}");
     let mut cluster = Cluster::started(syncs_ms.len() as u64).await;
@@ -32,7 +32,8 @@ async fn recovers(syncs_ms: &[u64], round_trip_ms: u64, loss: Loss, seconds: u64
     let writer = cluster.follower_of(old);
     cluster.propose(writer, "before").await.expect(&case);
 
-    let deadline = cluster.clock.now() + Duration::from_secs(seconds);
+    let outage_max = Duration::from_secs(seconds);
+    let mut deadline = cluster.clock.now() + outage_max;
     match loss {
         Loss::Crash => cluster.crash(old).await,
         Loss::Shutdown => cluster.shut_down(old).await,
@@ -43,9 +44,13 @@ async fn recovers(syncs_ms: &[u64], round_trip_ms: u64, loss: Loss, seconds: u64
             cluster.delay_all_links(Duration::from_millis(round_trip_ms));
         }
     }
-    // A write that the old leader takes can have an unknown outcome.
-    while let Err(error) = cluster.node(writer).propose(command("after"), deadline).await {
-        assert!(cluster.clock.now() < deadline, "{case}: {error}");
+    // An old leader that returns can take a few writes before it learns of the election.
+    for _ in 0..5 {
+        while let Err(error) = cluster.node(writer).propose(command("after"), deadline).await {
+            assert!(cluster.clock.now() < deadline, "{case}: {error}");
+        }
+        deadline = cluster.clock.now() + outage_max;
+        sleep(Duration::from_millis(600)).await;
     }
 
     let (term, end) = (cluster.status(writer).term, cluster.clock.now() + 4 * SILENCE);

@@ -1,0 +1,73 @@
+use super::*;
+use crate::status::RaftMember;
+use crate::types::{Metrics, Peer as Addresses};
+use muster_runtime::{Clock, Shutdown, Tasks};
+use tokio::time::{advance, sleep};
+
+/// Member 1 of three, which follows member 3.
+fn follower(clock: &Clock) -> Group {
+    let voter = |id| RaftMember {
+        member: Addresses::default().member(id),
+        voter: true,
+        matched_index: None,
+    };
+    Group {
+        local: MemberId(1),
+        status: Status {
+            role: Role::Follower,
+            leader: Some(MemberId(3)),
+            members: (1..=3).map(voter).collect(),
+            initialized: true,
+            ..Status::new(&Metrics::new_initial(1), None, None)
+        },
+        has_lease: false,
+        lease: Duration::from_secs(1),
+        is_disk_full: false,
+        is_disk_slow: false,
+        now: clock.now(),
+    }
+}
+
+/// Its monitor, after probes to member 2 that took `round_trip`.
+fn monitor(round_trip: Duration) -> (Monitor, Clock) {
+    let clock = Clock::manual(0);
+    let pauses = Pauses::watch(clock.clone(), &Tasks::new(Shutdown::new()), Duration::from_millis(100));
+    let mut monitor = Monitor::new(pauses, clock.now());
+    monitor.begin_round(&follower(&clock));
+    for _ in 0..10 {
+        monitor.probed(MemberId(2), Size::Large, clock.now(), clock.now() + round_trip, true);
+    }
+    (monitor, clock)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_complains_when_its_leader_has_not_served_it_for_three_seconds() {
+    let (mut monitor, clock) = monitor(Duration::ZERO);
+    sleep(UNSERVED_AFTER / 2).await;
+    assert_eq!(monitor.complaint(&follower(&clock)), Complaint::None);
+    sleep(UNSERVED_AFTER / 2).await;
+    assert_eq!(monitor.complaint(&follower(&clock)), Complaint::Unserved);
+    assert!(monitor.can_take_over(&follower(&clock)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_does_not_blame_the_leader_for_its_own_pause() {
+    let (mut monitor, clock) = monitor(Duration::ZERO);
+    advance(2 * UNSERVED_AFTER).await;
+    assert_eq!(monitor.complaint(&follower(&clock)), Complaint::None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_follower_replaces_only_a_leader_that_is_stuck() {
+    for (is_disk_slow, round_trip_ms) in [(true, 0), (false, 600)] {
+        let (monitor, clock) = monitor(Duration::from_millis(round_trip_ms));
+        let slow = || Group {
+            is_disk_slow,
+            ..follower(&clock)
+        };
+        sleep(STUCK_AFTER / 2).await;
+        assert!(!monitor.can_take_over(&slow()));
+        sleep(STUCK_AFTER / 2).await;
+        assert!(monitor.can_take_over(&slow()));
+    }
+}
