@@ -105,7 +105,7 @@ part_instructions() {
 }
 
 part_sim() {
-  step sim .ci/isolate cargo xtask proof --long 16 sim partial sites
+  step sim .ci/isolate cargo xtask proof --long 18 sim partial slow sites
 }
 
 part_fuzz() {

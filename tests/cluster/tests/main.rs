@@ -29,6 +29,7 @@ mod sdk;
 mod silence;
 mod sites;
 #[cfg(feature = "strangers")]
+mod slow_disks;
 mod strangers;
 mod takeovers;
 mod traces;

@@ -188,7 +188,7 @@ pub fn harmful_calls(caller: MemberId) -> Vec<(Route, Bytes)> {
         transfer: 1,
         offset: 0,
         total: 320 << 20,
-        bytes: vec![0; crate::network::CHUNK_BYTES].into(),
+        bytes: vec![0; crate::protocol::network::CHUNK_BYTES].into(),
     };
     vec![
         (

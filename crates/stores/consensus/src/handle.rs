@@ -9,7 +9,7 @@ use crate::level::{Level, MemberLevel};
 use crate::metrics;
 use crate::node::{BACKOFF, Node};
 use crate::raft::current_term;
-use crate::requests::Retry;
+use crate::requests::dispatch::Retry;
 use crate::status::{Role, Status};
 use crate::wire::{MemberMessage, Operation, Outcome};
 use bytes::Bytes;

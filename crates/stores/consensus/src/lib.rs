@@ -59,64 +59,52 @@
 //! behind says so in [`Status::health`]. A candidate that reaches too few voters asks them through others (`vote_relay.rs`). A link
 //! that works in one direction only counts as cut if it would keep a majority from electing a leader.
 //!
+//! Every transfer of the leadership gets its successor from `leadership/successor.rs`. Slow disks stretch an election instead of
+//! aborting it (`leadership/election.rs`).
+//!
 //! # When states differ
 //!
 //! Members compare a hash of their states (`state_check.rs`), and check each message of the leader against what they have
 //! applied. A member that has diverged stops, keeps its state in `diverged/`, and joins as if its log were damaged
 //! (`state_guard.rs`).
 
-mod applied_index;
-mod applier;
 mod batcher;
-mod bootstrap;
-mod claim;
 mod cluster_id;
 mod config;
 mod disk_io;
 mod disk_space;
-mod disk_task;
-mod divergence;
 mod doubt;
-mod doubt_task;
 mod error;
 mod fatal;
 mod fault;
 mod files;
-mod founding;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod handle;
 mod hash_history;
 mod health;
-mod health_task;
+mod joining;
 mod leadership;
 mod level;
-mod level_check;
 mod level_guard;
 mod log_store;
-mod membership_change;
-mod membership_check;
 pub mod metrics;
-mod network;
 mod node;
 mod proto;
+mod protocol;
 mod raft;
-mod raft_server;
 mod requests;
 mod start;
 mod start_mode;
-mod state_check;
-mod state_guard;
+mod state;
 mod state_machine;
 mod status;
-mod status_task;
 #[cfg(test)]
 mod suite;
-mod term_limit;
+mod tasks;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod types;
-mod unnamed;
 mod wire;
 
 pub use config::{Config, StartError};

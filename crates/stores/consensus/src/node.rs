@@ -1,6 +1,5 @@
 //! The state that all parts of this member share.
 
-use crate::applied_index::AppliedIndex;
 use crate::batcher::{Proposal, ask};
 use crate::cluster_id::ClusterId;
 use crate::config::Config;
@@ -15,7 +14,8 @@ use crate::level::Level;
 use crate::level_guard::LevelGuard;
 use crate::metrics::CLUSTER_INFO;
 use crate::raft::{Raft, current};
-use crate::state_guard::StateGuard;
+use crate::state::applied_index::AppliedIndex;
+use crate::state::state_guard::StateGuard;
 use crate::status::{Role, Status};
 use crate::types::Metrics;
 use crate::wire::{Operation, Outcome};

@@ -1,6 +1,6 @@
 //! openraft with the types of this crate, and functions that read its metrics.
 
-use crate::applier::Applier;
+use crate::state::applier::Applier;
 use crate::types::{LogId, Metrics, Types};
 use muster_model::MemberId;
 use openraft::async_runtime::watch::WatchReceiver;

@@ -1,6 +1,5 @@
 //! Starts this member: starts openraft, and spawns the tasks.
 
-use crate::applier::Applier;
 use crate::batcher::{Batcher, Proposal};
 use crate::cluster_id::ClusterId;
 use crate::config::{Config, StartError};
@@ -10,20 +9,23 @@ use crate::doubt::VoteGuard;
 use crate::files::{Files, refused};
 use crate::handle::Consensus;
 use crate::health::{Monitor, SyncTimer};
+use crate::joining::bootstrap;
 use crate::leadership::election::ElectionPacer;
 use crate::leadership::tracker::LeaderTracker;
 use crate::level_guard::LevelGuard;
 use crate::log_store::{LogStore, Restart};
-use crate::network::Network;
+use crate::metrics;
 use crate::node::{DataFolder, Dispute, Founding, Node, Participation, Proposals};
+use crate::protocol::network::Network;
+use crate::protocol::term_limit::TermLimit;
 use crate::raft::{Raft, current};
-use crate::requests::RequestHandler;
+use crate::requests::dispatch::RequestHandler;
 use crate::start_mode::{Found, StartMode};
-use crate::state_guard::StateGuard;
+use crate::state::applier::Applier;
+use crate::state::state_guard::StateGuard;
 use crate::state_machine::StateMachine;
 use crate::status::Status;
-use crate::term_limit::TermLimit;
-use crate::{bootstrap, disk_task, doubt_task, health_task, metrics, state_check, status_task};
+use crate::tasks::{disk_task, doubt_task, health_task, state_check, status_task};
 use futures_util::future::BoxFuture;
 use muster_runtime::{Clock, Pauses, Shutdown, TaskKind, Tasks};
 use muster_storage::{Sync, random_id};

@@ -1,11 +1,11 @@
 //! Runs the tests that openraft has for storage, and tests that nothing is confirmed before its sync.
 
-use crate::applier::Applier;
 use crate::fatal::FatalError;
 use crate::health::SyncTimer;
 use crate::leadership::election::ElectionPacer;
 use crate::log_store::LogStore;
-use crate::state_guard::StateGuard;
+use crate::state::applier::Applier;
+use crate::state::state_guard::StateGuard;
 use crate::testing::Journal;
 use crate::types::{Command, Entry, Types, log_id, vote};
 use muster_runtime::Clock;

@@ -33,7 +33,7 @@ struct Options {
     /// Run only this seed
     #[arg(long)]
     seed: Option<u64>,
-    /// The kind of faults, or `each` to run each seed with each kind, or `partial` for the partial faults in turn. Without it,
+    /// The kind of faults, or `each` to run each seed with each kind, or `partial` or `slow` for those worlds in turn. Without it,
     /// each seed draws one of the other worlds
     #[arg(long)]
     world: Option<String>,

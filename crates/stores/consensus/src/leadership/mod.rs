@@ -3,5 +3,3 @@
 pub(crate) mod election;
 pub(crate) mod successor;
 pub(crate) mod tracker;
-mod transfer;
-pub(crate) mod vote_relay;

@@ -1,8 +1,8 @@
 //! Compares the hash of the state with those of the other members, before this member serves and regularly afterwards.
 
-use crate::divergence::{Verdict, judge, majority};
 use crate::metrics;
 use crate::node::Node;
+use crate::state::divergence::{Verdict, judge, majority};
 use crate::wire::{Operation, Outcome, StateHash};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;

@@ -1,9 +1,9 @@
 //! Applies committed entries to the [`StateMachine`], and writes and installs snapshots.
 
-use crate::applied_index::AppliedIndex;
 use crate::disk_io::blocking;
 use crate::level_guard::LevelGuard;
-use crate::state_guard::StateGuard;
+use crate::state::applied_index::AppliedIndex;
+use crate::state::state_guard::StateGuard;
 use crate::state_machine::{self, Applied, Frozen, StateMachine};
 use crate::types::{Command, LogId, SnapshotMeta, StoredMembership, Types};
 use crate::wire;

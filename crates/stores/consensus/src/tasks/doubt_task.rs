@@ -1,9 +1,9 @@
 //! Asks the other voters for the ends of their logs while that of this member is in doubt, and ends the doubt when this member
 //! has caught up with a leader. `doubt.rs` has the rules.
 
-use crate::bootstrap::{has_caught_up, say_hello};
 use crate::disk_io::{blocking, flushed};
 use crate::doubt::{Required, Survey, later_voters, required};
+use crate::joining::bootstrap::{has_caught_up, say_hello};
 use crate::node::Node;
 use crate::raft::current;
 use muster_model::MemberId;

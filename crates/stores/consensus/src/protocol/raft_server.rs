@@ -1,6 +1,5 @@
 //! Serves the calls of the Raft protocol that other members make.
 
-use crate::applier::to_raft;
 use crate::disk_io::blocking;
 use crate::disk_space::{DiskSpace, Free};
 use crate::doubt::VoteGuard;
@@ -9,11 +8,12 @@ use crate::leadership::election::ElectionPacer;
 use crate::leadership::tracker::LeaderTracker;
 use crate::level::Level;
 use crate::level_guard::LevelGuard;
-use crate::network::CHUNK_BYTES;
 use crate::node::Node;
+use crate::protocol::network::CHUNK_BYTES;
+use crate::protocol::term_limit::TermLimit;
 use crate::raft::{Raft, current, is_alone};
-use crate::state_guard::StateGuard;
-use crate::term_limit::TermLimit;
+use crate::state::applier::to_raft;
+use crate::state::state_guard::StateGuard;
 use crate::types::{Types, Vote};
 use crate::wire::{
     self, AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage,

@@ -1,10 +1,10 @@
 //! Stops a member whose state has diverged, and keeps that state aside before the member reloads.
 
 use crate::disk_io::blocking;
-use crate::divergence::contradicts;
 use crate::fatal::FatalError;
 use crate::files::discard_log_later;
 use crate::metrics;
+use crate::state::divergence::contradicts;
 use crate::state_machine::{Frozen, StateMachine};
 use muster_storage::{Disk, DiskFile, Position};
 use parking_lot::Mutex;

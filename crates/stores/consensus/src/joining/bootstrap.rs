@@ -20,14 +20,14 @@
 //! The same task later corrects the addresses of this member in the group, and checks whether the group has removed it.
 
 use crate::cluster_id::{ClusterId, Proposal};
-use crate::founding::{
+use crate::joining::founding::{
     Agreement, Answers, Choice, Next, PeerAnswers, agree, choose, cluster_of, decide, derive_id, repeat_proposal,
 };
 use crate::level::Level;
 use crate::node::Node;
+use crate::protocol::raft_server::RaftServer;
 use crate::raft::current;
-use crate::raft_server::RaftServer;
-use crate::requests::Retry;
+use crate::requests::dispatch::Retry;
 use crate::start_mode::StartMode;
 use crate::status::{RaftMember, Status};
 use crate::types::Peer;
@@ -360,26 +360,47 @@ async fn readmit(node: &Node, others: &[MemberId], again: bool) -> Readmitted {
     Readmitted::NotYet
 }
 
-/// Corrects the addresses of this member in the group, and makes it a voter again after it has rejoined.
-///
-/// A changed address does not need a removal: calls go by member id, the transport refuses answers of other members,
-/// the data folder proves that this is the same member, and the leader checks that the old address is given up.
+/// Keeps the data folder and the group's record of this member up to date, for as long as the member runs.
 async fn keep_record(node: &Node, identity: &mut Identity) -> Result<(), Stopped> {
     loop {
         node.clock.tick(CHECK_EVERY).await;
         let catches_up = node.participation.catches_up.load(Ordering::Acquire) && !has_caught_up(node).await;
-        node.raft.runtime_config().elect(!catches_up || is_needed(node));
+        allow_campaigns(node, catches_up);
         let status = node.current_status();
         node.check_membership(&status).await;
-        if let Some(cluster) = node.next_naming_step(&status).await {
-            record_cluster(node, identity, cluster)?;
-        }
-        if !catches_up {
-            note_complete(node, identity, &status);
-        }
-        if let Some(operation) = correction(node, identity, &status) {
-            ask_to_record(node, &status, operation).await;
-        }
+        update_identity(node, identity, &status, catches_up).await?;
+        correct_own_record(node, identity, &status).await;
+    }
+}
+
+/// A member that catches up may have an old membership, in which it could elect itself. It campaigns only if the others need it.
+fn allow_campaigns(node: &Node, catches_up: bool) {
+    node.raft.runtime_config().elect(!catches_up || is_needed(node));
+}
+
+/// Stores the id that an older cluster has got, and that this member has all its data.
+async fn update_identity(
+    node: &Node,
+    identity: &mut Identity,
+    status: &Status,
+    catches_up: bool,
+) -> Result<(), Stopped> {
+    if let Some(cluster) = node.next_naming_step(status).await {
+        record_cluster(node, identity, cluster)?;
+    }
+    if !catches_up {
+        note_complete(node, identity, status);
+    }
+    Ok(())
+}
+
+/// Corrects the addresses of this member in the group, and makes it a voter again after it has rejoined.
+///
+/// A changed address does not need a removal: calls go by member id, the transport refuses answers of other members,
+/// the data folder proves that this is the same member, and the leader checks that the old address is given up.
+async fn correct_own_record(node: &Node, identity: &Identity, status: &Status) {
+    if let Some(operation) = correction(node, identity, status) {
+        ask_to_record(node, status, operation).await;
     }
 }
 

@@ -4,10 +4,10 @@ use crate::config::INSTALL_WITHIN;
 use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
 use crate::leadership::election::ElectionPacer;
-use crate::leadership::vote_relay::Relays;
 use crate::level::Level;
 use crate::level_guard::LevelGuard;
-use crate::term_limit::TermLimit;
+use crate::protocol::term_limit::TermLimit;
+use crate::protocol::vote_relay::Relays;
 use crate::types::{Types, Vote};
 use crate::wire::{
     self, AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage,

@@ -1,6 +1,6 @@
-//! Hands the leadership to another member. `successor.rs` chooses it.
+//! Hands the leadership to another member. `leadership/successor.rs` chooses it.
 
-use super::successor::{Cause, NoSuccessor, Voter, choose};
+use crate::leadership::successor::{Cause, NoSuccessor, Voter, choose};
 use crate::node::Node;
 use crate::raft::{current, matched};
 use crate::types::{Fatal, Metrics};

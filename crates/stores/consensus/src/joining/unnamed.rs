@@ -5,8 +5,8 @@
 //! 1. It records the id. It now refuses nodes with another id, but still accepts those without one.
 //! 2. When all members have the id, it becomes strict, and refuses those too.
 
-use crate::bootstrap::say_hello;
 use crate::cluster_id::ClusterId;
+use crate::joining::bootstrap::say_hello;
 use crate::node::Node;
 use crate::status::Status;
 use crate::wire::{Operation, Outcome};

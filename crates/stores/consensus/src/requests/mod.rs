@@ -1,0 +1,6 @@
+//! Requests to the leader or to any member, other than those of the Raft protocol.
+
+pub(crate) mod dispatch;
+mod level_check;
+mod membership_change;
+mod transfer;

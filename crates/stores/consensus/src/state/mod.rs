@@ -1,0 +1,6 @@
+//! Applies entries to the state machine, and notices a state that has diverged.
+
+pub(crate) mod applied_index;
+pub(crate) mod applier;
+mod divergence;
+pub(crate) mod state_guard;
