@@ -25,6 +25,10 @@ impl Sink for SinkRouter {
         }
     }
 
+    fn allows(&self, address: SocketAddr) -> bool {
+        self.udp.allows(address)
+    }
+
     fn probe(&self, address: SocketAddr, token: u64) {
         self.udp.probe(address, token);
     }

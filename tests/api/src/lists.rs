@@ -29,12 +29,14 @@ async fn cache_millis_depends_on_pushes_and_is_never_missing() {
         (GO, "&udpPort=55000&clientIP=10.0.0.9", 10_000),
         (JAVA, "&udpPort=0", 3_000),
         (JAVA, "&udpPort=-1", 3_000),
-        ("Nacos-Python-Client:v1.0.0", "&udpPort=51234&clientIP=10.0.0.9", 3_000),
-        // The Go client 1.0 sends a misspelled name and gets no pushes.
-        ("Nacos-go-Client:v1.0.1", "&udpPort=55000", 3_000),
+        ("curl/8.5.0", "&udpPort=51235", 10_000),
+        ("curl/8.5.0", "&udpPort=0", 3_000),
+        ("Nacos-Python-Client:v1.0.0", "", 3_000),
+        ("Nacos-go-Client:v1.0.1", "&udpPort=55000", 10_000),
     ] {
         let list = rig.call_as(agent, "GET", &asks(more)).await.json();
         assert_eq!(list["cacheMillis"], cache_ms, "{agent} {more}");
+        assert_eq!(list.get("pollOnly"), None, "{agent} {more}");
     }
 }
 

@@ -156,6 +156,10 @@ impl Sink for UdpPush {
         }
     }
 
+    fn allows(&self, address: SocketAddr) -> bool {
+        self.0.reachable(address).is_some()
+    }
+
     fn probe(&self, address: SocketAddr, token: u64) {
         if let Some(address) = self.0.reachable(address) {
             // A missing ack has the same effect as an error.

@@ -24,15 +24,17 @@ pub struct Agent {
     pub version: (u32, u32, u32),
 }
 
-/// The prefixes that Nacos recognizes, and the first version that gets pushes: the defaults of its `pushVersion` switch.
-const KNOWN: [(&str, AgentFamily, (u32, u32, u32)); 7] = [
-    ("Nacos-Java-Client:v", AgentFamily::Java, (0, 1, 0)),
-    ("Nacos-Go-Client:v", AgentFamily::Go, (0, 1, 0)),
-    ("Nacos-CSharp-Client:v", AgentFamily::CSharp, (0, 9, 0)),
-    ("Nacos-C-Client:v", AgentFamily::C, (1, 0, 12)),
-    ("vip-client4cpp:v", AgentFamily::C, (1, 0, 12)),
-    ("Nacos-DNS:v", AgentFamily::Dns, (0, 4, 3)),
-    ("muster-sdk:v", AgentFamily::Muster, (0, 1, 0)),
+/// The text in front of the version of each library.
+const KNOWN: [(&str, AgentFamily); 8] = [
+    ("Nacos-Java-Client:v", AgentFamily::Java),
+    ("Nacos-Go-Client:v", AgentFamily::Go),
+    // The spelling of Go's SDK 1.0.0, which has the same small receive buffer.
+    ("Nacos-go-Client:v", AgentFamily::Go),
+    ("Nacos-CSharp-Client:v", AgentFamily::CSharp),
+    ("Nacos-C-Client:v", AgentFamily::C),
+    ("vip-client4cpp:v", AgentFamily::C),
+    ("Nacos-DNS:v", AgentFamily::Dns),
+    ("muster-sdk:v", AgentFamily::Muster),
 ];
 
 /// The largest UDP payload over IPv4: 65,535 bytes without the IP and UDP headers.
@@ -48,7 +50,7 @@ impl Agent {
         let text = Self::text(user_agent, client_version);
         KNOWN
             .iter()
-            .find_map(|(prefix, family, _)| {
+            .find_map(|(prefix, family)| {
                 let version = parse_version(text.strip_prefix(prefix)?);
                 Some(Self {
                     family: *family,
@@ -65,13 +67,6 @@ impl Agent {
     pub fn text<'a>(user_agent: Option<&'a str>, client_version: Option<&'a str>) -> &'a str {
         let nonblank = |header: Option<&'a str>| header.map(str::trim).filter(|text| !text.is_empty());
         nonblank(user_agent).or(nonblank(client_version)).unwrap_or("")
-    }
-
-    /// Whether the client listens for pushed datagrams, provided that it sent a port.
-    pub fn pushes(&self) -> bool {
-        KNOWN
-            .iter()
-            .any(|(_, family, version_min)| *family == self.family && self.version >= *version_min)
     }
 
     /// Whether the library sends beats and renews subscriptions in the background, and hides their failures from the application. Python's
@@ -123,38 +118,9 @@ mod tests {
     }
 
     #[test]
-    fn only_known_clients_from_their_first_version_with_pushes_get_pushes() {
-        for (text, pushes) in [
-            ("Nacos-Java-Client:v1.4.6", true),
-            ("Nacos-Java-Client:v0.1.0", true),
-            ("Nacos-Java-Client:v0.0.9", false),
-            ("Nacos-Java-Client:v1.4.2-SNAPSHOT", true),
-            ("Nacos-Java-Client:v", false),
-            ("Nacos-Java-Client", false),
-            ("Nacos-Go-Client:v1.1.4", true),
-            ("Nacos-go-Client:v1.0.1", false),
-            ("Nacos-CSharp-Client:v0.8.9", false),
-            ("Nacos-CSharp-Client:v0.9.0", true),
-            ("Nacos-C-Client:v1.0.11", false),
-            ("Nacos-C-Client:v1.0.12", true),
-            ("vip-client4cpp:v1.0.12", true),
-            ("Nacos-DNS:v0.4.3", true),
-            ("muster-sdk:v0.1.0", true),
-            ("Nacos-Python-Client:v1.0.0", false),
-            ("Nacos-SDK-Java:v2.0.0", false),
-            ("unit-nginx:v9.9.9", false),
-            ("Nacos-Server:v1.4.6", false),
-            ("curl/8.5.0", false),
-            ("", false),
-        ] {
-            assert_eq!(agent(text).pushes(), pushes, "{text}");
-        }
-    }
-
-    #[test]
     fn versions_compare_as_numbers() {
         assert_eq!(agent("Nacos-C-Client:v1.0.9").version, (1, 0, 9));
-        assert!(agent("Nacos-C-Client:v1.0.112").pushes());
+        assert_eq!(agent("Nacos-C-Client:v1.0.112-SNAPSHOT").version, (1, 0, 112));
         assert_eq!(agent("Nacos-Java-Client:v99999999999.1").version, (0, 1, 0));
     }
 
@@ -169,6 +135,7 @@ mod tests {
     #[test]
     fn the_go_client_gets_at_most_4024_bytes_and_others_a_whole_datagram() {
         assert_eq!(agent("Nacos-Go-Client:v1.1.4").datagram_bytes_max(), 4_024);
+        assert_eq!(agent("Nacos-go-Client:v1.0.1").datagram_bytes_max(), 4_024);
         assert_eq!(agent("Nacos-Java-Client:v1.4.6").datagram_bytes_max(), 65_507);
         assert_eq!(agent("muster-sdk:v0.1.0").datagram_bytes_max(), 65_507);
     }

@@ -61,6 +61,11 @@ pub trait Sink: Send + Sync + 'static {
 
     /// Sends a small datagram that asks for an ack with `token`. Sinks without datagrams are never asked.
     fn probe(&self, _address: SocketAddr, _token: u64) {}
+
+    /// Whether datagrams may be sent to `address`.
+    fn allows(&self, _address: SocketAddr) -> bool {
+        true
+    }
 }
 
 /// Returns the newest list of a service. Called right before each delivery.

@@ -5,8 +5,8 @@ use crate::shard::{Shard, Shared};
 use crate::target::Recipient;
 use crate::token::{SHARDS, SecretTokens, TokenIssuer, Topics};
 use crate::{
-    Config, Counts, Departures, Reach, Right, Sink, Snapshots, SubscribeOutcome, SubscriptionInfo, SubscriptionKey,
-    SubscriptionStatus, Target, metrics,
+    Config, Counts, Departures, Obstacle, Reach, Right, Sink, Snapshots, SubscribeOutcome, SubscriptionInfo,
+    SubscriptionKey, SubscriptionStatus, Target, metrics,
 };
 use muster_model::{ConnectionId, Principal, ServiceKey, ServiceSnapshot};
 use muster_runtime::{Clock, Full, Quota, TaskKind, Tasks};
@@ -118,6 +118,7 @@ impl Push {
             Target::Udp(_) => (&inner.of_addresses, metrics::UDP),
             Target::Connection { .. } => (&inner.on_connections, metrics::STREAM),
         };
+        let is_forbidden = matches!(key.target, Target::Udp(address) if !inner.shared.sink.allows(address));
         let answer = shard.with_engine(|engine| {
             if let Some(answer) = engine.renew(&key, &info, seen, now) {
                 return Ok(answer);
@@ -131,7 +132,12 @@ impl Push {
         match answer {
             Ok(answer) => {
                 shard.wake();
-                answer
+                // The subscription stays, so that listings and drains know the client.
+                if is_forbidden {
+                    SubscribeOutcome::PollOnly(Obstacle::NotAllowed)
+                } else {
+                    answer
+                }
             }
             Err(limit) => {
                 metrics::REFUSED.with_label_values(&[via, limit]).inc();

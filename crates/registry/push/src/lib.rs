@@ -50,6 +50,7 @@ pub use config::Config;
 pub use delivery::{Delivery, SendOutcome, Sink, Snapshots};
 pub use handle::Push;
 pub use subscription::{
-    Counts, Departures, LastPush, Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, SubscriptionStatus,
+    Counts, Departures, LastPush, Obstacle, Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey,
+    SubscriptionStatus,
 };
 pub use target::Target;

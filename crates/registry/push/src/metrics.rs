@@ -65,6 +65,27 @@ metric!(pub(crate) IN_FLIGHT: IntGauge = register_int_gauge!(
     "muster_push_in_flight",
     "Subscriptions with a delivery that waits for its ack or for room in a send queue."
 ));
+metric!(POLLING_ONLY: IntGauge = register_int_gauge!(
+    "muster_push_subscriptions_unanswered",
+    "UDP subscriptions whose client polls, but does not acknowledge datagrams."
+));
+
+/// Counts one subscription in `muster_push_subscriptions_unanswered` until it is dropped.
+#[derive(Debug)]
+pub(crate) struct PollingOnly(());
+
+impl PollingOnly {
+    pub(crate) fn count() -> Self {
+        POLLING_ONLY.inc();
+        Self(())
+    }
+}
+
+impl Drop for PollingOnly {
+    fn drop(&mut self) {
+        POLLING_ONLY.dec();
+    }
+}
 
 /// Registers every metric, so that all are visible from the start.
 pub(crate) fn register() {
@@ -92,6 +113,7 @@ pub(crate) fn register() {
     LazyLock::force(&GIVEN_UP);
     LazyLock::force(&SUBSCRIPTIONS);
     LazyLock::force(&IN_FLIGHT);
+    LazyLock::force(&POLLING_ONLY);
 }
 
 /// Values of the label `via`.

@@ -53,15 +53,28 @@ pub enum Right {
     Ended,
 }
 
-/// Answer to a request to subscribe. HTTP clients learn it from `cacheMillis`.
+/// Answer to a request to subscribe.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SubscribeOutcome {
     /// Changes are pushed.
     Pushed,
-    /// The subscription is kept, but pushes do not arrive or do not fit into a datagram: the client must poll more often.
-    PollOnly,
+    /// The subscription is kept, but gets no pushes for now: the client must poll more often.
+    PollOnly(Obstacle),
     /// Not kept: a limit on subscriptions is reached.
     Refused,
+}
+
+/// Why a subscriber gets no pushes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Obstacle {
+    /// This node pushes to nobody: pushes are switched off, or its lists are not up to date.
+    Disabled,
+    /// This node must not or cannot send datagrams to the subscriber's address.
+    NotAllowed,
+    /// The last datagrams were not acknowledged.
+    Unanswered,
+    /// The newest list does not fit into a datagram or message.
+    TooLarge,
 }
 
 /// A subscription as shown in listings.

@@ -38,7 +38,7 @@ fn agents(input: &[u8]) {
         let text = Agent::text(Some(agent), version);
         assert_eq!(Agent::parse(Some(text), None), read, "{text}");
         assert!(read.datagram_bytes_max() <= DATAGRAM_BYTES_MAX);
-        let _ = (read.pushes(), read.grouped_names(), read.strict_put());
+        let _ = (read.grouped_names(), read.strict_put());
     }
 }
 

@@ -1,16 +1,14 @@
 //! `GET /v1/ns/instance/list`: queries a service, and subscribes to it.
 
+use super::poll_only::PollOnly;
 use crate::state::Call;
 use bytes::Bytes;
 use muster_http::cut_off::Dispensable;
 use muster_http::failure::Failure;
 use muster_http::reply::{Reply, start_of};
 use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
-use muster_naming::Switches;
-use muster_push::{SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
-use muster_wire::{
-    Agent, ListFilter, ProtectionRule, Refusal, check_cluster_filter, service_hosts, service_list_by, v1,
-};
+use muster_push::{Obstacle, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
+use muster_wire::{ListFilter, ProtectionRule, Refusal, check_cluster_filter, service_hosts, service_list_by, v1};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -38,7 +36,7 @@ pub(crate) struct ListQuery<'a> {
     pub(crate) push_port: Option<u16>,
 }
 
-/// Lists the instances of a service. If the client listens for pushes on a port, it is also subscribed. An unknown service has
+/// Lists the instances of a service. A client that names a port for pushes is also subscribed. An unknown service has
 /// an empty list, and a client can subscribe to it.
 pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     let service = v1::service(&call.form, v1::ServiceParam::Required)?;
@@ -81,9 +79,18 @@ fn snapshot_and_answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<(Arc<Ser
     let switches = call.naming.switches();
     let (clusters, healthy_only, bare_names) = (query.clusters, query.healthy_only, query.bare_names);
     let rule = query.rule;
-    let (snapshot, cache_ms) = match query.push_port.map(|port| (port, call.agent())) {
-        Some((port, agent)) if agent.pushes() => subscribe(call, query, port, agent, &switches)?,
-        _ => (polled(call, &query.service, clusters)?, switches.default_cache_ms),
+    let (snapshot, outcome) = match query.push_port {
+        Some(port) => subscribe(call, query, port).map(|(snapshot, outcome)| (snapshot, Some(outcome)))?,
+        None => (polled(call, &query.service, clusters)?, None),
+    };
+    let (cache_ms, poll_only) = match outcome {
+        // `push` learns of the switch a moment later.
+        Some(_) if !switches.push => (
+            switches.default_cache_ms,
+            PollOnly::of(SubscribeOutcome::PollOnly(Obstacle::Disabled)),
+        ),
+        Some(SubscribeOutcome::Pushed) => (switches.push_cache_ms, None),
+        _ => (switches.default_cache_ms, outcome.and_then(PollOnly::of)),
     };
     let filter = ListFilter {
         clusters,
@@ -91,7 +98,7 @@ fn snapshot_and_answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<(Arc<Ser
         cache_ms,
         bare_names,
     };
-    let answer = rendered(rule, &snapshot, &filter);
+    let answer = rendered(rule, &snapshot, &filter, poll_only);
     Ok((snapshot, answer))
 }
 
@@ -120,9 +127,7 @@ fn subscribe(
     call: &Call<'_>,
     query: ListQuery<'_>,
     port: u16,
-    agent: Agent,
-    switches: &Switches,
-) -> Result<(Arc<ServiceSnapshot>, u64), Failure> {
+) -> Result<(Arc<ServiceSnapshot>, SubscribeOutcome), Failure> {
     let key = SubscriptionKey {
         service: query.service,
         clusters: query.clusters.into(),
@@ -132,7 +137,7 @@ fn subscribe(
         agent: shortened(call.agent_text()),
         app: shortened(call.form.optional("app").unwrap_or("unknown")),
         principal: call.context.caller.principal.clone(),
-        datagram_bytes_max: agent.datagram_bytes_max(),
+        datagram_bytes_max: call.agent().datagram_bytes_max(),
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,
@@ -143,13 +148,7 @@ fn subscribe(
         call.naming
             .note_poll(&call.context, &snapshot, call.agent_text(), query.clusters);
     }
-    let pushed = subscribed == SubscribeOutcome::Pushed && switches.push;
-    let cache_ms = if pushed {
-        switches.push_cache_ms
-    } else {
-        switches.default_cache_ms
-    };
-    Ok((snapshot, cache_ms))
+    Ok((snapshot, subscribed))
 }
 
 /// The address for pushes: the one that the client reports if it is an IP address, else the source of the request.
@@ -163,28 +162,40 @@ fn shortened(text: &str) -> Box<str> {
     start_of(text, TEXT_BYTES_MAX).into()
 }
 
-/// The encoded list, cached per snapshot and filter.
-fn rendered(rule: ProtectionRule, snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Bytes {
-    let render = || Bytes::from(service_list_by(rule, snapshot, filter));
+/// The encoded list, cached per snapshot, filter and reason to poll.
+fn rendered(
+    rule: ProtectionRule,
+    snapshot: &ServiceSnapshot,
+    filter: &ListFilter<'_>,
+    poll_only: Option<PollOnly>,
+) -> Bytes {
+    let render = || {
+        let mut list = service_list_by(rule, snapshot, filter);
+        if let Some(poll_only) = poll_only {
+            poll_only.append_to(&mut list);
+        }
+        Bytes::from(list)
+    };
     let shape = if rule == ProtectionRule::Nacos2 {
         RULE_OF_NACOS_2
     } else {
         0
     };
-    snapshot.renders.get_or_render(&key(filter, shape), render)
+    snapshot.renders.get_or_render(&key(filter, shape, poll_only), render)
 }
 
 /// The instances as a JSON array, cached per snapshot and filter.
 pub(crate) fn hosts(snapshot: &ServiceSnapshot, filter: &ListFilter<'_>) -> Bytes {
     let render = || Bytes::from(service_hosts(snapshot, filter));
-    snapshot.renders.get_or_render(&key(filter, HOSTS_ALONE), render)
+    snapshot.renders.get_or_render(&key(filter, HOSTS_ALONE, None), render)
 }
 
-fn key(filter: &ListFilter<'_>, shape: u16) -> RenderKey {
+fn key(filter: &ListFilter<'_>, shape: u16, poll_only: Option<PollOnly>) -> RenderKey {
+    let reason = poll_only.map_or("", |it| it.reason);
     let bit = |is: bool, bit: u16| if is { bit } else { 0 };
     RenderKey {
         dialect: DIALECT | shape | bit(filter.healthy_only, HEALTHY_ONLY) | bit(filter.bare_names, BARE_NAMES),
         // The name of a cluster cannot contain `;`.
-        filter: format!("{};{}", filter.cache_ms, filter.clusters).into(),
+        filter: format!("{}{reason};{}", filter.cache_ms, filter.clusters).into(),
     }
 }

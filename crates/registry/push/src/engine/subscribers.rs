@@ -4,10 +4,11 @@ use super::subscription::{CompactPush, Repeat, Subscription};
 use super::{Engine, Service};
 use crate::config::FIRST_PUSH_DELAY;
 use crate::delivery::SnapshotId;
+use crate::metrics::PollingOnly;
 use crate::pace::Pace;
 use crate::subscription::SubscriptionId;
 use crate::target::Recipient;
-use crate::{Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, SubscriptionStatus, Target};
+use crate::{Obstacle, Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, SubscriptionStatus, Target};
 use muster_model::{ConnectionId, ServiceKey};
 use muster_runtime::Permit;
 use std::collections::{BTreeSet, HashMap};
@@ -63,14 +64,15 @@ impl Engine {
         subscription.shown.raise(seen);
         subscription.sent_since_poll = false;
         subscription.probe_granted = failing;
-        let poll_only = failing || subscription.too_large.is_some();
+        subscription.polling_only = failing.then(PollingOnly::count);
+        let too_large = subscription.too_large.is_some();
         if subscription.key.clusters != key.clusters {
             self.replace(id, key, now);
         } else {
             self.queue_dirty([id]);
         }
         self.note_answer(id, seen, now);
-        Some(self.as_answer(poll_only))
+        Some(self.as_answer(failing, too_large))
     }
 
     fn find(&self, key: &SubscriptionKey) -> Option<SubscriptionId> {
@@ -164,6 +166,7 @@ impl Engine {
                 base: None,
                 sent_since_poll: false,
                 probe_granted: failing,
+                polling_only: failing.then(PollingOnly::count),
                 right: Right::Held,
                 unacked_in_a_row: 0,
                 too_large: None,
@@ -175,12 +178,16 @@ impl Engine {
         );
         self.queue(id);
         self.note_answer(id, seen, now);
-        Some(self.as_answer(failing))
+        Some(self.as_answer(failing, false))
     }
 
-    fn as_answer(&self, poll_only: bool) -> SubscribeOutcome {
-        if poll_only || !self.allowed {
-            SubscribeOutcome::PollOnly
+    fn as_answer(&self, failing: bool, too_large: bool) -> SubscribeOutcome {
+        if !self.allowed {
+            SubscribeOutcome::PollOnly(Obstacle::Disabled)
+        } else if failing {
+            SubscribeOutcome::PollOnly(Obstacle::Unanswered)
+        } else if too_large {
+            SubscribeOutcome::PollOnly(Obstacle::TooLarge)
         } else {
             SubscribeOutcome::Pushed
         }

@@ -3,6 +3,7 @@
 use crate::address::FAILURES_MAX;
 use crate::config::{Config, ack_wait, unresponsive_wait};
 use crate::delivery::SnapshotId;
+use crate::metrics::PollingOnly;
 use crate::target::Recipient;
 use crate::{LastPush, Right, SubscriptionInfo, SubscriptionKey, Target};
 use muster_model::ServiceSnapshot;
@@ -44,6 +45,8 @@ pub(super) struct Subscription {
     pub(super) sent_since_poll: bool,
     /// A poll allowed one attempt although pushes do not arrive.
     pub(super) probe_granted: bool,
+    /// Set if datagrams were failing at the last poll. A client that has stopped does not poll, so it is not counted.
+    pub(super) polling_only: Option<PollingOnly>,
     /// Nothing is sent unless it is held.
     pub(super) right: Right,
     pub(super) unacked_in_a_row: u32,

@@ -1,6 +1,7 @@
 //! Rules for UDP subscribers, and rules for all subscribers.
 
 use super::*;
+use crate::Obstacle;
 use std::collections::BTreeMap;
 
 #[test]
@@ -15,7 +16,10 @@ fn a_change_of_a_quiet_service_is_sent_at_once() {
 #[test]
 fn nothing_is_sent_before_pushing_is_allowed_and_then_only_the_newest() {
     let (mut world, a) = (World::closed(), service("a"));
-    assert_eq!(world.poll(&subscription(&a, 1)), SubscribeOutcome::PollOnly);
+    assert_eq!(
+        world.poll(&subscription(&a, 1)),
+        SubscribeOutcome::PollOnly(Obstacle::Disabled)
+    );
     world.change(&a);
     assert_eq!(revisions(&world.sent()), Vec::<u64>::new());
     world.pass(5_000);
@@ -174,7 +178,7 @@ fn three_unanswered_datagrams_make_a_subscription_poll_only() {
     let (mut world, a, key) = silent_after_one_ack();
     world.change(&a);
     assert_eq!(world.sent().len(), 0);
-    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly);
+    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly(Obstacle::Unanswered));
     assert_eq!(world.engine.listed(&|_| true)[0].failures_in_a_row, 4);
 }
 
@@ -190,7 +194,7 @@ fn each_poll_of_a_poll_only_subscription_allows_one_attempt_and_an_ack_restores_
         world.change(&a);
         assert_eq!(world.sent().len(), 0, "one attempt only");
     }
-    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly);
+    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly(Obstacle::Unanswered));
     world.change(&a);
     let probe = world.sent();
     assert_eq!(probe.len(), 1);
@@ -214,7 +218,10 @@ fn a_late_ack_restores_every_subscription_of_its_address() {
     // The client does not respond for a while, so all five lists stay unacknowledged.
     world.pass(1_100);
     world.sent();
-    assert_eq!(world.poll(&subscription(&services[0], 1)), SubscribeOutcome::PollOnly);
+    assert_eq!(
+        world.poll(&subscription(&services[0], 1)),
+        SubscribeOutcome::PollOnly(Obstacle::Unanswered)
+    );
     services.iter().for_each(|service| world.change(service));
     world.sent();
     for attempt in &sent {
@@ -278,7 +285,7 @@ fn the_answer_to_a_probe_starts_pushes_to_every_subscription_of_the_address() {
     world.sent();
     assert_eq!(
         world.poll(&key),
-        SubscribeOutcome::PollOnly,
+        SubscribeOutcome::PollOnly(Obstacle::Unanswered),
         "two probes have no answer"
     );
     let (first, second) = (world.probes[0], world.probes[1]);
@@ -301,7 +308,7 @@ fn a_list_that_is_too_large_for_a_datagram_must_be_polled_until_it_shrinks() {
     world.set_list(&a, 500);
     assert_eq!(world.sent_as(SendOutcome::TooLarge).len(), 1);
     assert!(world.engine.listed(&|_| true)[0].is_too_large);
-    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly);
+    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly(Obstacle::TooLarge));
     world.pass(1_000);
     world.set_list(&a, 501);
     assert_eq!(world.sent().len(), 0);
@@ -322,7 +329,7 @@ fn an_address_that_cannot_be_sent_to_is_poll_only_at_once() {
     world.pass(1_000);
     world.change(&a);
     assert_eq!(world.sent().len(), 0);
-    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly);
+    assert_eq!(world.poll(&key), SubscribeOutcome::PollOnly(Obstacle::Unanswered));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Rules for subscribers on a connection.
 
 use super::*;
-use crate::{LastPush, Reach};
+use crate::{LastPush, Obstacle, Reach};
 use muster_model::{ChangeId, Stamp, Trace};
 
 impl World {
@@ -503,7 +503,10 @@ fn a_list_that_is_too_large_for_a_message_waits_until_it_shrinks() {
 #[test]
 fn while_pushing_is_forbidden_subscriptions_are_kept_and_the_first_push_follows_later() {
     let (mut world, a) = (World::closed(), service("a"));
-    assert_eq!(world.poll(&connected(&a, 1, "")), SubscribeOutcome::PollOnly);
+    assert_eq!(
+        world.poll(&connected(&a, 1, "")),
+        SubscribeOutcome::PollOnly(Obstacle::Disabled)
+    );
     world.pass(1_000);
     assert_eq!(world.sent().len(), 0);
     world.engine.set_allowed(true);
