@@ -25,6 +25,10 @@ metric!(pub(crate) OPEN_FILES_MAX: IntGauge = register_int_gauge!(
     "muster_open_files_max",
     "The limit of open files and sockets of the process"
 ));
+metric!(pub(crate) HIDDEN_FROM_MEMBERS: IntGauge = register_int_gauge!(
+    "muster_peer_port_on_loopback",
+    "1 if the port for members listens on loopback, although the member address of this node is elsewhere"
+));
 metric!(pub(crate) BACKUP_INTERVAL: IntGauge = register_int_gauge!(
     "muster_backup_interval_seconds",
     "The time between two scheduled backups, or 0 if this node writes none"
@@ -66,6 +70,7 @@ pub(crate) static CONNECTIONS_MAX: LazyLock<[[IntGauge; 2]; 2]> = LazyLock::new(
 /// Registers the counter of panics, and the metrics of crates that do not register them on their own.
 pub(crate) fn register() {
     LazyLock::force(&PANICS);
+    LazyLock::force(&HIDDEN_FROM_MEMBERS);
     UNUSABLE_FILES.with_label_values(&["", ""]);
     for gauge in [&BACKUP_INTERVAL, &BACKUP_NEWEST, &BACKUP_FAILING, &BACKUP_PLAIN] {
         LazyLock::force(gauge);

@@ -160,6 +160,7 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
     for warning in settings.warnings() {
         tracing::warn!("{warning}");
     }
+    crate::metrics::HIDDEN_FROM_MEMBERS.set(settings.is_hidden_from_members().into());
     let reload = Reload::new(settings.clone(), log_levels)?;
     let (settings_file, end_with_stdin) = (flags.config.clone(), flags.end_with_stdin);
     let load: Load = Arc::new(move || flags.layers(std::env::vars_os())?.load());

@@ -90,13 +90,13 @@ async fn a_list_is_the_object_of_2_4_with_grouped_names_for_every_agent() {
 }
 
 #[tokio::test]
-async fn a_list_subscribes_an_agent_that_listens_by_ip_and_port() {
+async fn a_list_subscribes_any_client_that_names_a_port() {
     let rig = Rig::open().await;
     let path = "/v2/ns/instance/list?serviceName=svc&ip=10.0.0.9&port=5000&app=shop";
-    let pushed = rig.call_as(JAVA, "GET", path).await.json();
-    assert_eq!(pushed["data"]["cacheMillis"], 10_000);
-    let polled = rig.call_as("curl/8", "GET", path).await.json();
-    assert_eq!(polled["data"]["cacheMillis"], 3_000);
+    for agent in ["curl/8", JAVA] {
+        let pushed = rig.call_as(agent, "GET", path).await.json();
+        assert_eq!(pushed["data"]["cacheMillis"], 10_000, "{agent}");
+    }
     let found = rig
         .call("GET", "/v2/ns/client/service/subscriber/list?serviceName=svc")
         .await;

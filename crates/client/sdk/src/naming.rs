@@ -26,6 +26,14 @@ pub struct Listed {
     pub stamp_ms: u64,
 }
 
+/// The answer to a subscription.
+pub(crate) struct Subscribed {
+    pub(crate) listed: Listed,
+    pub(crate) server: String,
+    /// Why the server sends no pushes.
+    pub(crate) poll_only: Option<String>,
+}
+
 /// The settings of a service.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ServiceRecord {
@@ -176,7 +184,7 @@ impl Client {
         clusters: &str,
         application: &str,
         push_to: Option<std::net::SocketAddr>,
-    ) -> Result<(Listed, String), Error> {
+    ) -> Result<Subscribed, Error> {
         let mut parameters = service_parameters(service);
         parameters.push(("clusters", clusters.to_owned()));
         parameters.push(("healthyOnly", "false".to_owned()));
@@ -186,9 +194,14 @@ impl Client {
             parameters.push(("udpPort", address.port().to_string()));
         }
         let answer = self.get(INSTANCE_LIST, &parameters).await?;
-        let listed: ServiceInfo = answer.json()?;
-        let listed = listed.into_listed().map_err(|reason| answer.bad(reason))?;
-        Ok((listed, answer.server))
+        let mut info: ServiceInfo = answer.json()?;
+        let poll_only = info.poll_only.take().map(|it| it.message);
+        let listed = info.into_listed().map_err(|reason| answer.bad(reason))?;
+        Ok(Subscribed {
+            listed,
+            server: answer.server,
+            poll_only,
+        })
     }
 
     /// Creates a service without instances.

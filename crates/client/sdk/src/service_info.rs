@@ -20,6 +20,13 @@ pub(crate) struct ServiceInfo {
     #[serde(default)]
     pub(crate) reach_protection_threshold: bool,
     pub(crate) hosts: Vec<HostInfo>,
+    pub(crate) poll_only: Option<PollOnly>,
+}
+
+/// Why a subscriber gets no UDP pushes. Nacos, and muster before 0.6.0, do not say it.
+#[derive(Deserialize, Debug)]
+pub(crate) struct PollOnly {
+    pub(crate) message: String,
 }
 
 /// An instance in a list, or in a registration over gRPC.

@@ -2,7 +2,7 @@
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::naming::{Listed, comma_separated, grouped_name};
+use crate::naming::{Listed, Subscribed, comma_separated, grouped_name};
 use crate::notice::{self, Notice};
 use muster_model::{ClusterName, ServiceKey};
 use std::net::{IpAddr, SocketAddr};
@@ -34,7 +34,14 @@ pub struct Watch {
     was_older: bool,
     poll_at: Instant,
     buffer: Vec<u8>,
+    /// A datagram has arrived since the last poll.
+    has_received: bool,
+    /// Why the server sends no pushes, as last reported.
+    poll_only: Option<String>,
+    report_poll_only: PollOnlyReport,
 }
+
+type PollOnlyReport = Box<dyn Fn(Option<&str>) + Send + Sync>;
 
 enum Event {
     PollIsDue,
@@ -56,6 +63,9 @@ impl Client {
             was_older: false,
             poll_at: Instant::now(),
             buffer: vec![0; 65_536],
+            has_received: false,
+            poll_only: None,
+            report_poll_only: Box::new(|_| {}),
         }
     }
 }
@@ -65,6 +75,14 @@ impl Watch {
     #[must_use]
     pub fn by(mut self, application: &str) -> Self {
         application.clone_into(&mut self.application);
+        self
+    }
+
+    /// Calls `report` with the server's reason when this watch gets no pushes and only polls, and with `None` when pushes work
+    /// again. Servers before version 0.6.0 give no reason.
+    #[must_use]
+    pub fn on_poll_only(mut self, report: impl Fn(Option<&str>) + Send + Sync + 'static) -> Self {
+        self.report_poll_only = Box::new(report);
         self
     }
 
@@ -101,10 +119,16 @@ impl Watch {
 
     async fn poll(&mut self) -> Result<Listed, Error> {
         self.poll_at = Instant::now() + POLL_AFTER_FAILURE;
-        let (mut listed, server) = self.subscribe().await?;
-        if self.open_socket(&server).await {
-            (listed, _) = self.subscribe().await?;
+        let mut subscribed = self.subscribe().await?;
+        if self.open_socket(&subscribed.server).await {
+            subscribed = self.subscribe().await?;
         }
+        let Subscribed { listed, poll_only, .. } = subscribed;
+        // An answer without a reason is not enough: it can come from a server that has not tried a datagram yet.
+        if poll_only.is_some() || self.has_received {
+            self.set_poll_only(poll_only);
+        }
+        self.has_received = false;
         self.client.learn_members().await;
         self.poll_at = Instant::now() + listed.cache.clamp(POLL_MIN, POLL_MAX);
         if let Some(last) = &mut self.last {
@@ -113,7 +137,14 @@ impl Watch {
         Ok(listed)
     }
 
-    async fn subscribe(&self) -> Result<(Listed, String), Error> {
+    fn set_poll_only(&mut self, reason: Option<String>) {
+        if self.poll_only != reason {
+            (self.report_poll_only)(reason.as_deref());
+            self.poll_only = reason;
+        }
+    }
+
+    async fn subscribe(&self) -> Result<Subscribed, Error> {
         let push_to = self.socket.as_ref().and_then(|socket| socket.local_addr().ok());
         let subscribed = self
             .client
@@ -149,6 +180,7 @@ impl Watch {
             return None;
         }
         let Notice { ack, push } = notice::decode(&self.buffer[..bytes])?;
+        self.has_received = true;
         if let Some(socket) = &self.socket {
             // If the ack is lost, the server pushes again.
             let _ = socket.send_to(&ack, from).await;

@@ -351,6 +351,16 @@ pub struct Subscriber {
     pub last_push: Option<LastPush>,
 }
 
+impl Subscriber {
+    /// From this many unacknowledged datagrams in a row, a subscriber depends on its polls. A single one may still be on its way.
+    pub const POLLS_FROM_FAILURES: u32 = 2;
+
+    /// Whether the subscriber does not acknowledge its UDP pushes, so that it sees a change only at its next poll.
+    pub fn only_polls(&self) -> bool {
+        !self.connected && self.failures >= Self::POLLS_FROM_FAILURES
+    }
+}
+
 /// The newest list that was pushed to a subscriber.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

@@ -2,7 +2,7 @@
 
 use super::answers::{Failure, Node, NodeReport, cluster_id, parse};
 use super::diagnosis::{is_unsettled, problems, reports};
-use super::{backups, disabled, ldap, pods, protections, restores, switches};
+use super::{backups, disabled, ldap, loopback, pods, protections, pushes, restores, switches};
 use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
 use muster_sdk::Client;
@@ -25,7 +25,16 @@ struct Survey {
 /// Returns a sentence for each problem, and lines about the backups, the keys and the feature level.
 pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<String>, Option<String>)> {
     let client = connection.client()?;
-    let mut survey = ask_all(connection).await?;
+    let asked = ask_all(connection).await;
+    let on_loopback = match loopback::is_suspected(asked.as_ref().map(|survey| &survey.status)) {
+        true => loopback::examine(&client).await,
+        false => None,
+    };
+    let mut survey = match (asked, &on_loopback) {
+        // The node's own reason blames the other members.
+        (Err(_), Some(problem)) => return Ok((vec![problem.clone()], None)),
+        (asked, _) => asked?,
+    };
     if is_unsettled(&survey.nodes) {
         tokio::time::sleep(FAULT_NOTICED_AFTER).await;
         survey = ask_all(connection).await?;
@@ -42,7 +51,8 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let ready: Vec<u64> = ready.map(|told| told.status.local).collect();
     let client = ready.first().and_then(|id| clients.get(id).cloned()).unwrap_or(client);
     let now_ms = Clock::system().wall_ms();
-    let mut found = problems(&nodes, now_ms / 1_000);
+    let mut found = Vec::from_iter(on_loopback);
+    found.extend(problems(&nodes, now_ms / 1_000));
     found.extend(key_problems);
     found.extend(uneven);
     found.extend(super::migration::problems(now_ms as f64 / 1_000.0, |name| {
@@ -81,6 +91,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let metrics = reports.iter().map(|told| (told.status.local, &told.metrics));
     let mut notes = backups::notes(metrics, now_ms / 1_000);
     notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
+    notes.extend(pushes::note(&client, &reports).await);
     notes.extend(ldap_note);
     notes.extend(pod_notes);
     notes.extend(keys);

@@ -361,7 +361,7 @@ impl Settings {
 
     /// Returns warnings about settings that are allowed, but may be mistakes.
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
+        let mut warnings = Vec::from_iter(self.loopback_warning());
         let count = self.members.members().len();
         if count > 0 && count.is_multiple_of(2) {
             warnings.push(format!("{count} members tolerate no more failures than {}", count - 1));
@@ -506,7 +506,7 @@ mod tests {
     #[test]
     fn an_even_number_of_members_causes_a_warning() {
         let settings = Settings {
-            members: "1@a:1,2@b:1".parse().unwrap(),
+            members: "1@localhost:1,2@localhost:2".parse().unwrap(),
             ..Settings::default()
         };
         assert_eq!(settings.warnings().len(), 1);

@@ -32,6 +32,31 @@ impl Settings {
         wrong
     }
 
+    /// Whether the port for members is on loopback, although the other members call this node at another address.
+    pub(crate) fn is_hidden_from_members(&self) -> bool {
+        self.peer_listen().ip().is_loopback() && !is_loopback(&self.local_member().peer_address)
+    }
+
+    /// Warns of a forgotten `--listen`. The node starts anyway, because a tunnel or a sidecar can forward to loopback.
+    pub(super) fn loopback_warning(&self) -> Option<String> {
+        let member = self.local_member();
+        if self.listen.ip().is_loopback() && !is_loopback(&member.client_address) {
+            let (listen, address) = (self.listen, member.client_address);
+            return Some(format!(
+                "this node listens on loopback ({listen}), so other machines cannot reach it at its member address {address}: set \
+                 --listen to an address of this machine, such as 0.0.0.0:{}",
+                listen.port()
+            ));
+        }
+        self.is_hidden_from_members().then(|| {
+            format!(
+                "the port for members is on loopback ({}), so the other members cannot reach it at {}: correct peer_listen",
+                self.peer_listen(),
+                member.peer_address
+            )
+        })
+    }
+
     /// Whether other machines may reach the port for members.
     pub(super) fn may_open_peer_port(&self) -> bool {
         self.peer.members_config().is_some() || self.access.mode == Some(AccessMode::Open)
@@ -57,6 +82,42 @@ mod tests {
 
     fn members(settings: &mut Settings, text: &str) {
         settings.members = text.parse().unwrap();
+    }
+
+    #[test]
+    fn only_a_listener_on_loopback_with_a_member_address_elsewhere_causes_a_warning() {
+        for (own, listen, peer_listen, advice, is_hidden) in [
+            ("10.0.0.1:8848", "127.0.0.1:8848", None, Some("--listen"), true),
+            ("a.internal:8848", "[::1]:8848", None, Some("--listen"), true),
+            (
+                "10.0.0.1:8848",
+                "127.0.0.1:8848",
+                Some("10.0.0.1:9849"),
+                Some("--listen"),
+                false,
+            ),
+            (
+                "10.0.0.1:8848",
+                "10.0.0.1:8848",
+                Some("127.0.0.1:9849"),
+                Some("peer_listen"),
+                true,
+            ),
+            ("10.0.0.1:8848", "0.0.0.0:8848", None, None, false),
+            ("localhost:8848", "127.0.0.1:8848", None, None, false),
+        ] {
+            let mut settings = Settings::default();
+            members(&mut settings, &format!("1@{own}"));
+            settings.peer.cluster_key = Some("cluster.key".into());
+            settings.listen = listen.parse().unwrap();
+            settings.peer_listen = peer_listen.map(|address| address.parse().unwrap());
+            let warnings = settings.warnings().concat();
+            assert!(
+                advice.map_or(warnings.is_empty(), |it| warnings.contains(it)),
+                "{own} {listen}: {warnings}"
+            );
+            assert_eq!(settings.is_hidden_from_members(), is_hidden, "{own} {listen}");
+        }
     }
 
     #[test]

@@ -1,13 +1,16 @@
 //! Finds out which subscribers have the newest list of a service.
 
 use super::view::{Delivery, DeliveryRow};
+use muster_admin_model::answers::Subscriber;
 use muster_model::MemberId;
 use muster_operations::subscribers::{MemberSubscriptions, SubscriberInfo, SubscriberKey, whole_ms};
 use std::collections::BTreeMap;
 
 /// Whether a subscriber has the newest list.
 fn state(report: &MemberSubscriptions, info: &SubscriberInfo) -> Delivery {
+    let only_polls = !info.connected && info.failures >= Subscriber::POLLS_FROM_FAILURES;
     match info.acked_ms {
+        Some(acked_ms) if acked_ms >= report.head.newest_ms && only_polls => Delivery::Polled,
         Some(acked_ms) if acked_ms >= report.head.newest_ms => Delivery::Confirmed,
         _ if info.is_too_large => Delivery::TooLarge,
         _ if info.failures > 0 => Delivery::Unanswered,

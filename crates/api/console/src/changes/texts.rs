@@ -11,6 +11,7 @@ texts! {
     earlier_changes "Show earlier changes" "显示更早的变更"
     sent "Sent" "发送耗时"
     confirmed "Confirmed" "已确认"
+    only_polls "Only polls: check UDP" "仅靠轮询，请检查 UDP"
     unanswered "Does not answer pushes" "推送无响应"
     too_large "List too large to push" "列表过大，无法推送"
     attempts "Attempts" "发送次数"

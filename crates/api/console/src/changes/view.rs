@@ -168,6 +168,8 @@ pub(crate) enum Delivery {
     /// The newest list is too large to push. The subscriber has to ask for it.
     TooLarge,
     Behind,
+    /// The subscriber has the newest list from a poll, and does not answer pushes.
+    Polled,
     Confirmed,
 }
 
@@ -175,6 +177,7 @@ impl Delivery {
     pub(crate) fn render(self, texts: Texts) -> Markup {
         html! { @match self {
             Delivery::Confirmed => span.well { (texts.confirmed()) },
+            Delivery::Polled => span.warn { (texts.only_polls()) },
             Delivery::Behind => span.warn { (texts.not_confirmed()) },
             Delivery::Unanswered => span.ill { (texts.unanswered()) },
             Delivery::TooLarge => span.warn { (texts.too_large()) },

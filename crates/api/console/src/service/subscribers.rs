@@ -25,7 +25,7 @@ pub(crate) struct SubscriberRow {
 impl SubscriberRow {
     fn render(&self, texts: Texts, now_ms: u64) -> Markup {
         let push = &self.push;
-        let is_behind = push.delivery != Delivery::Confirmed && self.newest_ms > 0;
+        let is_behind = !matches!(push.delivery, Delivery::Confirmed | Delivery::Polled) && self.newest_ms > 0;
         html! {
             tr {
                 th.address scope="row" { (push.address) }

@@ -158,6 +158,16 @@ fn subscribers(members: &[MemberSubscribers], output: &mut Output) -> anyhow::Re
         }
     }
     output.table(&table)?;
+    if members
+        .iter()
+        .flat_map(|member| &member.subscribers)
+        .any(Subscriber::only_polls)
+    {
+        output.line(
+            "a client that does not answer pushes only polls, and sees changes seconds late: check that it listens at its ADDRESS, \
+             and that firewalls and NAT let UDP pass between it and the nodes in both directions",
+        )?;
+    }
     for member in members {
         if let Some(error) = &member.error {
             output.line(&format!("member {} does not tell its subscribers: {error}", member.id))?;
@@ -172,6 +182,7 @@ fn subscribers(members: &[MemberSubscribers], output: &mut Output) -> anyhow::Re
 /// Says whether a subscriber has the newest list, and how long and how many attempts that took.
 fn state_of(member: &MemberSubscribers, subscriber: &Subscriber) -> String {
     let state = match subscriber.acked_ms {
+        Some(acked_ms) if acked_ms >= member.newest_ms && subscriber.only_polls() => "polled; does not answer pushes",
         Some(acked_ms) if acked_ms >= member.newest_ms => "confirmed",
         _ if subscriber.failures > 0 => "does not answer pushes",
         _ => "not confirmed yet",

@@ -189,7 +189,10 @@ pub(crate) async fn run(
             output.ends_with_reader = true;
             let service = named(&service, Intent::Read).await?;
             note_if_elsewhere(&service, connection, client).await;
-            let watch = client.watch(service, &clusters).by(muster_sdk::drains::WATCH_APP);
+            let watch = client
+                .watch(service, &clusters)
+                .by(muster_sdk::drains::WATCH_APP)
+                .on_poll_only(note_poll_only);
             tokio::select! {
                 ended = watch_forever(watch, output) => ended,
                 () = stop_requested() => Ok(()),
@@ -305,6 +308,15 @@ async fn watch_forever(mut watch: muster_sdk::Watch, output: &mut Output) -> any
         was_protected = listed.protected;
         before = now;
         first = false;
+    }
+}
+
+fn note_poll_only(reason: Option<&str>) {
+    match reason {
+        Some(reason) => note(format_args!(
+            "this watch only polls, and shows changes seconds late, because {reason}"
+        )),
+        None => note(format_args!("this watch gets pushes again")),
     }
 }
 
