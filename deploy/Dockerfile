@@ -4,8 +4,8 @@
 FROM rust:1.95-slim-bookworm AS build
 # The image already has a C compiler. Python runs notices.py.
 RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends python3 && rm -rf /var/lib/apt/lists/*
-# `--build-arg BUILD_PROFILE=release` gives the quicker build of `cargo install`.
-ARG BUILD_PROFILE
+# The build of `cargo install`. `--build-arg BUILD_PROFILE=dist` adds profile-guided optimisation, which takes several times as long.
+ARG BUILD_PROFILE=release
 RUN [ "$BUILD_PROFILE" = release ] || rustup component add llvm-tools
 WORKDIR /src
 COPY . .

@@ -328,7 +328,14 @@ def check_unit():
         sys.exit("\n".join(wrong))
 
 
+def check_compose() -> None:
+    services = yaml.safe_load((FOLDER / "compose.yaml").read_text())["services"].values()
+    built = [service["image"] for service in services if "build" in service]
+    expect("the images that compose.yaml builds", built, sorted({service["image"] for service in services}))
+
+
 def main():
+    check_compose()
     templates = CHART / "templates"
     for path in sorted(FOLDER.rglob("*.yaml")):
         if path.parent != templates:

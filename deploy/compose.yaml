@@ -5,16 +5,10 @@
 #
 # Clients outside the compose network work, but 1.x clients get no UDP pushes there and poll for changes. Run them in the same network
 # to get pushes.
-x-image: &image
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
-    # The quicker build, because this cluster is for a trial.
-    args: { BUILD_PROFILE: release }
-  image: muster
-
 x-node: &node
-  <<: *image
+  # The service `key` builds the image. Several builds of one tag can fail with "already exists".
+  image: muster
+  pull_policy: never
   restart: unless-stopped
   depends_on:
     key: { condition: service_completed_successfully }
@@ -45,7 +39,10 @@ x-environment: &environment
 services:
   # Makes the shared key of the nodes at the first start.
   key:
-    <<: *image
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
+    image: muster
     entrypoint: ["/bin/sh", "-c", "[ -s cluster.key ] || muster key new > cluster.key"]
     working_dir: /var/lib/muster
     volumes: ["key:/var/lib/muster"]

@@ -98,7 +98,7 @@ for candidate in docker podman; do
 done
 if [ -n "$engine" ]; then
   # Builds the program again, because this machine may have a newer glibc than the image.
-  "$engine" build --file deploy/Dockerfile --build-arg "VERSION=$version" --tag "muster:$version" .
+  "$engine" build --file deploy/Dockerfile --build-arg BUILD_PROFILE=dist --build-arg "VERSION=$version" --tag "muster:$version" .
   image=$folder/$name-image.tar
   "$engine" save --output "$image" "muster:$version"
   gzip --force "$image"
