@@ -117,7 +117,7 @@ spec:
 """
 
 # The last release, whose chart is upgraded.
-RELEASE = "953a5942"
+RELEASE = "5556ad6c"
 # Where that chart is unpacked, in the folder of the checks. CHART is the current one.
 RELEASED_CHART = "deploy/helm/muster"
 # The address of the cluster in other namespaces.
@@ -493,10 +493,12 @@ def check_upgrade_on_openshift() -> None:
         "metadata": {"name": "securitycontextconstraints.security.openshift.io"},
         "spec": {"group": "security.openshift.io", "scope": "Cluster", "names": names, "versions": [version]},
     }
+    # While the API is not that of OpenShift, the chart names the user 8848, as those before 0.5.0 always did.
+    for release in ["running", "refused"]:
+        run("helm", "install", release, RELEASED_CHART)
     run("kubectl", "create", "-f", "-", text=json.dumps(definition))
     until("the API is that of OpenShift", lambda: "security.openshift.io/v1" in run("kubectl", "api-versions"))
     for release, pods, expected in [("running", 3, 8848), ("refused", 0, None)]:
-        run("helm", "install", release, RELEASED_CHART)
         set_status("statefulset", release, {"replicas": pods})
         upgrade_without_kubelet(release)
         user = get("statefulset", release)["spec"]["template"]["spec"]["securityContext"].get("runAsUser")

@@ -66,6 +66,15 @@ impl Api {
         Ok(())
     }
 
+    /// Waits until the node has applied its whole log.
+    ///
+    /// # Errors
+    /// Fails if that takes too long.
+    pub async fn wait_for_log(&self) -> anyhow::Result<()> {
+        let caught_up = || self.ok("GET /nacos/v3/admin/muster/services?consistency=strong");
+        eventually(WITHIN, "the log is applied", caught_up).await.map(drop)
+    }
+
     /// Sends a request such as `PUT /path?name=value&other=value`. The values are not encoded, and contain no `&`. POST has
     /// them in the body. A request such as `POST /path {"json":1}` has JSON in the body.
     ///

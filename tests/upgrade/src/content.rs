@@ -1,8 +1,10 @@
 //! The data in the fixtures: every kind that a release can store.
 
 use crate::api::{Api, NO_CHECKS, PASSWORD};
+use crate::approval;
 use crate::program::Program;
 use anyhow::{Context, ensure};
+use muster_testkit::GrpcClient;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -122,6 +124,16 @@ const LEVEL_4_READS: &[&str] = &[
 /// Shows the people of the [directory](crate::directory), with the roles from their groups.
 const LEVEL_5_READS: &[&str] = &["GET /nacos/v3/auth/user/list?pageNo=1&pageSize=100"];
 
+/// The groups `SAFE` and `FREED` come from [`approval`].
+const LEVEL_6_READS: &[&str] = &[
+    "GET /nacos/v3/admin/muster/protections",
+    approval::PROPOSALS_READ,
+    "GET /nacos/v3/admin/muster/config?namespaceId={}&groupName=SAFE&dataId=gray",
+    "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=SAFE&dataId=marked",
+    "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=FREED&dataId=draft",
+    "GET /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.6",
+];
+
 /// Shows the other site. Only its name, its servers, the user and the followed configurations are stored.
 const SITES_READ: &str = "GET /nacos/v3/admin/muster/sites";
 
@@ -156,6 +168,9 @@ pub(crate) async fn write(api: &Api, number: usize, program: &Program) -> anyhow
     if !has_records {
         return Ok(Vec::new());
     }
+    if program.has_level_6() {
+        register_with_own_id(api, part).await?;
+    }
     let mut logins = vec![format!("POST /nacos/v1/auth/login?username={part}&password={PASSWORD}")];
     for is_opaque in [false, true] {
         let id = format!("client_id={part}-{is_opaque}");
@@ -177,6 +192,16 @@ pub(crate) async fn write(api: &Api, number: usize, program: &Program) -> anyhow
     Ok(logins)
 }
 
+/// Only a gRPC client can choose the id of its instance.
+async fn register_with_own_id(api: &Api, part: &str) -> anyhow::Result<()> {
+    let instance = json!({"instanceId": format!("own-{part}"), "ip": "127.0.0.6", "port": 9, "ephemeral": false});
+    let request = json!({
+        "namespace": "public", "groupName": "DEFAULT_GROUP", "serviceName": part, "type": "registerInstance", "instance": instance,
+    });
+    let client = GrpcClient::connect(&api.address).await?;
+    client.ok("PersistentInstanceRequest", &request).await.map(drop)
+}
+
 /// Reads all parts.
 pub(crate) async fn read(api: &Api, program: &Program) -> anyhow::Result<Content> {
     let mut content = Content::new();
@@ -188,6 +213,7 @@ pub(crate) async fn read(api: &Api, program: &Program) -> anyhow::Result<Content
         .chain(if program.has_level_3() { LEVEL_3_READS } else { &[] })
         .chain(if program.has_level_4() { LEVEL_4_READS } else { &[] })
         .chain(if program.has_level_5() { LEVEL_5_READS } else { &[] })
+        .chain(if program.has_level_6() { LEVEL_6_READS } else { &[] })
     {
         for request in PARTS.map(|part| request.replace("{}", part)) {
             let mut answer = api.ok(&request).await?;
@@ -207,6 +233,13 @@ pub(crate) async fn read(api: &Api, program: &Program) -> anyhow::Result<Content
         let stored =
             json!({"name": site["name"], "servers": site["servers"], "user": site["user"], "configs": configs});
         content.insert(SITES_READ.to_owned(), json!([stored]));
+    }
+    if program.has_level_6() {
+        for request in approval::reads(api).await? {
+            let mut answer = api.ok(&request).await?;
+            remove(&mut answer, &TRANSIENT);
+            content.insert(request, answer);
+        }
     }
     Ok(without_config_ids(content))
 }
@@ -229,6 +262,7 @@ pub(crate) fn without_config_ids(mut content: Content) -> Content {
 /// Returns what a backup has of `content`: all but the traces, the link with Nacos and the sites.
 pub fn saved(mut content: Content) -> Content {
     content.retain(|request, _| request != LINK_READ && request != SITES_READ && !request.contains("/traces"));
+    content.values_mut().for_each(|answer| remove(answer, &["is_linked"]));
     content
 }
 
@@ -248,7 +282,7 @@ pub fn exported(mut content: Content) -> Content {
     content
 }
 
-fn remove(value: &mut Value, names: &[&str]) {
+pub(crate) fn remove(value: &mut Value, names: &[&str]) {
     match value {
         Value::Array(elements) => elements.iter_mut().for_each(|element| remove(element, names)),
         Value::Object(members) => {

@@ -1,6 +1,9 @@
 //! The files that a release writes: data folders, backups and an export.
 
 use crate::api::{Api, WITHIN};
+use crate::approval;
+use crate::audit;
+use crate::baseline;
 use crate::content::{self, Content, PARTS};
 use crate::contexts;
 use crate::directory::Directory;
@@ -51,6 +54,11 @@ async fn record_plain(program: &Program, folder: &Path) -> anyhow::Result<()> {
     }
     if program.has_level_5() {
         contexts::record(program, &api, folder)?;
+    }
+    if program.has_level_6() {
+        let exported = cluster.folder().join("configs");
+        baseline::export(program, &api, &exported)?;
+        pack(&exported, &folder.join(baseline::FOLDER))?;
     }
     cluster.kill(1).await?;
     pack(&cluster.node(1).data_dir, &folder.join(DATA))
@@ -109,7 +117,7 @@ async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Res
     } else {
         None
     };
-    let write = async |api: &Api, number| {
+    let write = async |cluster: &mut Cluster, api: &Api, number| {
         let logins = content::write(api, number, program).await?;
         if let Some(site) = &site {
             site.share(program, api, PARTS[number]).await?;
@@ -117,13 +125,16 @@ async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Res
         if let Some(directory) = &directory {
             directory.enter(api, PARTS[number]).await?;
         }
+        if program.has_level_6() {
+            write_approvals(cluster, program, api, PARTS[number]).await?;
+        }
         anyhow::Ok(logins)
     };
-    let mut logins = write(&api, 0).await?;
+    let mut logins = write(&mut cluster, &api, 0).await?;
     write_snapshot(&cluster, &api).await?;
 
     restart(&mut cluster, program, &with(None)).await?;
-    logins.extend(write(&api, 1).await?);
+    logins.extend(write(&mut cluster, &api, 1).await?);
     // A node that stops writes its checkpoint.
     restart(
         &mut cluster,
@@ -134,7 +145,7 @@ async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Res
     if has_records {
         api.log_in("nacos").await?;
     }
-    logins.extend(write(&api, 2).await?);
+    logins.extend(write(&mut cluster, &api, 2).await?);
 
     let mut content = content::read(&api, program).await?;
     content.extend(logins.into_iter().map(|login| (login, json!({}))));
@@ -146,7 +157,27 @@ async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Res
         ensure!(ids.len() == 1, "the node has logged the cluster ids {ids:?}");
         fs::write(folder.join(CLUSTER_ID), format!("{}\n", ids[0]))?;
     }
+    if program.has_level_6() {
+        audit::record(&api, folder).await?;
+    }
     Ok((cluster, api))
+}
+
+/// Only a node that enforces access control sets a protection, so the node runs in that mode for these writes.
+async fn write_approvals(cluster: &mut Cluster, program: &Program, api: &Api, part: &str) -> anyhow::Result<()> {
+    let usual = cluster.node(1).flags.clone().unwrap_or_default();
+    let enforced = [usual.clone(), vec!["--set=access.mode=enforced".to_owned()]].concat();
+    kill_and_start(cluster, api, enforced).await?;
+    approval::write(program, api, part).await?;
+    kill_and_start(cluster, api, usual).await
+}
+
+/// A node that is killed writes no checkpoint.
+async fn kill_and_start(cluster: &mut Cluster, api: &Api, flags: Vec<String>) -> anyhow::Result<()> {
+    cluster.kill(1).await?;
+    cluster.node_mut(1).flags = Some(flags);
+    cluster.restart(1).await?;
+    api.wait_for_log().await
 }
 
 /// Returns the cluster ids that a node has logged while it refused nodes without that id.
@@ -194,7 +225,7 @@ fn pack(folder: &Path, archive: &Path) -> anyhow::Result<()> {
     output(tar.arg("-C").arg(folder).arg(".")).map(drop)
 }
 
-/// Unpacks [`DATA`] or [`SCHEDULED`] into `folder`.
+/// Unpacks an archive such as [`DATA`] into `folder`.
 ///
 /// # Errors
 /// Fails if `tar` does.

@@ -5,11 +5,15 @@
 //! - [`interfaces`] lists what a program offers: commands, settings, routes, answers, metrics and the items of the SDK.
 //! - [`fixtures`] makes a release write a data folder, backups and an export. [`content`] says what they contain.
 //! - [`directory`] lets people log in through LDAP, and [`contexts`] has the files of the command line.
+//! - [`approval`] has protections and proposals, [`audit`] the stored events, and [`baseline`] an exported folder.
 //! - [`rolling`] upgrades a cluster of a release node by node while [`load`] writes, and rolls it back.
 //!
 //! `cargo test` needs only the folders. `cargo xtask upgrade` builds the released programs for the rest.
 
 pub mod api;
+pub mod approval;
+pub mod audit;
+pub mod baseline;
 pub mod content;
 pub mod contexts;
 pub mod directory;
@@ -54,7 +58,7 @@ pub fn releases() -> anyhow::Result<Vec<PathBuf>> {
 pub async fn record(commit: &str, program: &Program, source: &Path) -> anyhow::Result<()> {
     let folder = workspace().join("tests/upgrade/releases").join(commit);
     fs::create_dir_all(&folder)?;
+    fixtures::record(program, &folder).await?;
     interfaces::record(program, source, &folder).await?;
-    interfaces::statuses::record(program, &folder).await?;
-    fixtures::record(program, &folder).await
+    interfaces::statuses::record(program, &folder).await
 }

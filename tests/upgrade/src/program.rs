@@ -68,6 +68,11 @@ impl Program {
         self.has_command("context")
     }
 
+    /// Whether the program has protections and proposals, the audit on disk, `.baseline`, and all logins in one file.
+    pub fn has_level_6(&self) -> bool {
+        self.run(&["config", "protections", "--help"]).is_ok()
+    }
+
     /// Runs a command as a user with the folder `home`, who types [`PASSWORD`] if it asks. Returns its output.
     ///
     /// # Errors

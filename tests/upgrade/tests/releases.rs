@@ -12,7 +12,7 @@ use muster_upgrade::fixtures::{
 use muster_upgrade::interfaces::{self, Interfaces, SETTINGS, statuses};
 use muster_upgrade::program::Program;
 use muster_upgrade::standalone::Standalone;
-use muster_upgrade::{releases, workspace};
+use muster_upgrade::{approval, audit, baseline, releases, workspace};
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::fs;
@@ -159,8 +159,7 @@ fn fixtures_with(file: &str) -> anyhow::Result<Vec<PathBuf>> {
 
 /// Checks a node, as the administrator in `content` if it has users.
 async fn check_content(mut api: Api, content: &Content) -> anyhow::Result<()> {
-    let caught_up = || api.ok("GET /nacos/v3/admin/muster/services?consistency=strong");
-    eventually(WITHIN, "the log is applied", caught_up).await?;
+    api.wait_for_log().await?;
     if content.keys().any(|request| request.contains("/auth/")) {
         api.log_in("nacos").await?;
     }
@@ -284,6 +283,53 @@ fn the_contexts_of_every_release_are_listed_and_lead_to_their_cluster_and_namesp
         let standalone = open(release, &[], |_| Ok(())).await?;
         check_content(standalone.api(), &fixtures::content(release)?).await?;
         contexts::check(&program, &standalone.api(), release)
+    })
+}
+
+/// Starts a node with the data folder of `fixture`, and logs in as its administrator.
+async fn open_as_admin(fixture: &Path) -> anyhow::Result<(Standalone, Api)> {
+    let standalone = open(fixture, &fixtures::key_flags(fixture), |_| Ok(())).await?;
+    let mut api = standalone.api();
+    api.wait_for_log().await?;
+    api.log_in("nacos").await?;
+    Ok((standalone, api))
+}
+
+#[test]
+fn the_stored_logins_of_every_release_are_used_with_and_without_a_context() -> anyhow::Result<()> {
+    check_each(&fixtures_with(contexts::TOKENS)?, async |release| {
+        let (_standalone, api) = open_as_admin(release).await?;
+        contexts::check_logins(&Program::current()?, &api, release).await
+    })
+}
+
+#[test]
+fn the_audit_of_every_release_keeps_its_events() -> anyhow::Result<()> {
+    check_each(&fixtures_with(audit::AUDIT)?, async |fixture| {
+        let (_standalone, api) = open_as_admin(fixture).await?;
+        audit::check(&api, fixture).await
+    })
+}
+
+#[test]
+fn the_protections_of_every_release_hold_and_its_open_proposals_can_be_approved() -> anyhow::Result<()> {
+    // Protections and baselines have come with the same release.
+    check_each(&fixtures_with(baseline::FOLDER)?, async |release| {
+        let standalone = open(release, &["--set=access.mode=enforced".to_owned()], |_| Ok(())).await?;
+        for part in PARTS {
+            approval::check(standalone.api(), part).await?;
+        }
+        Ok(())
+    })
+}
+
+#[test]
+fn the_baseline_of_every_release_keeps_an_import_from_reverting_a_later_change() -> anyhow::Result<()> {
+    check_each(&fixtures_with(baseline::FOLDER)?, async |release| {
+        let (_standalone, api) = open_as_admin(release).await?;
+        let folder = tempfile::tempdir()?;
+        fixtures::unpack(&release.join(baseline::FOLDER), folder.path())?;
+        baseline::check(&Program::current()?, &api, folder.path()).await
     })
 }
 
