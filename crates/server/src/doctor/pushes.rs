@@ -6,6 +6,7 @@ use super::answers::NodeReport;
 use muster_cli::counted;
 use muster_model::{NamespaceId, ServiceKey};
 use muster_sdk::Client;
+use muster_sdk::answers::{MemberSubscribers, Subscriber};
 
 /// The most services that are searched for an example. Each costs a call to all members.
 const SERVICES_MAX: u64 = 100;
@@ -37,8 +38,7 @@ async fn example(client: &Client) -> anyhow::Result<Option<String>> {
         {
             let service = ServiceKey::parse(&row.namespace, &row.group, &row.name)?;
             let members = client.subscribers(&service, &[]).await?;
-            let mut subscribers = members.iter().flat_map(|member| &member.subscribers);
-            if let Some(found) = subscribers.find(|it| it.only_polls()) {
+            if let Some(found) = members.iter().find_map(polling_at) {
                 return Ok(Some(format!(
                     "that of {} to {}/{}/{}",
                     found.address, row.namespace, row.group, row.name
@@ -52,4 +52,13 @@ async fn example(client: &Client) -> anyhow::Result<Option<String>> {
         }
     }
     Ok(None)
+}
+
+/// A client that has stopped answers no pushes either. So the example must have got the newest list from a poll.
+fn polling_at(member: &MemberSubscribers) -> Option<&Subscriber> {
+    member.subscribers.iter().find(|it| {
+        let push = it.last_push.as_ref().filter(|push| push.list_ms == member.newest_ms);
+        let was_pushed = push.is_some_and(|push| push.acked_after_ms.is_some());
+        it.only_polls() && it.acked_ms >= Some(member.newest_ms) && !was_pushed
+    })
 }

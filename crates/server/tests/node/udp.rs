@@ -54,7 +54,7 @@ async fn a_subscriber_that_acknowledges_nothing_is_shown_as_polling_until_it_ans
 
     let listing = printed(&node, &["service", "subscribers", "orders"]);
     assert!(
-        listing.contains("polled; does not answer pushes") && listing.contains("firewalls"),
+        listing.contains("up to date, but does not answer pushes") && listing.contains("firewalls"),
         "{listing}"
     );
     let doctor = printed(&node, &["doctor"]);

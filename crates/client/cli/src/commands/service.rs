@@ -181,8 +181,10 @@ fn subscribers(members: &[MemberSubscribers], output: &mut Output) -> anyhow::Re
 
 /// Says whether a subscriber has the newest list, and how long and how many attempts that took.
 fn state_of(member: &MemberSubscribers, subscriber: &Subscriber) -> String {
+    if subscriber.only_polls() && subscriber.acked_ms >= Some(member.newest_ms) {
+        return "up to date, but does not answer pushes".to_owned();
+    }
     let state = match subscriber.acked_ms {
-        Some(acked_ms) if acked_ms >= member.newest_ms && subscriber.only_polls() => "polled; does not answer pushes",
         Some(acked_ms) if acked_ms >= member.newest_ms => "confirmed",
         _ if subscriber.failures > 0 => "does not answer pushes",
         _ => "not confirmed yet",
