@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/tutorial.md, and checks that they print what the page shows.
+"""Runs the commands of pages, and checks that they print what the page shows.
 
-Usage: run.py PROGRAM. The ports of `muster dev` must be free.
+Usage: run.py PROGRAM [PAGE...]. The default is docs/tutorial.md. The ports of `muster dev` must be free.
 
 Each block `console terminal=N` belongs to one terminal. Terminal 4 runs one command after the other, and each of the others runs one
-command until the end. The lines that a block shows must appear in their order. Times, process numbers and `…` match any text.
+command until the end. A command with `&` keeps printing into its terminal. The lines that a block shows must appear in their order.
+Times, process numbers and `…` match any text.
+
+The pages share one cluster. If they do not start `muster dev`, this program does. `kill -9 LEADER_PID` also waits for a new leader.
 """
 
 import os
@@ -19,36 +22,21 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).resolve().parents[1] / "testkit"))
 from testkit import CONFINED
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/tutorial.md"
+ROOT = Path(__file__).resolve().parents[2]
 WAIT_SECONDS = 60
 SHORT_COMMANDS = "4"
 
 
-class Terminal:
+class Job:
     """A command, and the part of its output that no line of the page has matched yet."""
 
-    def __init__(self, command: str, folder: Path, number: str) -> None:
-        self.output = folder / f"terminal-{number}.txt"
+    def __init__(self, command: str, folder: Path) -> None:
         self.read = 0
-        with self.output.open("w") as output:
+        with tempfile.NamedTemporaryFile(dir=folder, delete=False) as output:
+            self.output = Path(output.name)
             self.process = subprocess.Popen(
                 ["bash", "-c", command], cwd=folder, stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True
             )
-
-    def expect(self, shown: str) -> re.Match[str]:
-        """Waits for a line that looks like `shown`."""
-        pattern = r"\s+".join(re.escape(word) for word in shown.split()).replace("…", ".+?")
-        pattern = re.sub(r"\d\d:\d\d:\d\d\\\.\d+Z", r"\\S+", pattern)
-        pattern = re.sub(r"(?<=process\\s\+)\d+", r"(\\d+)", pattern)
-        deadline = time.monotonic() + WAIT_SECONDS
-        while True:
-            has_ended, text = self.process.poll() is not None, self.output.read_text()
-            if found := re.compile(rf"^ *{pattern} *\n", re.MULTILINE).search(text, self.read):
-                self.read = found.end()
-                return found
-            if has_ended or time.monotonic() > deadline:
-                sys.exit(f"the page shows\n    {shown}\nbut the output is\n{text}")
-            time.sleep(0.1)
 
     def stop(self) -> None:
         """Presses Ctrl-C."""
@@ -57,40 +45,79 @@ class Terminal:
             self.process.wait(WAIT_SECONDS)
 
 
-def follow(folder: Path, terminals: dict[str, Terminal]) -> int:
-    """Runs all blocks of the page. Returns the number of commands."""
+def expect(jobs: list[Job], shown: str) -> re.Match[str]:
+    """Waits until one of the jobs prints a line that looks like `shown`."""
+    pattern = r"\s+".join(re.escape(word) for word in shown.split()).replace("…", ".+?")
+    pattern = re.sub(r"\d\d:\d\d:\d\d\\\.\d+Z", r"\\S+", pattern)
+    pattern = re.sub(r"(?<=process\\s\+)\d+", r"(\\d+)", pattern)
+    deadline = time.monotonic() + WAIT_SECONDS
+    while True:
+        have_ended = all(job.process.poll() is not None for job in jobs)
+        for job in jobs:
+            if found := re.compile(rf"^ *{pattern} *\n", re.MULTILINE).search(job.output.read_text(), job.read):
+                job.read = found.end()
+                return found
+        if have_ended or time.monotonic() > deadline:
+            sys.exit(f"the page shows\n    {shown}\nbut the output is\n" + "".join(job.output.read_text() for job in jobs))
+        time.sleep(0.1)
+
+
+def kill_leader(dev: Job) -> None:
+    """Kills the leader that `muster dev` has named last, and waits until it names another one."""
+    text = dev.output.read_text()
+    leader = re.findall(r"node (\d) is the leader", text)[-1]
+    os.kill(int(re.findall(rf"node {leader} .* process (\d+)", text)[0]), signal.SIGKILL)
+    dev.read = len(text)
+    while f"node {leader} " in expect([dev], "… is the leader")[0]:
+        pass
+
+
+def follow(text: str, folder: Path, terminals: dict[str, list[Job]]) -> int:
+    """Runs all blocks of a page. Returns the number of commands."""
+    if "1" not in terminals and "$ muster dev\n" not in text:
+        terminals["1"] = [Job("muster dev", folder)]
+        expect(terminals["1"], "node 3 … process 3")
     # The process numbers of the page, and the real ones.
     processes: dict[str, str] = {}
     commands = 0
-    for number, block in re.findall(r"^```console terminal=(\d)\n(.*?)^```", PAGE.read_text(), re.MULTILINE | re.DOTALL):
+    for number, block in re.findall(r"^```console terminal=(\d)\n(.*?)^```", text, re.MULTILINE | re.DOTALL):
         for line in filter(str.strip, block.splitlines()):
-            if line.startswith("$ "):
-                print(line, flush=True)
-                command = re.sub(r"(?<=^kill -9 )\d+", lambda shown: processes[shown[0]], line[2:])
-                terminals[number] = Terminal(command, folder, number)
-                commands += 1
-                # `doctor` fails when it finds a problem.
-                if number == SHORT_COMMANDS and terminals[number].process.wait(WAIT_SECONDS) != int("doctor" in command):
-                    sys.exit(f"unexpected exit code; the output is\n{terminals[number].output.read_text()}")
-            elif (found := terminals[number].expect(line)).groups():
-                processes[line.split()[-1]] = found[1]
+            if not line.startswith("$ "):
+                if (found := expect(terminals[number], line)).groups():
+                    processes[line.split()[-1]] = found[1]
+                continue
+            print(line, flush=True)
+            commands += 1
+            if line == "$ kill -9 LEADER_PID":
+                kill_leader(terminals["1"][0])
+                continue
+            command = re.sub(r"(?<=^kill -9 )\d+", lambda shown: processes[shown[0]], line[2:])
+            job = Job(command.removesuffix("&"), folder)
+            terminals[number] = [job, *(earlier for earlier in terminals.get(number, []) if earlier.process.poll() is None)]
+            is_short = number == SHORT_COMMANDS and not command.endswith("&")
+            # `doctor` fails when it finds a problem.
+            if is_short and job.process.wait(WAIT_SECONDS) != int("doctor" in command):
+                sys.exit(f"unexpected exit code; the output is\n{job.output.read_text()}")
     return commands
 
 
 def main() -> None:
     program = Path(sys.argv[1]).resolve()
-    terminals: dict[str, Terminal] = {}
+    pages = sys.argv[2:] or ["docs/tutorial.md"]
+    terminals: dict[str, list[Job]] = {}
     with tempfile.TemporaryDirectory() as folder:
         os.environ.update(PATH=f"{program.parent}{os.pathsep}{os.environ['PATH']}", HOME=folder)
         os.environ.update(CONFINED)
+        Path(folder, "examples").symlink_to(ROOT / "examples")
         try:
-            commands = follow(Path(folder), terminals)
+            commands = [follow((ROOT / page).read_text(), Path(folder), terminals) for page in pages]
         finally:
-            for _, terminal in sorted(terminals.items(), reverse=True):
-                terminal.stop()
-    if commands == 0:
-        sys.exit("the page has no commands")
-    print(f"tutorial: {commands} passed, 0 failed")
+            for _, jobs in sorted(terminals.items(), reverse=True):
+                for job in jobs:
+                    job.stop()
+    if 0 in commands:
+        sys.exit("a page has no commands")
+    print(f"tutorial: {sum(commands)} passed, 0 failed")
 
 
 if __name__ == "__main__":
