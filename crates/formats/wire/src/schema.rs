@@ -92,4 +92,14 @@ pub struct ServiceList {
     use_specified_url: bool,
     env: String,
     metadata: crate::Pairs,
+    #[schemars(skip_serializing_if = "Option::is_none", with = "PollOnly")]
+    poll_only: Option<PollOnly>,
+}
+
+/// Why a subscriber gets no UDP pushes.
+#[derive(JsonSchema)]
+struct PollOnly {
+    /// One of `unanswered`, `too_large`, `not_allowed`, `limit` and `disabled`.
+    reason: String,
+    message: String,
 }
