@@ -74,8 +74,9 @@ pub struct Core {
 pub struct Loaded<'a>(&'a Core);
 
 impl Loaded<'_> {
-    /// Tells the other members that this node is ready, and starts pushing to clients.
+    /// Ends the standing `Starting`, tells the other members that this node is ready, and starts pushing to clients.
     pub fn open(self) {
+        self.0.naming.standing().note_started();
         self.0.membership.set_ready(true);
         self.0.push.open();
     }
@@ -147,8 +148,6 @@ impl Core {
             &peer_tasks,
         );
 
-        follow_health(&consensus, &membership, &push, &peer_tasks);
-
         let components = muster_naming::Components {
             ephemeral: ephemeral.clone(),
             persistent: persistent.clone(),
@@ -158,6 +157,7 @@ impl Core {
             rights: Arc::new(AccessRights(auth.clone())),
         };
         let naming = Naming::start(changes, components, &tasks);
+        follow_health(&consensus, &naming, &peer_tasks);
         let storage = watch::Sender::default();
         report_state(&membership, &naming, storage.subscribe(), connections.clone());
         let configs = muster_config::Store::start(
@@ -362,7 +362,7 @@ fn report_state(
     let naming = naming.clone();
     membership.report_with(Arc::new(move || Report {
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        reasons: naming.readiness().reasons,
+        reasons: naming.standing().facts().problems(),
         applied_index: Some(naming.raft_status().applied_index),
         ephemeral_instances: Some(naming.ephemeral().counts().instances as u64),
         subscriptions: Some(naming.push().subscriptions_count() as u64),
@@ -375,9 +375,9 @@ fn report_state(
     }));
 }
 
-/// Stops the pushes while this node is behind, and tells the other members that it is not ready.
-fn follow_health(consensus: &Consensus, membership: &Membership, push: &Push, tasks: &Tasks) {
-    let (mut status, membership, push) = (consensus.watch(), membership.clone(), push.clone());
+/// Tells the other members when this node falls behind or returns, and publishes the new standing without delay.
+fn follow_health(consensus: &Consensus, naming: &Naming, tasks: &Tasks) {
+    let (mut status, naming) = (consensus.watch(), naming.clone());
     tasks.spawn_until_shutdown("health", TaskKind::Critical, async move {
         let mut is_behind = false;
         while status
@@ -386,8 +386,8 @@ fn follow_health(consensus: &Consensus, membership: &Membership, push: &Push, ta
             .is_ok()
         {
             is_behind = !is_behind;
-            membership.set_behind(is_behind);
-            push.set_behind(is_behind);
+            naming.membership().set_behind(is_behind);
+            naming.standing().publish();
         }
     });
 }

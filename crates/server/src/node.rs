@@ -438,6 +438,7 @@ impl Node {
 
 impl Parts for Node {
     async fn stop_being_ready(&self) {
+        self.core.naming.standing().note_stopping();
         self.listeners.http.drain();
         self.core.membership.set_ready(false);
         self.core.ephemeral.begin_drain();

@@ -14,7 +14,7 @@ async fn load_balancers_learn_of_a_lost_majority_before_clients_are_asked() {
     assert_eq!(whole.get_root("/health/majority").await.status, 503);
 
     let rig = Rig::without_majority(Duration::ZERO).await;
-    assert!(!rig.bed.naming.is_cut_off());
+    assert!(!rig.bed.naming.conduct().invites_http_clients);
     assert_eq!(rig.get_root("/health/majority").await.status, 503);
     assert_eq!(rig.get_root("/health/ready").await.status, 200);
 }

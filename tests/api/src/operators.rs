@@ -73,6 +73,7 @@ async fn a_node_that_is_loading_answers_503_with_its_reasons() {
 #[tokio::test]
 async fn a_node_that_stops_is_not_ready_and_serves_until_it_closes() {
     let rig = Rig::open().await;
+    rig.bed.naming.standing().note_stopping();
     rig.handle.drain();
     let ready = rig.get_root("/health/ready").await;
     assert_eq!((ready.status, &ready.json()["ready"]), (503, &json!(false)));

@@ -74,7 +74,7 @@ async fn status(State(admin): State<Arc<Admin>>) -> Json<ClusterStatus> {
 
 pub(crate) fn status_of(admin: &Admin) -> ClusterStatus {
     let (naming, config) = (&admin.naming, &admin.server.config);
-    let (readiness, counts, status) = (admin.server.readiness_of(naming), naming.counts(), naming.raft_status());
+    let (readiness, counts, status) = (naming.readiness(), naming.counts(), naming.raft_status());
     let view = naming.membership().view();
     let fault = |fault: &muster_consensus::Fault| Fault {
         cause: fault.cause().to_owned(),

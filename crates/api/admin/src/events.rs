@@ -166,7 +166,7 @@ impl Follower {
                 next = next => Some(next),
                 () = &mut quiet => None,
             };
-            if self.naming.is_behind() {
+            if !self.naming.conduct().authorizes {
                 return Err("the node is behind the others");
             }
             // They can have changed at any time since the client was identified.

@@ -6,6 +6,7 @@ use hyper::{Method, StatusCode};
 use muster_admin_model::answers::Readiness;
 use muster_http::reply::Reply;
 use muster_http::stage::{Node, Stage};
+use muster_standing::Probes;
 use prometheus::TextEncoder;
 use serde_json::json;
 
@@ -15,6 +16,10 @@ pub(crate) fn live(_: &Stage, _: &HeaderMap) -> Reply {
 
 pub(crate) fn ready(state: &Stage, _: &HeaderMap) -> Reply {
     let readiness = state.readiness();
+    let has_leader = match &state.node {
+        Node::Serving { naming, .. } | Node::Starting(Some(naming)) => naming.raft_status().leader.is_some(),
+        Node::Starting(None) => false,
+    };
     let status = if readiness.ready {
         StatusCode::OK
     } else {
@@ -24,7 +29,7 @@ pub(crate) fn ready(state: &Stage, _: &HeaderMap) -> Reply {
         status,
         &Readiness {
             ready: readiness.ready,
-            has_leader: readiness.has_leader,
+            has_leader,
             reasons: readiness.reasons,
         },
     )
@@ -35,14 +40,9 @@ pub(crate) fn actuator_health(state: &Stage, _: &HeaderMap) -> Reply {
     status_reply(state.readiness().ready)
 }
 
-/// Lets a load balancer prefer the nodes that reach a majority. It fails before the node asks its clients to try another one, so that
-/// the load balancer does not send them back.
+/// Lets a load balancer prefer the nodes that reach a majority.
 pub(crate) fn majority(state: &Stage, _: &HeaderMap) -> Reply {
-    let has_majority = match &state.node {
-        Node::Serving { naming, .. } => naming.is_with_majority(),
-        Node::Starting(_) => false,
-    };
-    status_reply(has_majority && state.readiness().ready)
+    status_reply(state.readiness().standing.conduct().probes == Probes::Preferred)
 }
 
 fn status_reply(is_up: bool) -> Reply {

@@ -12,7 +12,6 @@ use hickory_proto::serialize::binary::BinDecodable;
 use muster_auth::{Auth, Mode};
 use muster_model::{InstanceKey, Permissions, ServiceKey};
 use muster_naming::{ChangedServices, Naming};
-use muster_net::readiness::CachedReadiness;
 use muster_net::request_rate::RequestRate;
 use muster_operations::Dns;
 use muster_runtime::Clock;
@@ -27,7 +26,6 @@ pub(crate) struct Responder {
     clock: Clock,
     started: Instant,
     soa: RecordData,
-    readiness: CachedReadiness,
     /// Counted separately, because anybody can forge the source of a datagram.
     udp_rate: RequestRate,
     tcp_rate: RequestRate,
@@ -49,7 +47,6 @@ impl Responder {
         Self {
             started: clock.now(),
             soa: start_of_authority(&config),
-            readiness: CachedReadiness::new(&clock),
             udp_rate: RequestRate::new(&config.source_share, clock.clone()),
             tcp_rate: RequestRate::new(&config.source_share, clock.clone()),
             backend: OnceLock::new(),
@@ -150,12 +147,8 @@ impl Responder {
         if is_transfer || question.query_class != DNSClass::IN || !self.config.domain.0.zone_of(&question.name) {
             return Err(refused);
         }
-        let is_ready = |backend: &Backend| {
-            self.readiness
-                .check(&self.clock, || backend.naming.check_ready())
-                .is_ok()
-        };
-        match self.backend.get().is_some_and(is_ready) {
+        let serves = |backend: &Backend| backend.naming.conduct().serves();
+        match self.backend.get().is_some_and(serves) {
             true => Ok(question),
             false => Err((Outcome::Unready, ResponseCode::ServFail)),
         }

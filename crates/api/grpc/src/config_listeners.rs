@@ -163,7 +163,7 @@ impl Session {
                     notifications.repeat(again).await?;
                 }
                 changed = self.listener.changed() => {
-                    self.naming.until_current().await;
+                    self.naming.standing().until_pushing().await;
                     for key in changed {
                         if let Some(members) = self.members(&key) {
                             notifications.send(key, members).await?;

@@ -1,6 +1,6 @@
 //! One client connection: a TCP connection with its streams.
 
-use crate::departure::{Departure, NodeState};
+use crate::departure::Departure;
 use crate::frame::{self, Code, Status};
 use crate::lifecycle::{Action, EndReason, Lifecycle, SetupOutcome, StreamEnd, StreamId};
 use crate::message_reader::Budget;
@@ -15,6 +15,7 @@ use muster_naming::{Ending, Naming};
 use muster_net::connections::{ASK_AGAIN_AFTER, ConnectionInfo};
 use muster_net::silence;
 use muster_runtime::{Clock, Locality, Quota};
+use muster_standing::Clients;
 use muster_wire::grpc::{
     Ack, CLIENT_DETECTION_MEMBERS, CLIENT_DETECTION_REQUEST, CONNECT_RESET_REQUEST, SETUP_ACK, SETUP_ACK_REQUEST,
     connect_reset_members,
@@ -572,7 +573,7 @@ impl Connection {
     }
 
     /// Checks the connection and does what is due. Returns a reason if the connection must be closed.
-    pub(crate) fn check(&self, now: Instant, node: NodeState, move_timeout: Duration) -> Option<EndReason> {
+    pub(crate) fn check(&self, now: Instant, clients: Clients, move_timeout: Duration) -> Option<EndReason> {
         let (action, overdue) = {
             let mut state = self.state.lock();
             if state.closing.is_some() {
@@ -584,7 +585,7 @@ impl Connection {
             }
             let overdue = state.lifecycle.overdue_setup(now);
             let overdue = overdue.and_then(|stream| state.outbox(stream).cloned());
-            (state.lifecycle.check_at(node, now, move_timeout), overdue)
+            (state.lifecycle.check_at(clients, now, move_timeout), overdue)
         };
         if let Some(outbox) = overdue {
             outbox.end(Status::new(

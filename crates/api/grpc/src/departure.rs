@@ -13,6 +13,7 @@
 
 use crate::setup::Moves;
 use muster_net::connections::ASK_AGAIN_AFTER;
+use muster_standing::Clients;
 use std::time::{Duration, Instant};
 
 /// A health check that arrives this soon after the request to move was begun before it. Java sleeps for up to 0.5 s between the two
@@ -30,18 +31,7 @@ const IDLE_CHECK_WITHIN: Duration = Duration::from_secs(6);
 /// because the move is slow or impossible.
 pub(crate) const HOLD_MAX: Duration = Duration::from_secs(2);
 
-/// Whether the node keeps its clients.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum NodeState {
-    Serving,
-    /// The other members have gone on without this node. Clients are asked to move. Those that cannot stay connected, because their
-    /// connections keep their instances listed at all members.
-    Behind,
-    /// The node is not ready for another reason. Clients are asked to move, and then disconnected.
-    Unready,
-}
-
-/// What the state of the node means for a connection.
+/// What the standing of the node means for a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Step {
     Keep,
@@ -98,9 +88,9 @@ impl Departure {
         true
     }
 
-    /// Returns what to do in this state of the node.
-    pub(crate) fn follow(&mut self, node: NodeState, moves: Moves, now: Instant, move_timeout: Duration) -> Step {
-        if node == NodeState::Serving {
+    /// Returns what to do in this standing of the node.
+    pub(crate) fn follow(&mut self, clients: Clients, moves: Moves, now: Instant, move_timeout: Duration) -> Step {
+        if !clients.must_move() {
             self.unready_since = None;
             return Step::Keep;
         }
@@ -114,8 +104,8 @@ impl Departure {
             };
         };
         let has_had_time = now.saturating_duration_since(since) >= move_timeout;
-        match node {
-            NodeState::Unready if has_had_time => Step::Close,
+        match clients {
+            Clients::Evicted if has_had_time => Step::Close,
             _ => Step::Keep,
         }
     }

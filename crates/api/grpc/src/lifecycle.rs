@@ -15,11 +15,12 @@
 //! Pure: the time is an argument, and the result says what to do. The server checks every connection once a second, so a
 //! silent client is gone after 27 s at the latest.
 
-use crate::departure::{Departure, NodeState, Step};
+use crate::departure::{Departure, Step};
 use crate::metrics::GRPC_ENDED;
 use crate::setup::{Moves, Setup};
 use muster_naming::Ending;
 use muster_net::client_stream::HEAD_WAIT;
+use muster_standing::Clients;
 use std::time::{Duration, Instant};
 
 /// Silence after which a client is probed, as in Nacos. Most clients send something every 5 s, Hyperf every 10 s.
@@ -360,11 +361,11 @@ impl Lifecycle {
     }
 
     /// Returns what to do. While the node is not ready, the client is asked to use another node.
-    pub(crate) fn check_at(&mut self, node: NodeState, now: Instant, move_timeout: Duration) -> Action {
+    pub(crate) fn check_at(&mut self, clients: Clients, now: Instant, move_timeout: Duration) -> Action {
         // Without a stream, the client cannot be asked.
-        let node = if self.is_registered() { node } else { NodeState::Serving };
+        let clients = if self.is_registered() { clients } else { Clients::Kept };
         let moves = self.moves();
-        match self.departure.follow(node, moves, now, move_timeout) {
+        match self.departure.follow(clients, moves, now, move_timeout) {
             Step::Keep => self.check(now),
             Step::Ask => Action::Redirect,
             Step::Close => Action::End(EndReason::Reset),

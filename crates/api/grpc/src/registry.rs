@@ -4,7 +4,6 @@ use crate::Config;
 use crate::config_listeners::ConfigListeners;
 use crate::connection::{Connection, Limits};
 use crate::cut_off::CutOff;
-use crate::departure::NodeState;
 use crate::fuzzy_watch::FuzzyWatches;
 use crate::lifecycle::{EndReason, SetupOutcome, StreamEnd, StreamId};
 use crate::message_reader::Budget;
@@ -15,14 +14,15 @@ use crate::setup::Setup;
 use crate::silence_guard::{SilenceGuard, are_many};
 use crate::unread_responses::UnreadResponses;
 use muster_auth::Auth;
+use muster_membership::Contact;
 use muster_model::ConnectionId;
 use muster_naming::{Ending, Naming};
 use muster_net::fair_queue::FairQueue;
-use muster_net::readiness::CachedReadiness;
 use muster_net::request_rate::RequestRate;
 use muster_net::silence;
 use muster_push::Push;
 use muster_runtime::{Clock, Full, Permit, Quota, Tasks};
+use muster_standing::{Clients, Conduct, Standing};
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -37,16 +37,9 @@ const INCOMPLETE_BYTES_MAX: usize = 256 << 20;
 /// Limit for one connection, in messages of the maximum length.
 const INCOMPLETE_MESSAGES_MAX: usize = 2;
 
-/// Time that the node must be unready before its clients are asked to use another node.
-const UNREADY_MIN: Duration = Duration::from_secs(3);
-
 /// Time before a node that sends its clients away refuses a new connection. A Java or Go client that is moving tries its servers without
 /// a pause for as long as its old connection is open.
 pub(crate) const REFUSAL_DELAY: Duration = Duration::from_millis(250);
-
-/// A node that has heard from a majority of the members within this time is not cut off itself. Members send a message twice a
-/// second.
-const HEARD_WITHIN: Duration = Duration::from_secs(1);
 
 /// Connections checked before other tasks get their turn.
 const CHECKS_PER_TURN: usize = 1_024;
@@ -76,7 +69,6 @@ pub(crate) struct ConnectionRegistry {
     backend: OnceLock<Backend>,
     pub(crate) fuzzy_watches: FuzzyWatches,
     pub(crate) config_listeners: ConfigListeners,
-    readiness: CachedReadiness,
     /// Since when the periodic check finds a node unready that was ready before.
     unready_since: Mutex<Option<Instant>>,
     cut_off: CutOff,
@@ -108,7 +100,6 @@ impl ConnectionRegistry {
             config,
             backend: OnceLock::new(),
             config_listeners: ConfigListeners::new(tasks.clone()),
-            readiness: CachedReadiness::new(&clock),
             unready_since: Mutex::new(None),
             connections: RwLock::new(HashMap::new()),
             pending_setups: PendingSetups::default(),
@@ -129,13 +120,16 @@ impl ConnectionRegistry {
         }
     }
 
-    /// Returns the backend if the node is ready.
+    /// Returns the backend if the node answers requests.
     pub(crate) fn ready_backend(&self) -> Option<&Backend> {
-        let backend = self.backend.get()?;
-        self.readiness
-            .check(&self.clock, || backend.naming.check_ready())
-            .ok()?;
-        Some(backend)
+        self.backend.get().filter(|_| self.conduct().serves())
+    }
+
+    fn conduct(&self) -> Conduct {
+        match self.backend.get() {
+            Some(backend) => backend.naming.conduct(),
+            None => Standing::Starting.conduct(),
+        }
     }
 
     /// Returns the backend, also while the node is not ready.
@@ -250,23 +244,18 @@ impl ConnectionRegistry {
         self.fuzzy_watches.ended(connection.id);
     }
 
-    /// Finds out whether the node keeps its clients. It does until it has been unready for [`UNREADY_MIN`]. A node that is leaving
-    /// redirects its clients in [`Connections::drain`](crate::Connections::drain).
-    fn check_node(&self, now: Instant) -> NodeState {
-        let check = |backend: &Backend| self.readiness.check(&self.clock, || backend.naming.check_ready()).err();
-        let unready = self.backend.get().and_then(check);
+    /// Returns what becomes of the clients now: what the standing says, after [`Clients::GRACE`].
+    fn clients(&self, now: Instant) -> Clients {
+        // A second signal would disturb the moves of `Connections::drain`.
+        if self.is_leaving.load(Ordering::Relaxed) {
+            return Clients::Drained;
+        }
+        let clients = self.conduct().grpc_clients;
         let mut since = self.unready_since.lock();
-        let Some(readiness) = unready else {
-            *since = None;
-            return NodeState::Serving;
-        };
-        let is_recent = now.saturating_duration_since(*since.get_or_insert(now)) < UNREADY_MIN;
-        if is_recent || self.is_leaving.load(Ordering::Relaxed) {
-            NodeState::Serving
-        } else if readiness.is_behind {
-            NodeState::Behind
-        } else {
-            NodeState::Unready
+        *since = clients.must_move().then(|| since.unwrap_or(now));
+        match *since {
+            Some(since) if now < since + Clients::GRACE => Clients::Kept,
+            _ => clients,
         }
     }
 
@@ -293,18 +282,17 @@ impl ConnectionRegistry {
     pub(crate) async fn check_all(&self, close_timeout: Duration) {
         let now = self.clock.now();
         self.silence_guard.lock().check(now);
-        let node = self.check_node(now);
-        let is_cut_off = self.is_cut_off();
-        self.cut_off.set(is_cut_off);
+        let clients = self.clients(now);
+        self.cut_off.set(clients == Clients::Invited);
         for (checked, connection) in self.all().into_iter().enumerate() {
             if checked % CHECKS_PER_TURN == CHECKS_PER_TURN - 1 {
                 tokio::task::yield_now().await;
             }
-            let reason = connection.check(now, node, self.config.move_timeout);
+            let reason = connection.check(now, clients, self.config.move_timeout);
             if let Some(reason) = reason.or_else(|| self.check_login(&connection)) {
                 tracing::info!(client_id = %connection.name, reason = reason.label(), "closing a connection");
                 connection.close(reason, close_timeout);
-            } else if is_cut_off {
+            } else if clients == Clients::Invited {
                 self.cut_off.ask(&connection, now);
             }
         }
@@ -316,11 +304,6 @@ impl ConnectionRegistry {
         let (backend, login) = (self.backend.get()?, connection.login()?);
         let has_ended = backend.auth.has_outlived_unsafe_key(&login.principal);
         (has_ended && !connection.is_closing()).then_some(EndReason::Reset)
-    }
-
-    /// Whether the node serves although it is cut off. One that is not ready sends its clients away for good.
-    fn is_cut_off(&self) -> bool {
-        self.ready_backend().is_some_and(|backend| backend.naming.is_cut_off())
     }
 
     /// Marks the instances of clients that do not answer any more, and takes that back when they do. Only one task may call this.
@@ -341,8 +324,8 @@ impl ConnectionRegistry {
         for some in connections.chunks(CHECKS_PER_TURN) {
             let now = self.clock.now();
             let was_late = self.silence_guard.lock().was_late(now);
-            // A node without a majority marks nothing.
-            let may_mark = backend.naming.membership().view().quorum && !self.are_silent_together(now);
+            let expires = self.conduct().expires && backend.naming.membership().view().quorum;
+            let may_mark = expires && !self.are_silent_together(now);
             for connection in some {
                 // The kernels answer each other, however late this node is.
                 let may_mark = may_mark && (!was_late || connection.is_machine_silent());
@@ -366,7 +349,7 @@ impl ConnectionRegistry {
         connections: &[Arc<Connection>],
     ) -> Option<HashMap<SocketAddr, Duration>> {
         let (begun, view) = (self.clock.now(), self.backend.get()?.naming.membership().view());
-        let is_connected = view.has_heard_majority(begun, HEARD_WITHIN);
+        let is_connected = view.contact(begun) == Contact::Fresh;
         if connections.is_empty() || !is_connected || !self.pace.lock().is_due(begun) {
             return None;
         }

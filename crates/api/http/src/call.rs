@@ -90,9 +90,9 @@ impl CheckedRequest<'_> {
         v2::instance(&self.form, self.naming.switches().default_ephemeral)
     }
 
-    /// Whether this node is [cut off](crate::cut_off).
+    /// Whether this node [asks its HTTP clients](crate::cut_off) to try another node.
     pub fn is_cut_off(&self) -> bool {
-        self.server.cut_off.is_cut_off(self.naming, &self.server.clock)
+        self.server.cut_off.follow(self.naming.conduct())
     }
 
     /// Returns the reply that sends the client to another node, or `None` if the client gets `answer`. Call it only while the node

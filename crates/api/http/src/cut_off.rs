@@ -11,12 +11,12 @@
 use crate::reply::Reply;
 use hyper::StatusCode;
 use hyper::header::{CONNECTION, HeaderValue};
-use muster_naming::Naming;
 use muster_net::cut_off::{Pace, Round, Rounds};
-use muster_net::readiness::CachedReadiness;
-use muster_runtime::{Clock, SourceShare};
+use muster_runtime::SourceShare;
+use muster_standing::Conduct;
 use std::hash::Hash;
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// Nacos's libraries for Java and Go try a single address three times, and the third attempt must succeed. Behind a Service of
@@ -131,29 +131,28 @@ impl Withheld {
 
 /// The HTTP clients of a node that may be cut off.
 pub struct CutOff {
-    has_majority: CachedReadiness,
+    was_inviting: AtomicBool,
     /// For each of [`Dispensable::ALL`].
     rounds: [Rounds; Dispensable::ALL.len()],
 }
 
 impl CutOff {
-    pub fn new(share: &SourceShare, clock: &Clock) -> Self {
+    pub fn new(share: &SourceShare) -> Self {
         Self {
-            has_majority: CachedReadiness::new(clock),
+            was_inviting: AtomicBool::new(false),
             rounds: Dispensable::ALL.map(|answer| Rounds::new(answer.rule().0, share)),
         }
     }
 
-    /// Cheap enough for every beat. A node that has a majority forgets all rounds.
-    pub(crate) fn is_cut_off(&self, naming: &Naming, clock: &Clock) -> bool {
-        let has_majority = self.has_majority.check(clock, || {
-            if naming.is_cut_off() {
-                return Err(());
-            }
+    /// Returns whether clients are invited to move. When that begins or ends, all rounds are forgotten.
+    pub(crate) fn follow(&self, conduct: Conduct) -> bool {
+        let invites = conduct.invites_http_clients;
+        // Every beat comes here, so the usual case only reads.
+        if self.was_inviting.load(Ordering::Relaxed) != invites {
+            self.was_inviting.store(invites, Ordering::Relaxed);
             self.rounds.iter().for_each(Rounds::clear);
-            Ok(())
-        });
-        has_majority.is_err()
+        }
+        invites
     }
 
     /// Notes the visit of a client. Returns the reply that sends it on, or `None` if it gets its answer.
@@ -167,11 +166,12 @@ impl CutOff {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use muster_runtime::Clock;
 
     /// Returns those of `seconds` at which one client does not get its answer.
     fn withheld(answer: Dispensable, seconds: impl IntoIterator<Item = u64>) -> Vec<u64> {
         let clock = Clock::system();
-        let (node, start) = (CutOff::new(&SourceShare::default(), &clock), clock.now());
+        let (node, start) = (CutOff::new(&SourceShare::default()), clock.now());
         let is_withheld = |second: &u64| {
             let now = start + Duration::from_secs(*second);
             node.ask(answer, [127, 0, 0, 1].into(), (), now).is_some()

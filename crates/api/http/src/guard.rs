@@ -27,10 +27,10 @@ use muster_naming::Naming;
 use muster_net::catch_panic::{Panicked, catch_panic};
 use muster_net::metrics::RequestMetrics;
 use muster_net::proxies::forwarded_for;
-use muster_net::readiness::CachedReadiness;
 use muster_net::request_bytes::RequestBytes;
 use muster_net::timeout::timeout;
 use muster_runtime::{SourceShare, long_work};
+use muster_standing::{Conduct, Requests, Standing};
 use muster_telemetry::TraceContext;
 use muster_wire::Form;
 use std::net::{IpAddr, SocketAddr};
@@ -90,7 +90,6 @@ impl Route {
 pub(crate) struct Guard {
     pub(crate) stage: Arc<Stage>,
     apis: Vec<Arc<Api>>,
-    ready: CachedReadiness,
     /// Counts the requests that reach no endpoint.
     unknown: RequestMetrics,
 }
@@ -110,7 +109,6 @@ struct CompleteRequest<'a> {
 impl Guard {
     pub(crate) fn new(stage: Stage, apis: Vec<Arc<Api>>) -> Self {
         Self {
-            ready: CachedReadiness::new(&stage.clock),
             unknown: metrics::of_endpoint("unknown"),
             stage: Arc::new(stage),
             apis,
@@ -308,8 +306,12 @@ impl Guard {
         next: Option<Next>,
     ) -> Result<Reply, Failure> {
         let (stage, head, endpoint) = (&*self.stage, request.head, route.endpoint());
+        let conduct = match &stage.node {
+            Node::Serving { naming, .. } => naming.conduct(),
+            Node::Starting(_) => Standing::Starting.conduct(),
+        };
         // Before the login: the node may not know a new user, and clients do not try another node after a refused login.
-        self.check_current(endpoint)?;
+        self.check_current(conduct, endpoint)?;
         let sender = Sender {
             headers: &head.headers,
             form: &form,
@@ -326,7 +328,7 @@ impl Guard {
             (_, Node::Serving { naming, auth }) => (naming, auth),
         };
         if route.api.needs_serving && !endpoint.while_closed {
-            self.check_serving(naming, endpoint)?;
+            self.check_serving(naming, conduct, endpoint)?;
         }
         let checked = CheckedRequest {
             server: stage,
@@ -350,21 +352,26 @@ impl Guard {
     }
 
     /// Fails if the node is behind, unless `endpoint` answers then. This holds for all APIs, because they share the permissions.
-    fn check_current(&self, endpoint: &Endpoint) -> Result<(), Failure> {
+    fn check_current(&self, conduct: Conduct, endpoint: &Endpoint) -> Result<(), Failure> {
         let is_exempt =
             endpoint.while_behind || endpoint.takes_spans || matches!(endpoint.handler, HandlerKind::Always);
-        if is_exempt { Ok(()) } else { self.stage.check_current() }
+        if conduct.authorizes || is_exempt {
+            Ok(())
+        } else {
+            self.stage.check_current()
+        }
     }
 
     /// Fails if the node is not ready, or if an operator has set another status than `UP`.
-    fn check_serving(&self, naming: &Naming, endpoint: &Endpoint) -> Result<(), Failure> {
+    fn check_serving(&self, naming: &Naming, conduct: Conduct, endpoint: &Endpoint) -> Result<(), Failure> {
         let switches = naming.switches();
         if let Some(status) = switches.server_status.as_deref().filter(|status| *status != "UP") {
             return Err(Failure::unavailable(status));
         }
-        match self.ready.check(&self.stage.clock, || naming.check_ready()) {
-            Err(readiness) if !(readiness.is_behind && endpoint.while_behind) => Err(Failure::down(readiness.reasons)),
-            _ => Ok(()),
+        match conduct.requests {
+            Requests::All => Ok(()),
+            Requests::Beats if endpoint.while_behind => Ok(()),
+            Requests::Beats | Requests::Refused => Err(self.stage.refusal()),
         }
     }
 }

@@ -119,8 +119,7 @@ impl HttpHandle {
         self.0.stage()
     }
 
-    /// Reports from now on that the node is not ready, and ends the requests that wait for changes. Others are still answered, because
-    /// some clients will not know yet.
+    /// Ends the requests that wait for changes, now and from now on.
     pub fn drain(&self) {
         self.0.state.stopping.begin();
     }

@@ -9,6 +9,7 @@ use crate::listings::Listings;
 use muster_auth::Auth;
 use muster_naming::{Naming, Readiness};
 use muster_runtime::{Clock, Shutdown};
+use muster_standing::Facts;
 use serde_json::Value;
 use std::ops::Deref;
 use std::sync::{Arc, LazyLock};
@@ -23,7 +24,7 @@ pub struct ServerState {
     pub listings: Listings,
     pub budget: Budget,
     pub(crate) cut_off: CutOff,
-    /// Begins when the node is about to stop.
+    /// Begins when the node is about to stop, and ends the requests that wait for changes.
     pub stopping: Shutdown,
 }
 
@@ -32,25 +33,12 @@ impl ServerState {
         Self {
             budget: Budget::new(&config.source_share),
             listings: Listings::new(&config.source_share),
-            cut_off: CutOff::new(&config.source_share, &clock),
+            cut_off: CutOff::new(&config.source_share),
             config,
             started: clock.now(),
             clock,
             stopping: Shutdown::new(),
         }
-    }
-
-    /// The readiness of a node that has started.
-    pub fn readiness_of(&self, naming: &Naming) -> Readiness {
-        self.unless_stopping(naming.readiness())
-    }
-
-    fn unless_stopping(&self, mut readiness: Readiness) -> Readiness {
-        if self.stopping.has_begun() {
-            readiness.ready = false;
-            readiness.reasons.insert(0, "the node is stopping".to_owned());
-        }
-        readiness
     }
 
     /// The scheme of the URLs of this node.
@@ -105,33 +93,39 @@ impl Stage {
     pub(crate) fn starting(&self) -> Failure {
         Failure::Unavailable {
             status: "STARTING".to_owned(),
-            reasons: match &self.node {
-                Node::Starting(Some(naming)) => naming.readiness().reasons,
-                _ => Vec::new(),
-            },
+            reasons: self.facts().problems(),
         }
     }
 
-    /// Checks that no majority has gone on without this node.
+    /// The failure of a request that the node does not answer in its standing.
+    pub(crate) fn refusal(&self) -> Failure {
+        Failure::down(self.facts().problems())
+    }
+
+    /// Checks that the node trusts its users and permissions.
     ///
     /// # Errors
     /// [`Failure::Unavailable`].
     pub fn check_current(&self) -> Result<(), Failure> {
         match &self.node {
-            Node::Serving { naming, .. } if naming.is_behind() => Err(Failure::down(naming.readiness().reasons)),
+            Node::Serving { naming, .. } if !naming.conduct().authorizes => Err(self.refusal()),
             _ => Ok(()),
         }
     }
 
     pub fn readiness(&self) -> Readiness {
+        self.facts().into()
+    }
+
+    fn facts(&self) -> Facts {
         match &self.node {
-            Node::Serving { naming, .. } => self.readiness_of(naming),
-            Node::Starting(naming) => {
-                let mut readiness = naming.as_ref().map_or_else(Readiness::default, Naming::readiness);
-                readiness.ready = false;
-                readiness.reasons.insert(0, "the node is starting".to_owned());
-                self.unless_stopping(readiness)
-            }
+            Node::Serving { naming, .. } => naming.standing().facts(),
+            // The request stays in its stage, also if the node has started since.
+            Node::Starting(Some(naming)) => Facts {
+                has_started: false,
+                ..naming.standing().facts()
+            },
+            Node::Starting(None) => Facts::before_stores(),
         }
     }
 }

@@ -9,7 +9,6 @@
 //! - [`request_rate`]: a rate limit for each client address, in requests per second.
 //! - [`catch_panic`] and [`timeout`]: handle a request whose handler panics or takes too long.
 //! - [`fair_queue`]: a queue for requests that read many services.
-//! - [`readiness`]: whether the node is ready to serve. The check is cheap enough for every request.
 //! - [`cut_off`]: when a node without a majority asks a client to try another node.
 //! - [`silence`]: detects that the machine at the other end of a connection is gone.
 //! - [`connections`]: the clients' long-lived connections, as other listeners see them.
@@ -25,7 +24,6 @@ pub mod listener;
 pub mod main_port;
 pub mod metrics;
 pub mod proxies;
-pub mod readiness;
 pub mod request_bytes;
 pub mod request_rate;
 pub mod silence;

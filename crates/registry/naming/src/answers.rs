@@ -1,6 +1,7 @@
 //! Types for queries: the filter and the page of a list of services, totals, and readiness.
 
 use muster_model::{GroupName, NamespaceId, ServiceKey};
+use muster_standing::{Facts, Standing};
 
 /// One page of services, and how many services there are on all pages.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -30,13 +31,22 @@ pub struct Counts {
     pub held_instances: usize,
 }
 
-/// Whether this node serves clients, and if not, why.
-#[derive(Clone, Default, PartialEq, Eq, Debug)]
+/// The standing of this node, as probes and operators are told it.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Readiness {
+    pub standing: Standing,
     pub ready: bool,
     /// Why the node is not ready, one entry for each reason. A ready node can have warnings here, such as a missing leader.
     pub reasons: Vec<String>,
-    pub has_leader: bool,
-    /// Whether the only reason why the node is not ready is that a majority has gone on without it. Such a node still takes beats.
-    pub is_behind: bool,
+}
+
+impl From<Facts> for Readiness {
+    fn from(facts: Facts) -> Self {
+        let standing = Standing::of(&facts);
+        Self {
+            standing,
+            ready: standing.conduct().is_ready(),
+            reasons: facts.reasons(),
+        }
+    }
 }

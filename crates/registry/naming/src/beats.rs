@@ -4,6 +4,7 @@ use crate::metrics::REQUESTS;
 use crate::{Context, Error, Naming};
 use muster_ephemeral as ephemeral;
 use muster_model::{BeatTimings, Instance, InstanceKey, Kind, Metadata, Resource, ServiceKey};
+use muster_standing::Requests;
 use std::time::Duration;
 
 /// A beat as it arrives.
@@ -60,7 +61,7 @@ impl Naming {
                 Beat::Full(instance) => self.full(context, service, *instance),
             });
         // Without a majority, no node is behind, and each takes beats alone (G4).
-        if answer.is_ok() && self.ephemeral().are_beat_reports_failing() && self.is_behind() {
+        if answer.is_ok() && self.ephemeral().are_beat_reports_failing() && self.conduct().requests == Requests::Beats {
             return REQUESTS.beat.count(Err(Error::BeatNotShared));
         }
         REQUESTS.beat.count(answer)
@@ -85,7 +86,7 @@ impl Naming {
             ephemeral::Beat::Unknown => {
                 let interval = own_interval(&instance.metadata).unwrap_or_else(|| self.default_interval());
                 // The permission may be an old one. The client registers again, at another node.
-                if self.is_behind() {
+                if !self.conduct().authorizes {
                     return Ok(BeatAnswer::Unknown { interval });
                 }
                 match self.config().check_instance(&instance) {

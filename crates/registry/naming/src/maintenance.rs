@@ -1,7 +1,8 @@
-//! The periodic task: folds changed services, reads the switches, drops unused slots and updates the gauges.
+//! The periodic task: folds changed services, reads the switches, publishes the standing, drops unused slots and updates the gauges.
 
 use crate::metrics;
 use crate::read_model::{BATCH, ReadModel};
+use crate::standing::StandingTracker;
 use crate::switches::SwitchCache;
 use muster_runtime::{TaskKind, Tasks};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ const EVENT_DELAY: Duration = Duration::from_millis(5);
 /// Unused slots are dropped every 10 s.
 const TICKS_PER_SWEEP: u64 = 20;
 
-pub(crate) fn start(model: Arc<ReadModel>, switches: Arc<SwitchCache>, tasks: &Tasks) {
+pub(crate) fn start(model: Arc<ReadModel>, switches: Arc<SwitchCache>, standing: Arc<StandingTracker>, tasks: &Tasks) {
     tasks.spawn_until_shutdown("naming-maintenance", TaskKind::Critical, async move {
         let mut ticks = model.hybrid.clock().ticks(TICK);
         let mut count = 0u64;
@@ -34,6 +35,7 @@ pub(crate) fn start(model: Arc<ReadModel>, switches: Arc<SwitchCache>, tasks: &T
             }
             model.check_times();
             switches.refresh();
+            standing.publish();
             for service in model
                 .remote
                 .failover

@@ -7,25 +7,18 @@ use crate::polls::Pollers;
 use crate::probes::{self, FailedProbe, Prober, ProberHandle};
 use crate::read_model::{Changes, ReadModel};
 use crate::revocation;
+use crate::standing::StandingTracker;
 use crate::switches::{SwitchCache, Switches};
 use crate::withdrawals::Withdrawal;
 use crate::{Components, Config, Context, Counts, Error, Page, RaftGroup, Readiness, Rights, ServiceFilter};
 use muster_consensus::Status;
-use muster_ephemeral::{Ephemeral, Loading};
+use muster_ephemeral::Ephemeral;
 use muster_membership::Membership;
 use muster_model::{InstanceKey, NamespaceId, Resource, ServiceKey, ServiceSnapshot};
 use muster_push::{Push, SubscribeOutcome, SubscriptionInfo, SubscriptionKey};
 use muster_runtime::{Shutdown, Tasks};
+use muster_standing::Conduct;
 use std::sync::Arc;
-use std::time::Duration;
-
-/// Committed entries that may wait to be applied before readiness mentions them: one second of writes at full load.
-const BEHIND_MAX: u64 = 10_000;
-/// How often a waiting stream checks whether this node is still behind.
-const BEHIND_CHECK_EVERY: Duration = Duration::from_millis(500);
-
-/// A node is cut off when it has been without a majority for this time. The failure detector has taken 3 s before that.
-const CUT_OFF_AFTER: Duration = Duration::from_secs(7);
 
 /// The naming service of this node. Cheap to clone.
 #[derive(Clone)]
@@ -35,6 +28,7 @@ struct Inner {
     model: Arc<ReadModel>,
     components: Components,
     switches: Arc<SwitchCache>,
+    standing: Arc<StandingTracker>,
     prober: ProberHandle,
     shutdown: Shutdown,
 }
@@ -51,7 +45,13 @@ impl Naming {
         model.join(components.clone());
         let switches = Arc::new(SwitchCache::new(components.clone()));
         switches.refresh();
-        maintenance::start(model.clone(), switches.clone(), tasks);
+        let standing = Arc::new(StandingTracker::new(
+            model.clone(),
+            components.clone(),
+            switches.clone(),
+        ));
+        standing.publish();
+        maintenance::start(model.clone(), switches.clone(), standing.clone(), tasks);
         revocation::start(components.push.clone(), components.rights.clone(), tasks);
         let prober = Prober {
             model: model.clone(),
@@ -64,6 +64,7 @@ impl Naming {
             model,
             components,
             switches,
+            standing,
             prober: prober.start(tasks),
             shutdown: tasks.shutdown().clone(),
         }))
@@ -270,83 +271,17 @@ impl Naming {
         }
     }
 
-    pub fn readiness(&self) -> Readiness {
-        let status = self.raft_status();
-        let mut not_ready = Vec::new();
-        if let Loading::Waiting { reason } = &*self.ephemeral().loading().borrow() {
-            not_ready.push(format!("ephemeral instances are not loaded: {reason}"));
-        }
-        if let Some(error_ms) = self.membership().clock_error_ms() {
-            let direction = if error_ms > 0 { "ahead of" } else { "behind" };
-            let seconds = error_ms.unsigned_abs() / 1_000;
-            not_ready.push(format!(
-                "the clock of this node is {seconds} s {direction} the clocks of the other members"
-            ));
-        }
-        if self.0.model.has_wrong_times() {
-            not_ready.push("the lists still have times from before the clock of this node was corrected".to_owned());
-        }
-        if !status.initialized {
-            not_ready.push(match status.members.is_empty() {
-                true => self.awaited_members(),
-                false => "persistent instances are not loaded: this node gets them from the others".to_owned(),
-            });
-        }
-        if status.initialized && self.was_removed(&status) {
-            not_ready.push("this node is not a member of the cluster any more".to_owned());
-        }
-        if status.disputed {
-            not_ready.push("other members hold different data, and no majority agrees yet".to_owned());
-        }
-        if let Some(fatal) = &status.fatal {
-            not_ready.push(format!("raft has stopped: {fatal}"));
-        }
-        if let Some(set) = self.switches().server_status.as_deref().filter(|set| *set != "UP") {
-            not_ready.push(format!("overriddenServerStatus is {set}"));
-        }
-        let is_behind = status.health.is_behind && not_ready.is_empty();
-        if status.health.is_behind {
-            not_ready.push(match status.health.is_returning {
-                true => "this node has caught up, and waits for up to 15 s to see whether that lasts".to_owned(),
-                false => "this node is behind: other members have gone on without it".to_owned(),
-            });
-        }
-        let ready = not_ready.is_empty();
-        let mut reasons = not_ready;
-        reasons.extend(status.health.faults.iter().map(ToString::to_string));
-        if status.leader.is_none() {
-            reasons.push("no raft leader: persistent writes are refused".to_owned());
-            if status.in_doubt {
-                reasons
-                    .push("the end of the raft log is in doubt: start all nodes, and read this node's log".to_owned());
-            }
-        }
-        let behind = status.committed_index.saturating_sub(status.applied_index);
-        if behind > BEHIND_MAX {
-            reasons.push(format!(
-                "{behind} committed writes are not applied yet: the lists of persistent instances are out of date"
-            ));
-        }
-        if status.diverged_states > 0 {
-            reasons.push(
-                "this node had different data and has reloaded: raft/diverged may contain lost writes".to_owned(),
-            );
-        }
-        Readiness {
-            ready,
-            reasons,
-            has_leader: status.leader.is_some(),
-            is_behind,
-        }
+    pub fn standing(&self) -> &StandingTracker {
+        &self.0.standing
     }
 
-    /// Checks that this node serves clients.
-    ///
-    /// # Errors
-    /// Says why it does not.
-    pub fn check_ready(&self) -> Result<(), Readiness> {
-        let readiness = self.readiness();
-        if readiness.ready { Ok(()) } else { Err(readiness) }
+    /// What this node does in its standing. Cheap enough for every request.
+    pub fn conduct(&self) -> Conduct {
+        self.0.standing.conduct()
+    }
+
+    pub fn readiness(&self) -> Readiness {
+        self.0.standing.facts().into()
     }
 
     /// Returns the latest time that is before the stamps of all future lists. See [`SubscriptionInfo::earliest_ms`].
@@ -354,71 +289,6 @@ impl Naming {
     /// [`SubscriptionInfo::earliest_ms`]: muster_push::SubscriptionInfo::earliest_ms
     pub fn before_next_list_ms(&self) -> u64 {
         self.0.model.hybrid.now_ms().saturating_sub(1)
-    }
-
-    /// Whether a majority has gone on without this node, so that its persistent data and its permissions can be old.
-    pub fn is_behind(&self) -> bool {
-        self.consensus().is_behind()
-    }
-
-    /// Whether this node reaches a majority and has its data. After a partition, the members answer before the missed writes arrive.
-    pub fn is_with_majority(&self) -> bool {
-        let status = self.raft_status();
-        let is_alone = status.members.len() == 1;
-        self.membership().view().quorum && (is_alone || !status.health.is_out_of_step)
-    }
-
-    /// Whether this node has reached no majority of the members for about 10 s. It still serves, but asks its clients to try other nodes.
-    pub fn is_cut_off(&self) -> bool {
-        let view = self.membership().view();
-        if view.quorum {
-            return false;
-        }
-        let now = self.0.model.hybrid.clock().now();
-        let unchanged_for = now.saturating_duration_since(view.since);
-        // A member of the minority that comes and goes begins the epoch again. The second before that counts is for a node that was
-        // suspended: it has heard nobody, and its next pings find the majority.
-        let has_long_heard_few =
-            unchanged_for >= Duration::from_secs(1) && !view.has_heard_majority(now, CUT_OFF_AFTER * 2);
-        unchanged_for >= CUT_OFF_AFTER || has_long_heard_few
-    }
-
-    /// Waits until this node is [cut off](Naming::is_cut_off), and at least 7 s.
-    pub async fn until_cut_off(&self) {
-        let mut views = self.membership().watch();
-        while views.wait_for(|view| !view.quorum).await.is_ok() {
-            // Boxed, because it is rare. The extra time outlasts the cache that callers keep of the answer.
-            Box::pin(tokio::time::sleep(CUT_OFF_AFTER + Duration::from_millis(200))).await;
-            if self.is_cut_off() {
-                return;
-            }
-        }
-        // The node stops.
-        std::future::pending().await
-    }
-
-    /// Waits until this node is not behind. A stream calls it before it checks permissions, and sends something.
-    pub async fn until_current(&self) {
-        while self.is_behind() {
-            // Boxed, because it is rare.
-            Box::pin(tokio::time::sleep(BEHIND_CHECK_EVERY)).await;
-        }
-    }
-
-    /// Says whom this node waits for while it belongs to no Raft group.
-    fn awaited_members(&self) -> String {
-        let known = self.membership().known();
-        let errors: Vec<_> = known.into_values().filter_map(|known| known.ping_error).collect();
-        match &errors[..] {
-            [] => "this node belongs to no raft group yet".to_owned(),
-            errors => format!("this node belongs to no raft group yet: {}", errors.join("; ")),
-        }
-    }
-
-    /// Whether the Raft group no longer contains this member. Its lists are not updated any more.
-    fn was_removed(&self, status: &Status) -> bool {
-        let local = self.membership().view().local;
-        status.members.iter().all(|seen| seen.member.id != local)
     }
 
     pub fn switches(&self) -> Arc<Switches> {

@@ -185,8 +185,10 @@ impl Testbed {
             push,
             rights: rights.unwrap_or_else(|| Arc::new(Unrestricted)),
         };
+        let naming = Naming::start_with(changes.clone(), components, limits, &tasks);
+        naming.standing().note_started();
         Self {
-            naming: Naming::start_with(changes.clone(), components, limits, &tasks),
+            naming,
             changes,
             tasks,
             clock,
@@ -239,6 +241,8 @@ impl Testbed {
         let mut status = self.group.status.lock();
         change(&mut status);
         self.group.log.set_has_leader(status.leader.is_some());
+        drop(status);
+        self.naming.standing().publish();
     }
 
     /// Marks an ephemeral instance healthy or unhealthy.

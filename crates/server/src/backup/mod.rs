@@ -9,7 +9,7 @@ use crate::core::Core;
 use crate::metrics::{BACKUP_FAILING, BACKUP_INTERVAL, BACKUP_NEWEST, BACKUP_PLAIN};
 use crate::sealed::SealKey;
 use crate::settings::Settings;
-use anyhow::{Context, anyhow, bail, ensure};
+use anyhow::{Context, bail, ensure};
 use muster_persistent::SavedState;
 use muster_runtime::{Backoff, Clock, background, blocking};
 use muster_storage::{Identity, RealDisk};
@@ -125,7 +125,11 @@ async fn current_state(core: &Core, clock: &Clock) -> anyhow::Result<SavedState>
     core.persistent.read_barrier(clock.now() + LEADER_WAIT).await?;
     let state = core.persistent.saved();
     ensure!(core.consensus.check_state().await, "other members hold different data");
-    let ready = core.naming.check_ready();
-    ready.map_err(|readiness| anyhow!("this node is not ready: {}", readiness.reasons.join("; ")))?;
+    let readiness = core.naming.readiness();
+    ensure!(
+        readiness.standing.conduct().serves(),
+        "this node is not ready: {}",
+        readiness.reasons.join("; ")
+    );
     Ok(state)
 }

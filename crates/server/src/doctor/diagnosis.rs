@@ -14,7 +14,7 @@ mod tests;
 
 /// What runs at the address of a member.
 #[derive(Clone, Copy)]
-enum Standing<'a> {
+enum Occupant<'a> {
     Member(&'a NodeReport),
     /// A node with another id, which may belong to this cluster.
     OtherMember(u64),
@@ -27,16 +27,16 @@ enum Standing<'a> {
     Down(&'a str),
 }
 
-fn standing(node: &Node) -> Standing<'_> {
+fn occupant(node: &Node) -> Occupant<'_> {
     match &node.told {
-        Ok(told) if is_foreign(node, told) => Standing::Stranger(told),
-        Ok(told) if told.status.local != node.id => Standing::OtherMember(told.status.local),
-        Ok(told) => Standing::Member(told),
+        Ok(told) if is_foreign(node, told) => Occupant::Stranger(told),
+        Ok(told) if told.status.local != node.id => Occupant::OtherMember(told.status.local),
+        Ok(told) => Occupant::Member(told),
         Err(Failure { kind, reason }) => match kind {
-            FailureKind::Empty => Standing::Empty(reason),
-            FailureKind::Starting => Standing::Busy(reason),
-            FailureKind::Other if node.is_alive => Standing::Busy(reason),
-            FailureKind::Other => Standing::Down(reason),
+            FailureKind::Empty => Occupant::Empty(reason),
+            FailureKind::Starting => Occupant::Busy(reason),
+            FailureKind::Other if node.is_alive => Occupant::Busy(reason),
+            FailureKind::Other => Occupant::Down(reason),
         },
     }
 }
@@ -54,8 +54,8 @@ fn is_foreign(node: &Node, told: &NodeReport) -> bool {
 
 /// Returns the reports of the members, without those of other nodes at their addresses.
 pub(super) fn reports(nodes: &[Node]) -> Vec<&NodeReport> {
-    let report = |node| match standing(node) {
-        Standing::Member(told) => Some(told),
+    let report = |node| match occupant(node) {
+        Occupant::Member(told) => Some(told),
         _ => None,
     };
     nodes.iter().filter_map(report).collect()
@@ -116,7 +116,7 @@ pub(super) fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
 fn lost_majority(nodes: &[Node]) -> Option<String> {
     let members = &reports(nodes).into_iter().next()?.status.members;
     let is_voter = |node: &&Node| members.iter().any(|member| member.id == node.id && member.voter);
-    let is_empty = |node: &&Node| matches!(standing(node), Standing::Empty(_));
+    let is_empty = |node: &&Node| matches!(occupant(node), Occupant::Empty(_));
     let (empty, others): (Vec<_>, Vec<_>) = nodes.iter().filter(is_voter).partition(is_empty);
     if empty.is_empty() || empty.len() < others.len() {
         return None;
@@ -231,29 +231,29 @@ fn mixed_versions(reports: &[&NodeReport]) -> Option<String> {
 fn of_node(node: &Node, nodes: &[Node], now_seconds: u64) -> Vec<String> {
     let Node { id, address, .. } = node;
     let is_refused = !node.is_alive && nodes.iter().any(|caller| caller.cannot_use(*id));
-    let problem = match standing(node) {
-        Standing::Stranger(told) => of_stranger(node, told),
-        Standing::OtherMember(other) => format!(
+    let problem = match occupant(node) {
+        Occupant::Stranger(told) => of_stranger(node, told),
+        Occupant::OtherMember(other) => format!(
             "the node at {address} is not member {id}, but has the id {other}: keep the data folders as they are. Give each node an address \
              of its own, and the same one in the setting members of all nodes"
         ),
         // Its callers name the reason. What answers at its address can be a member of another cluster.
         _ if is_refused => return Vec::new(),
-        Standing::Member(told) => {
+        Occupant::Member(told) => {
             let mut problems = symptoms::of_member(*id, told, now_seconds);
             problems.extend(faults(*id, told, nodes));
             return problems;
         }
-        Standing::Empty(reason) => format!("member {id} runs, but has not joined the cluster ({reason})"),
-        Standing::Busy(reason) => format!(
+        Occupant::Empty(reason) => format!("member {id} runs, but has not joined the cluster ({reason})"),
+        Occupant::Busy(reason) => format!(
             "member {id} runs, but does not answer this command ({reason}): wait until it is ready, or run the command on a \
              machine that reaches {address}"
         ),
-        Standing::Down(reason) if may_remove(nodes) => format!(
+        Occupant::Down(reason) if may_remove(nodes) => format!(
             "member {id} at {address} does not answer ({reason}): start it. Only if it is gone for good, remove it with \
              `muster cluster remove {id}`"
         ),
-        Standing::Down(reason) => format!("member {id} at {address} does not answer ({reason}): start it"),
+        Occupant::Down(reason) => format!("member {id} at {address} does not answer ({reason}): start it"),
     };
     vec![problem]
 }

@@ -41,4 +41,4 @@ mod view;
 pub use config::Config;
 pub use handle::Membership;
 pub use report::{BackupReport, ConnectionsReport, MemberInfo, Report, Reporter, StorageReport};
-pub use view::{MemberView, Responsibility, View};
+pub use view::{Contact, MemberView, Responsibility, View};

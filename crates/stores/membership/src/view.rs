@@ -4,6 +4,27 @@ use muster_model::{ClientId, Member, MemberId};
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
+/// Members send a message twice a second.
+const FRESH_WITHIN: Duration = Duration::from_secs(1);
+
+/// Whether this node reaches a majority of the members: [`View::quorum`] with its age.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Contact {
+    /// A majority is alive, and was heard in the last second.
+    Fresh,
+    /// A majority still counts as alive, but this node's network may just have failed.
+    Fading,
+    /// No majority is alive.
+    Lost,
+    /// No majority has been alive for [`Contact::CUT_OFF_AFTER`].
+    CutOff,
+}
+
+impl Contact {
+    /// The time from [`Contact::Lost`] to [`Contact::CutOff`]. The failure detector has taken 3 s before that.
+    pub const CUT_OFF_AFTER: Duration = Duration::from_secs(7);
+}
+
 /// The member that may end a client's lease.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Responsibility {
@@ -99,8 +120,23 @@ impl View {
             .map(|seen| &seen.member)
     }
 
+    /// Returns whether this node reaches a majority, and for how long it has not.
+    pub fn contact(&self, now: Instant) -> Contact {
+        let unchanged_for = now.saturating_duration_since(self.since);
+        // A member of the minority that comes and goes begins the epoch again. The second before that counts is for a node that was
+        // suspended: it has heard nobody, and its next pings find the majority.
+        let has_long_heard_few =
+            unchanged_for >= FRESH_WITHIN && !self.has_heard_majority(now, Contact::CUT_OFF_AFTER * 2);
+        match self.quorum {
+            true if self.has_heard_majority(now, FRESH_WITHIN) => Contact::Fresh,
+            true => Contact::Fading,
+            false if unchanged_for >= Contact::CUT_OFF_AFTER || has_long_heard_few => Contact::CutOff,
+            false => Contact::Lost,
+        }
+    }
+
     /// Whether this node has heard from a majority of the members within this time before `now`. It counts itself.
-    pub fn has_heard_majority(&self, now: Instant, within: Duration) -> bool {
+    fn has_heard_majority(&self, now: Instant, within: Duration) -> bool {
         let is_recent = |at: Instant| now.saturating_duration_since(at) <= within;
         let heard = self
             .members
@@ -163,6 +199,29 @@ mod tests {
             members,
             epoch: 1,
             since: Instant::now(),
+        }
+    }
+
+    #[test]
+    fn the_contact_follows_the_quorum_and_the_length_of_the_silence() {
+        for (is_alive, silent_s, unchanged_s, contact) in [
+            (true, 1, 60, Contact::Fresh),
+            (true, 2, 60, Contact::Fading),
+            (false, 9, 6, Contact::Lost),
+            (false, 10, 7, Contact::CutOff),
+            // Pings arrive, but those of this node get no answer.
+            (false, 0, 7, Contact::CutOff),
+            // This node was suspended.
+            (false, 60, 0, Contact::Lost),
+            // A member of the minority comes and goes.
+            (false, 15, 1, Contact::CutOff),
+        ] {
+            let mut view = view(&[(1, true), (2, is_alive), (3, false)]);
+            let start = view.since;
+            let ago = |seconds: u64| start + Duration::from_secs(60 - seconds);
+            view.members[1].last_seen = Some(ago(silent_s));
+            view.since = ago(unchanged_s);
+            assert_eq!(view.contact(ago(0)), contact, "{silent_s} s, {unchanged_s} s");
         }
     }
 

@@ -22,6 +22,7 @@ use muster_naming::{Beat, BeatAnswer, Context, Ending, Error, Naming};
 use muster_net::cut_off::{Pace, Rounds};
 use muster_push::{Delivery, SendOutcome, Sink, SubscriptionInfo, SubscriptionKey, Target};
 use muster_runtime::{Clock, SourceShare, TaskKind, Tasks};
+use muster_standing::{Clients, Conduct, Requests, Standing};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -78,7 +79,7 @@ impl Listeners {
             open: AtomicBool::new(false),
             connections: Mutex::default(),
             rounds: Rounds::new(Pace::QUICK, &SourceShare::default()),
-            beaters: CutOff::new(&SourceShare::default(), &Clock::system()),
+            beaters: CutOff::new(&SourceShare::default()),
             // In the product, the numbers begin again with each run of a process. Here they differ, so that a trace can be read.
             connected: AtomicU64::new(u64::from(run.number) * 10_000 + run.member.0 * 1_000),
         })
@@ -111,12 +112,19 @@ impl Listeners {
 
     /// Whether the node answers clients.
     pub fn serves(&self) -> bool {
-        self.open.load(Ordering::Acquire) && self.naming().is_some_and(|naming| naming.readiness().ready)
+        self.conduct().serves()
     }
 
     /// Whether the node refuses clients only because the others have gone on without it.
     pub fn is_behind(&self) -> bool {
-        self.open.load(Ordering::Acquire) && self.naming().is_some_and(|naming| naming.readiness().is_behind)
+        self.conduct().requests == Requests::Beats
+    }
+
+    fn conduct(&self) -> Conduct {
+        match self.naming() {
+            Some(naming) if self.open.load(Ordering::Acquire) => naming.standing().current().conduct(),
+            _ => Standing::Starting.conduct(),
+        }
     }
 
     fn naming(&self) -> Option<&Naming> {
@@ -139,16 +147,16 @@ impl Listeners {
     }
 
     fn look(&self, now: Instant) {
-        let (serves, is_behind) = (self.serves(), self.is_behind());
+        let conduct = self.conduct();
         let mut ended = Vec::new();
         for (id, held) in self.connections.lock().iter_mut() {
             let since = |then: Instant| now.saturating_duration_since(then);
-            if is_behind {
+            if conduct.grpc_clients == Clients::SentAway {
                 self.wire.post(Posted::SendsAway {
                     connection: *id,
                     to: None,
                 });
-            } else if !serves {
+            } else if !conduct.serves() {
                 let sent_away = *held.sent_away.get_or_insert(now);
                 if since(sent_away) >= MOVE {
                     ended.push((*id, Ending::Evicted));
@@ -169,7 +177,7 @@ impl Listeners {
             self.end(connection, ending);
         }
         match self.naming() {
-            Some(naming) if serves && naming.is_cut_off() => self.ask_to_try_others(naming, now),
+            Some(naming) if conduct.grpc_clients == Clients::Invited => self.ask_to_try_others(naming, now),
             _ => self.rounds.clear(),
         }
     }
@@ -278,7 +286,7 @@ impl Listeners {
                 match naming.beat(&context, &key.service.key(), beat) {
                     Ok(BeatAnswer::Renewed { .. }) => {
                         self.note_renewed(naming, key);
-                        let is_sent_on = naming.is_cut_off()
+                        let is_sent_on = self.conduct().invites_http_clients
                             && self.beaters.ask(Dispensable::Beat, CLIENTS, key.port, now).is_some();
                         if is_sent_on { Reply::TryOthers } else { Reply::Done }
                     }

@@ -44,6 +44,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         local: view.local.0,
         leader: status.leader.map(|id| id.0),
         quorum: view.quorum,
+        standing: naming.standing().current().word(),
         restores: naming.unfinished_restores(&call.context)?,
         now_ms: call.server.clock.wall_ms(),
         nodes: members.into_iter().map(|member| row(&call, member)).collect(),
@@ -166,6 +167,6 @@ fn member_statuses(
     status: &muster_consensus::Status,
     view: &muster_membership::View,
 ) -> Vec<MemberStatus> {
-    let reasons = call.server.readiness_of(&call.naming).reasons;
+    let reasons = call.naming.readiness().reasons;
     of_cluster(&call.operations, &call.naming, reasons, status, view)
 }

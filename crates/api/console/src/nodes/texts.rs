@@ -5,6 +5,7 @@ use crate::html::texts::{sentences, texts};
 
 texts! {
     not_ready "not ready" "未就绪"
+    node_standing "Standing" "运行状态"
     silent "no answer" "无响应"
     encrypted_with "Encrypted with key" "已加密，密钥指纹"
     not_encrypted "The data folder is not encrypted" "数据目录未加密"

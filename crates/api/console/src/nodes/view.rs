@@ -29,6 +29,8 @@ pub(crate) struct NodesPage {
     pub leader: Option<u64>,
     /// Whether this node reaches a majority.
     pub quorum: bool,
+    /// Not translated, because the metrics and the log have the same word.
+    pub standing: &'static str,
     pub restores: Vec<UnfinishedRestore>,
     pub now_ms: u64,
     pub nodes: Vec<NodeRow>,
@@ -87,6 +89,7 @@ impl NodesPage {
             } }
             h2.part { (texts.this_node(self.local)) }
             dl.card.figures {
+                div { dt { (texts.node_standing()) } dd { code { (self.standing) } } }
                 div { dt { (texts.services()) } dd { (grouped(self.services)) } }
                 div { dt { (texts.ephemeral_instances()) } dd { (grouped(self.ephemeral)) } }
                 div { dt { (texts.persistent_instances()) } dd { (grouped(self.persistent)) } }

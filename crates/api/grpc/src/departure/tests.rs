@@ -20,7 +20,7 @@ const REASONS: [(&str, Event); 4] = [
     ("stop", |departure, now| departure.dismiss(JAVA, now)),
     ("invitation", |departure, now| departure.invite(JAVA, |_| false, now)),
     ("behind", |departure, now| {
-        departure.follow(NodeState::Behind, JAVA, now, MOVE_TIMEOUT) == Step::Ask
+        departure.follow(Clients::SentAway, JAVA, now, MOVE_TIMEOUT) == Step::Ask
     }),
     ("check at an unready node", |departure, now| {
         departure.fails_check(JAVA, false, now)

@@ -161,8 +161,8 @@ impl<S: Source> Session<S> {
     /// Waits while the node is behind, because the rights of the watcher may have ended.
     async fn until_current(&mut self) {
         let naming = self.source.naming();
-        if naming.is_behind() {
-            naming.until_current().await;
+        if !naming.conduct().pushes {
+            naming.standing().until_pushing().await;
             naming.renew_rights(&mut self.context);
         }
     }

@@ -330,11 +330,11 @@ fn a_client_is_redirected_once_and_has_time_to_leave() {
         lifecycle.refused(start + seconds(after));
         lifecycle.check_at(node, start + seconds(after), MOVE_TIMEOUT)
     };
-    assert_eq!(check(NodeState::Unready, 0), Action::Redirect);
-    assert_eq!(check(NodeState::Unready, 9), Action::Nothing);
-    assert_eq!(check(NodeState::Unready, 10), Action::End(EndReason::Reset));
-    assert_eq!(check(NodeState::Serving, 11), Action::Nothing);
-    assert_eq!(check(NodeState::Unready, 21), Action::Redirect);
+    assert_eq!(check(Clients::Evicted, 0), Action::Redirect);
+    assert_eq!(check(Clients::Evicted, 9), Action::Nothing);
+    assert_eq!(check(Clients::Evicted, 10), Action::End(EndReason::Reset));
+    assert_eq!(check(Clients::Kept, 11), Action::Nothing);
+    assert_eq!(check(Clients::Evicted, 21), Action::Redirect);
 }
 
 #[test]
@@ -342,7 +342,7 @@ fn a_node_that_is_behind_keeps_a_client_for_as_long_as_it_lives() {
     let start = start();
     let (mut lifecycle, _) = naming(start);
     let check =
-        |lifecycle: &mut Lifecycle, after| lifecycle.check_at(NodeState::Behind, start + seconds(after), MOVE_TIMEOUT);
+        |lifecycle: &mut Lifecycle, after| lifecycle.check_at(Clients::SentAway, start + seconds(after), MOVE_TIMEOUT);
     assert_eq!(check(&mut lifecycle, 0), Action::Redirect);
     for after in (5..=600).step_by(5) {
         lifecycle.refused(start + seconds(after));
@@ -357,8 +357,8 @@ fn a_client_may_still_be_moving_for_a_while_after_its_node_is_ready_again() {
     let start = start();
     let (mut lifecycle, _) = naming(start);
     assert!(!lifecycle.departure.is_sent_away(start, MOVE_TIMEOUT));
-    lifecycle.check_at(NodeState::Behind, start, MOVE_TIMEOUT);
-    lifecycle.check_at(NodeState::Serving, start + seconds(1), MOVE_TIMEOUT);
+    lifecycle.check_at(Clients::SentAway, start, MOVE_TIMEOUT);
+    lifecycle.check_at(Clients::Kept, start + seconds(1), MOVE_TIMEOUT);
     assert!(lifecycle.departure.is_sent_away(start + seconds(10), MOVE_TIMEOUT));
     assert!(!lifecycle.departure.is_sent_away(start + seconds(11), MOVE_TIMEOUT));
 }

@@ -59,7 +59,7 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             keys = listener.changed() => keys,
             () = tokio::time::sleep_until(began + wait) => Default::default(),
             () = call.server.stopping.begun() => Default::default(),
-            () = call.naming.until_cut_off(), if polls_again_after_failure(call) => {
+            () = call.naming.standing().until_cut_off(), if polls_again_after_failure(call) => {
                 if !was_cut_off {
                     // Replicas behind one address share their rounds. This reaches each of them.
                     return Ok(Dispensable::LongPoll.substitute());

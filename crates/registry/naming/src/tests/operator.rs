@@ -97,14 +97,11 @@ async fn a_bad_switch_is_refused_by_name_and_changes_nothing() {
 async fn readiness_says_what_is_missing() {
     let bed = Testbed::start();
     let readiness = bed.naming.readiness();
-    assert!(readiness.ready && readiness.has_leader && readiness.reasons.is_empty());
+    assert!(readiness.ready && readiness.reasons.is_empty());
 
     bed.set_leader(false);
     let readiness = bed.naming.readiness();
-    assert!(
-        readiness.ready && !readiness.has_leader,
-        "reads and ephemeral writes go on"
-    );
+    assert!(readiness.ready, "reads and ephemeral writes go on");
     assert!(readiness.reasons[0].contains("no raft leader"));
     bed.set_status(|status| status.in_doubt = true);
     assert!(bed.naming.readiness().reasons[1].contains("the end of the raft log is in doubt"));

@@ -129,7 +129,7 @@ impl Balancer {
                 report.ok_or_else(|| format!("member {id} does not count its connections: upgrade it"))?,
             );
         }
-        if !view.quorum || !reports.contains_key(&view.local) {
+        if !self.naming.conduct().is_ready() || !view.quorum || !reports.contains_key(&view.local) {
             return Err("this node is not ready, or reaches no majority".to_owned());
         }
         if self.naming.ephemeral().counts().held > 0 {

@@ -94,7 +94,7 @@ impl Feed {
     ) -> Result<Instances, Error> {
         let mut has_waited = false;
         loop {
-            if parts.naming.is_behind() || !(parts.members().has_quorum() || request.takes_minority) {
+            if !parts.naming.conduct().authorizes || !(parts.members().has_quorum() || request.takes_minority) {
                 return Err(Error::failed("it is cut off from the majority of its site"));
             }
             configs::renew(parts, &mut context)?;

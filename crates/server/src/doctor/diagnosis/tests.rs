@@ -456,3 +456,15 @@ fn an_expired_authority_is_not_said_to_make_peers_refuse_the_member() {
     );
     assert!(!found[0].contains("would refuse"), "{found:?}");
 }
+
+#[test]
+fn the_standing_of_a_member_in_trouble_is_the_word_of_its_metric() {
+    let note = |quorum, metrics| {
+        let member = node(2, |told| (told.status.quorum, told.metrics) = (quorum, parse(metrics)));
+        member.told.ok()?.standing_note()
+    };
+    let metrics = "muster_node_standing{standing=\"behind\"} 0\nmuster_node_standing{standing=\"cut_off\"} 1";
+    assert_eq!(note(false, metrics).unwrap(), "the standing of member 2 is cut_off");
+    assert_eq!(note(true, metrics), None);
+    assert_eq!(note(false, ""), None);
+}

@@ -1,0 +1,150 @@
+//! What a node knows about itself, and the sentences that tell it to operators.
+
+use muster_membership::Contact;
+use std::fmt;
+
+/// What the [`Standing`](crate::Standing) of a node follows from.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Facts {
+    /// Whether the node has loaded its data and opened its APIs.
+    pub has_started: bool,
+    pub is_stopping: bool,
+    /// The answer of the failure detector of `membership`.
+    pub contact: Contact,
+    /// The answer of Raft's failure detector.
+    pub progress: Progress,
+    pub defects: Vec<Defect>,
+    pub warnings: Vec<Warning>,
+}
+
+/// Whether a node has the writes of the majority.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Progress {
+    InStep,
+    /// No leader has confirmed in the last seconds that the node has all committed writes.
+    OutOfStep,
+    /// A majority has gone on without the node.
+    Behind,
+    /// The node was behind, and has caught up too short a time ago.
+    Returning,
+}
+
+/// A reason why a node must not serve, whether or not other nodes can.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Defect {
+    EphemeralNotLoaded {
+        reason: String,
+    },
+    WrongClock {
+        ahead_ms: i64,
+    },
+    WrongListTimes,
+    NoGroup {
+        ping_errors: Vec<String>,
+    },
+    PersistentNotLoaded,
+    Removed,
+    Disputed,
+    RaftStopped {
+        error: String,
+    },
+    /// An operator has set another status than `UP`.
+    Overridden {
+        status: String,
+    },
+}
+
+/// A problem that does not change the standing.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Warning {
+    /// A partial failure, in Raft's words.
+    Fault(String),
+    NoLeader,
+    LogInDoubt,
+    Unapplied {
+        writes: u64,
+    },
+    Diverged,
+}
+
+impl Facts {
+    /// The facts of a node that has not opened its stores yet.
+    pub fn before_stores() -> Self {
+        Self {
+            has_started: false,
+            is_stopping: false,
+            contact: Contact::Lost,
+            progress: Progress::OutOfStep,
+            defects: Vec::new(),
+            warnings: Vec::new(),
+        }
+    }
+
+    /// A sentence for everything that is wrong, with the warnings last.
+    pub fn problems(&self) -> Vec<String> {
+        let progress = match self.progress {
+            Progress::InStep | Progress::OutOfStep => None,
+            Progress::Behind => Some("this node is behind: other members have gone on without it"),
+            Progress::Returning => Some("this node has caught up, and waits for up to 15 s to see whether that lasts"),
+        };
+        let defects = self.defects.iter().map(ToString::to_string);
+        let warnings = self.warnings.iter().map(ToString::to_string);
+        defects.chain(progress.map(str::to_owned)).chain(warnings).collect()
+    }
+
+    /// What a probe is told: that the node stops or starts, and then the [problems](Self::problems).
+    pub fn reasons(&self) -> Vec<String> {
+        let stopping = self.is_stopping.then(|| "the node is stopping".to_owned());
+        let starting = (!self.has_started).then(|| "the node is starting".to_owned());
+        stopping.into_iter().chain(starting).chain(self.problems()).collect()
+    }
+}
+
+impl fmt::Display for Defect {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::EphemeralNotLoaded { reason } => write!(f, "ephemeral instances are not loaded: {reason}"),
+            Self::WrongClock { ahead_ms } => {
+                let direction = if *ahead_ms > 0 { "ahead of" } else { "behind" };
+                let seconds = ahead_ms.unsigned_abs() / 1_000;
+                write!(
+                    f,
+                    "the clock of this node is {seconds} s {direction} the clocks of the other members"
+                )
+            }
+            Self::WrongListTimes => {
+                f.write_str("the lists still have times from before the clock of this node was corrected")
+            }
+            Self::NoGroup { ping_errors } => match &ping_errors[..] {
+                [] => f.write_str("this node belongs to no raft group yet"),
+                errors => write!(f, "this node belongs to no raft group yet: {}", errors.join("; ")),
+            },
+            Self::PersistentNotLoaded => {
+                f.write_str("persistent instances are not loaded: this node gets them from the others")
+            }
+            Self::Removed => f.write_str("this node is not a member of the cluster any more"),
+            Self::Disputed => f.write_str("other members hold different data, and no majority agrees yet"),
+            Self::RaftStopped { error } => write!(f, "raft has stopped: {error}"),
+            Self::Overridden { status } => write!(f, "overriddenServerStatus is {status}"),
+        }
+    }
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Fault(text) => f.write_str(text),
+            Self::NoLeader => f.write_str("no raft leader: persistent writes are refused"),
+            Self::LogInDoubt => {
+                f.write_str("the end of the raft log is in doubt: start all nodes, and read this node's log")
+            }
+            Self::Unapplied { writes } => write!(
+                f,
+                "{writes} committed writes are not applied yet: the lists of persistent instances are out of date"
+            ),
+            Self::Diverged => {
+                f.write_str("this node had different data and has reloaded: raft/diverged may contain lost writes")
+            }
+        }
+    }
+}
