@@ -84,6 +84,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     notes.extend(ldap_note);
     notes.extend(pod_notes);
     notes.extend(keys);
+    notes.extend(reports.iter().filter_map(|told| told.standing_note()));
     notes.extend(highest.and_then(muster_cli::explain_level));
     Ok((found, Some(notes.join("\n")).filter(|notes| !notes.is_empty())))
 }
