@@ -112,6 +112,14 @@ fn the_clients_of_a_minority_are_served_by_the_majority_within_thirty_seconds() 
     run(2, "minority", FULL);
 }
 
+#[test]
+#[ignore = "slow: a further seed"]
+fn writes_go_on_and_the_leadership_stays_when_all_nodes_are_slow() {
+    assert!(run(9, "all-slow-disks", SHORT).contains("sync_ms: 2000"));
+    assert!(run(4, "all-starved", SHORT).contains("period_ms: 600"));
+    assert!(run(5, "all-far", SHORT).contains("one_way_ms: 390"));
+}
+
 // One partial fault each. The seed chooses its details.
 
 /// Runs a short seed, and checks that it has the fault that the test is about.

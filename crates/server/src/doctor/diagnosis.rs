@@ -181,18 +181,26 @@ fn without_leader(reports: &[&NodeReport]) -> Vec<String> {
         .iter()
         .map(|member| &*member.peer_address)
         .collect();
-    let mut faults = reports.iter().flat_map(|told| &told.status.faults);
-    let first_step = match faults.any(|fault| fault.cause == "refused") {
+    let network = format!(
+        "start the nodes that do not run, and check that the nodes reach each other at {}",
+        addresses.join(", ")
+    );
+    // A node that reaches a majority has a network that works.
+    let is_slowed_by = |cause| reports.iter().any(|told| told.status.quorum && told.has_fault(cause));
+    let advice = if reports.iter().any(|told| told.has_fault("refused")) {
         // A node that refuses a call runs, and its network works.
-        true => {
-            "check the settings data_dir, members and peer of the nodes that refuse calls, and keep their folders. Then "
-        }
-        false => "",
+        format!(
+            "check the settings data_dir, members and peer of the nodes that refuse calls, and keep their folders. Then {network}"
+        )
+    } else if is_slowed_by("slow_disk") {
+        "a majority of the nodes runs, but slow disks delay the election. Check the disks".to_owned()
+    } else if is_slowed_by("cpu_starved") {
+        "a majority of the nodes runs, but too little CPU time delays the election. Check the CPU limits".to_owned()
+    } else {
+        network
     };
     let mut problems = vec![format!(
-        "there is no leader, so persistent writes are refused: {first_step}start the nodes that do not run, and check that the nodes \
-         reach each other at {}",
-        addresses.join(", ")
+        "there is no leader, so persistent writes are refused: {advice}"
     )];
     let newest = reports.iter().map(|told| told.status.applied_index).max();
     for status in reports.iter().map(|told| &told.status) {

@@ -468,3 +468,20 @@ fn the_standing_of_a_member_in_trouble_is_the_word_of_its_metric() {
     assert_eq!(note(true, metrics), None);
     assert_eq!(note(false, ""), None);
 }
+
+#[test]
+fn without_a_leader_slow_disks_are_blamed_only_if_a_majority_is_in_contact() {
+    let advice = |quorum| {
+        let slow = node(1, |told| {
+            (told.status.leader, told.status.quorum) = (None, quorum);
+            told.status.faults = vec![Fault {
+                cause: "slow_disk".into(),
+                peer: None,
+                ..fault(2)
+            }];
+        });
+        problems(&[slow], 0).remove(0)
+    };
+    assert!(advice(true).contains("slow disks") && !advice(true).contains("reach each other"));
+    assert!(advice(false).contains("reach each other"));
+}

@@ -84,6 +84,8 @@ pub(crate) struct Monitor {
     served: (u64, Instant),
     /// The last term whose leader has not served this member, and when.
     unserved: Option<(u64, Instant)>,
+    /// The last round in which this member was slow itself.
+    slow_at: Option<Instant>,
     /// The applied index, and when it last grew or no entry waited.
     progress: (u64, Instant),
     /// The last term in which this member has handed over, and when.
@@ -102,6 +104,7 @@ impl Monitor {
             rounds: 0,
             served: (0, now),
             unserved: None,
+            slow_at: None,
             progress: (0, now),
             handed_over: None,
             faults: Vec::new(),
@@ -129,6 +132,9 @@ impl Monitor {
         self.peers.retain(|id, _| group.others().any(|(other, _)| other == *id));
         if self.leads_well(group) {
             self.lag.leads(group.now);
+        }
+        if self.is_slow(group) {
+            self.slow_at = Some(group.now);
         }
         self.lag.update(group.now);
         self.update_faults(group);
@@ -374,7 +380,7 @@ impl Monitor {
         // A process that does not run sends no probes, which is not the leader's fault.
         if group.now >= served_at + UNSERVED_AFTER + self.pauses.away_since(served_at) {
             // A slow member cannot tell whose fault it is. It must not replace the leader when both have recovered.
-            self.unserved = (!self.is_slow(group)).then_some((term, group.now));
+            self.unserved = (!self.was_slow_lately(group)).then_some((term, group.now));
             return Complaint::Unserved;
         }
         let was_unserved = self
@@ -391,8 +397,14 @@ impl Monitor {
 
     /// Whether the disk, the CPU or the links of this member would make it a slow leader.
     fn is_slow(&self, group: &Group) -> bool {
-        let is_far = !self.has_majority(group, |link| link.is_quick(group.lease));
+        let has_peers = self.has_majority(group, |_| true);
+        let is_far = has_peers && !self.has_majority(group, |link| link.is_quick(group.lease));
         group.is_disk_slow || is_starved(&self.pauses) || is_far
+    }
+
+    /// When all members recover at once, the leader needs a moment before it serves them again.
+    fn was_slow_lately(&self, group: &Group) -> bool {
+        self.is_slow(group) || self.slow_at.is_some_and(|at| group.now < at + UNSERVED_AFTER)
     }
 
     /// Whether this member offers to replace the leader.
@@ -402,7 +414,7 @@ impl Monitor {
         let (_, served_at) = self.served;
         let is_leader_stuck = group.now >= served_at + STUCK_AFTER;
         let can_lead = !group.is_disk_full && self.has_majority(group, Link::works);
-        can_lead && (is_leader_stuck || !self.is_slow(group))
+        can_lead && (is_leader_stuck || !self.was_slow_lately(group))
     }
 
     /// Whether this member and the other followers to which it has a `good` link are a majority of the voters.

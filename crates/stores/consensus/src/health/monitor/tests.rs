@@ -71,3 +71,15 @@ async fn a_slow_follower_replaces_only_a_leader_that_is_stuck() {
         assert!(monitor.can_take_over(&slow()));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_that_has_just_recovered_gives_the_leader_time_to_recover_too() {
+    let (mut monitor, clock) = monitor(Duration::ZERO);
+    monitor.begin_round(&Group {
+        is_disk_slow: true,
+        ..follower(&clock)
+    });
+    assert!(!monitor.can_take_over(&follower(&clock)));
+    sleep(UNSERVED_AFTER).await;
+    assert!(monitor.can_take_over(&follower(&clock)));
+}
