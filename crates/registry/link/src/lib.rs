@@ -45,6 +45,7 @@ mod reader;
 mod recheck;
 mod reconcile;
 mod record;
+mod resolution;
 mod restores;
 mod roles;
 mod selection;

@@ -5,13 +5,12 @@ use crate::peers::{self, PeerRequest, Purpose};
 use crate::reader::Reader;
 use crate::record::{self, GrpcTls, Record};
 use crate::roles::Roles;
-use crate::{Error, accounts, conflicts, decisions, merge, metrics, moves, plan, restores, selection, status};
+use crate::{Error, accounts, conflicts, merge, metrics, moves, plan, resolution, restores, selection, status};
 use bytes::Bytes;
 use muster_admin_model::migration::{
     Difference, MOVED_MAX, MigrationPlan, MigrationReport, MissingKind, MovedClients, NacosSource, RESOLVED_MAX, Side,
 };
 use muster_auth::Request;
-use muster_model::AuditAction;
 use muster_naming::copying::response;
 use muster_persistent::{Transaction, Write};
 use muster_runtime::{TaskKind, Tasks};
@@ -125,42 +124,14 @@ impl Link {
     /// # Errors
     /// One is no such difference, or has changed: nothing is changed then. Or one cannot be copied.
     pub async fn resolve(&self, keep: Side, given: &[(&str, &str)], request: &Request) -> Result<(), Error> {
-        let names: Vec<_> = given.iter().map(|(_, name)| *name).collect();
-        if names.len() > RESOLVED_MAX {
+        if given.len() > RESOLVED_MAX {
             return Err(Error::Invalid(format!(
                 "at most {RESOLVED_MAX} differences are resolved at once"
             )));
         }
         let node = &self.roles()?.node;
         let source = node.source(stored_record(node).await?.0)?;
-        let (mut undecided, mut at_nacos) = (decisions::undecided(node), None);
-        if source.has_login() && names.iter().any(|name| accounts::is_name(name)) {
-            node.parts
-                .auth
-                .check_admin(request, AuditAction::ResolveAccounts)
-                .map_err(Error::failed)?;
-            let read = at_nacos.insert(source.connect_any().await?.accounts().await?);
-            undecided.extend(accounts::undecided(node, read));
-        }
-        undecided.retain(|it| given.contains(&(&it.state, &it.name)));
-        let mut seen = conflicts::all(node);
-        seen.retain(|it| keep == Side::Nacos && given.contains(&(&it.state, &it.name)));
-        let is_known = |name: &str| undecided.iter().any(|it| it.name == name) || seen.iter().any(|it| it.name == name);
-        if let Some(name) = names.iter().find(|name| !is_known(name)) {
-            return Err(Error::Failed(format!(
-                "{name:?} has changed meanwhile; see `muster migrate status`"
-            )));
-        }
-        // An account that muster refuses must not hold up the other differences.
-        let of_accounts = match &at_nacos {
-            Some(at_nacos) => accounts::resolve(node, request, at_nacos, keep, &names).await,
-            None => Ok(()),
-        };
-        for conflict in &seen {
-            conflicts::forget(node, conflict).await?;
-        }
-        decisions::answer(node, keep, &undecided).await?;
-        of_accounts
+        resolution::resolve(node, &source, keep, given, request).await
     }
 
     /// Returns both sides of a conflict, or of an undecided difference that is no account. It has the contents of configurations.
