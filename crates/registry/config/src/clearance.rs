@@ -1,12 +1,12 @@
 //! The one check of protections, which every write passes. It gathers the facts, and `write_rule` decides.
 
 use crate::change::Change;
-use crate::protections::{Protections, is_administrator};
+use crate::protections::Protections;
 use crate::review::Clearance;
 use crate::store::Origin;
 use crate::write_facts::act_of;
 use crate::write_rule::{Verdict, judge};
-use crate::{ApprovalError, Error, Protection, Review, Store, WriteMode};
+use crate::{ApprovalError, Error, Privilege, Protection, Review, Store, WriteMode};
 use muster_access::Context;
 use muster_model::ConfigKey;
 use muster_persistent::KeyValues;
@@ -118,7 +118,7 @@ impl Store {
 
     /// Returns the mark of an emergency, if an administrator has declared one.
     pub(crate) fn emergency(&self, context: &Context) -> Option<Review> {
-        if self.mode() != WriteMode::Emergency || !is_administrator(context) {
+        if self.mode() != WriteMode::Emergency || !Privilege::OverrideProtections.is_held(context) {
             return None;
         }
         Some(Review::Emergency {

@@ -8,7 +8,8 @@ use crate::proposals::damaged;
 use crate::review::Clearance;
 use crate::store::resource;
 use crate::{
-    ApprovalError, Current, Decision, Error, Gray, Proposal, ProposalEnd, ProposalState, ROLLOUT, Review, Store,
+    ApprovalError, Current, Decision, Error, Gray, Privilege, Proposal, ProposalEnd, ProposalState, ROLLOUT, Review,
+    Store,
 };
 use muster_access::Context;
 use muster_model::{AuditAction, Resource};
@@ -18,7 +19,7 @@ use muster_persistent::{KeyValues, Rejection, WriteError};
 struct Person {
     account: String,
     roles: Vec<String>,
-    is_administrator: bool,
+    may_reject_any: bool,
 }
 
 /// Whether `person` may end `proposal` in this way, given the permissions for its configurations.
@@ -36,7 +37,7 @@ fn check_person(decision: Decision, proposal: &Proposal, person: &Person) -> Res
         Decision::Withdrawn if is_author => Ok(()),
         Decision::Withdrawn => Err(ApprovalError::NotAuthor),
         // Somebody must be able to clear up after an author who has left.
-        Decision::Rejected if person.is_administrator => Ok(()),
+        Decision::Rejected if person.may_reject_any => Ok(()),
         Decision::Rejected => as_reviewer,
         Decision::Approved if is_draft => Ok(()),
         // It was made while access control was off, perhaps by this reviewer.
@@ -82,7 +83,7 @@ impl Store {
         let person = Person {
             account: account_of(&context.caller.principal),
             roles: self.rights().roles(&context.caller.principal),
-            is_administrator: context.caller.permissions.is_admin(),
+            may_reject_any: Privilege::RejectAnyProposal.is_held(context),
         };
         check_state(decision, &proposal.state)?;
         check_person(decision, proposal, &person)

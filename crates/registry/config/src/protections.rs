@@ -2,10 +2,10 @@
 
 use crate::history::versions;
 use crate::store::reading;
-use crate::{ApprovalError, ConfigPattern, Error, Store};
+use crate::{ApprovalError, ConfigPattern, Error, Privilege, Store};
 use muster_access::Context;
 use muster_consensus::Level;
-use muster_model::{AuditAction, Principal, Resource};
+use muster_model::{AuditAction, Resource};
 use muster_persistent::{KeyValues, PROTECTIONS, ProtectionRecord, Transaction, Write, config_name};
 use muster_runtime::long_work;
 use prost::Message;
@@ -132,19 +132,6 @@ fn recent_writers(table: &KeyValues, names: &BTreeSet<&str>, since_ms: u64) -> V
     writers
 }
 
-/// Whether the caller has logged in as an administrator. In the mode `open`, everybody else has all permissions too.
-pub fn is_administrator(context: &Context) -> bool {
-    context.caller.permissions.is_admin() && context.caller.principal != Principal::Anonymous
-}
-
-/// The permission for `cluster` is not enough, and no mode of access control makes an exception.
-pub(crate) fn check_administrator(context: &Context) -> Result<(), Error> {
-    if is_administrator(context) {
-        return Ok(());
-    }
-    Err(ApprovalError::NotAdministrator.into())
-}
-
 impl Store {
     pub(crate) fn protections_in(&self, table: &KeyValues) -> Protections {
         let stored = table.starting_with(PROTECTIONS);
@@ -189,7 +176,7 @@ impl Store {
         if !self.rights().is_enforced() {
             return Err(ApprovalError::NotEnforced.into());
         }
-        check_administrator(context)?;
+        Privilege::OverrideProtections.check(context)?;
         self.persistent().read_barrier(context.deadline).await?;
         self.check_roles(protection)?;
         let table = self.persistent().table();
@@ -247,7 +234,7 @@ impl Store {
     /// # Errors
     /// [`Error::Approval`] unless an administrator asks and the protection exists.
     pub async fn unprotect(&self, context: &Context, pattern: &ConfigPattern) -> Result<(), Error> {
-        check_administrator(context)?;
+        Privilege::OverrideProtections.check(context)?;
         self.persistent().read_barrier(context.deadline).await?;
         let key = key_of(pattern);
         let Some(stored) = self.persistent().value(&key) else {

@@ -1,9 +1,8 @@
 //! Publishes and removes configurations and their gray versions. Each method checks the permission, and hands its changes to `commit`.
 
 use crate::change::Change;
-use crate::protections::check_administrator;
 use crate::store::resource;
-use crate::{Entry, Error, Expect, Gray, Rule, Store, WriteMode, gray, rules};
+use crate::{Entry, Error, Expect, Gray, Privilege, Rule, Store, WriteMode, gray, rules};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigDraft, ConfigKey};
 use muster_persistent::GRAYS_MAX;
@@ -166,9 +165,8 @@ impl Store {
         match self.mode() {
             WriteMode::Publish => self.rights().check_write(context, resource(key))?,
             WriteMode::Propose => self.check_read(context, resource(key))?,
-            // Then it passes nothing, so the mode `open` needs no login.
-            WriteMode::Emergency if context.caller.permissions.is_admin() && !self.has_protections() => {}
-            WriteMode::Emergency => check_administrator(context)?,
+            WriteMode::Emergency if self.has_protections() => Privilege::OverrideProtections.check(context)?,
+            WriteMode::Emergency => Privilege::DeclareNeedlessEmergency.check(context)?,
         }
         self.check_home([key])
     }

@@ -7,7 +7,7 @@ use super::protections::{reviewers_of, visible_protections};
 use crate::html::Texts;
 use crate::request::visit::{Visit, see_other};
 use maud::{Markup, html};
-use muster_config::{Store, is_administrator};
+use muster_config::{Privilege, Store};
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -64,7 +64,7 @@ impl Outcome {
         } else {
             button.verb
         };
-        let offers_emergency = *self != Self::Publication && is_administrator(&call.context);
+        let offers_emergency = *self != Self::Publication && Privilege::OverrideProtections.is_held(&call.context);
         html! {
             button.main .bad[button.is_risky] name="seen" value=(button.digest) autofocus[button.has_focus] { (verb) }
             // Second, because the Enter key presses the first button.

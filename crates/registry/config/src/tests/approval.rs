@@ -3,7 +3,7 @@
 use super::team::{AUDITED_FAILURES, protection};
 use super::{Rig, draft, key, listen};
 use crate::{
-    ApprovalError as Refusal, Caution, ConfigPattern, Decision, Error, Expect, Follow, Gray, Limits, Policy,
+    ApprovalError as Refusal, Caution, ConfigPattern, Decision, Error, Expect, Follow, Gray, Limits, Policy, Privilege,
     Protection, ROLLOUT, Review, RollbackTarget, WriteMode,
 };
 use muster_consensus::{Level, ProposeError};
@@ -741,4 +741,19 @@ async fn a_reviewer_is_told_what_the_difference_does_not_show() {
         cautions(&store.submit(&ann).await.unwrap().unwrap()),
         [Caution::PriorityChanges { from: 100, to: 0 }, Caution::FreePromotion]
     );
+}
+
+#[tokio::test]
+async fn only_administrators_have_privileges_and_overriding_a_protection_needs_a_login() {
+    let rig = protected().await;
+    let in_open_mode = rig.bed.context();
+    let callers = [rig.by("root"), in_open_mode, rig.by("bob")];
+    for (privilege, expected) in [
+        (Privilege::OverrideProtections, [true, false, false]),
+        (Privilege::DeclareNeedlessEmergency, [true, true, false]),
+        (Privilege::RejectAnyProposal, [true, true, false]),
+    ] {
+        let held = callers.each_ref().map(|caller| privilege.is_held(caller));
+        assert_eq!(held, expected, "{privilege:?}");
+    }
 }
