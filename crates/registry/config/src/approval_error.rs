@@ -1,6 +1,6 @@
 //! Refusals that have to do with protections and proposals.
 
-use crate::proposal_records::Decision;
+use crate::review::Decision;
 use muster_model::{ErrorKind, HasKind};
 
 /// Why a write, a protection, a proposal or a decision is refused. `name` is that of a configuration.

@@ -14,86 +14,58 @@
 //! - A [`Protection`] refuses writes (`write_rule`), so that a change must be a [`Proposal`] that a second person approves (`decisions`).
 //! - [`Listener`] tells one client which of its configurations have changed. It does not lead a client back to an older content.
 //!
+//! Each folder uses only those before it: `content`, `state`, `reading`, `protection`, `writing`, `approval`.
+//!
 //! The member that receives a request checks the limits on the number and size of configurations against its own state. So concurrent
 //! writes through several members can exceed a limit, by at most the writes that are in flight.
 
+mod approval;
 mod approval_error;
-mod barriers;
-mod cache;
-mod caution;
-mod change;
-mod changes;
-mod cipher_text;
-mod clearance;
-mod commit;
-mod current;
-mod decisions;
-mod digest;
-mod entry;
+mod content;
 mod error;
-mod existence;
-mod gray;
-mod gray_approval;
-mod history;
 mod homes;
-mod import;
-mod listener;
-mod listeners;
 mod metrics;
 mod options;
-mod plain_text;
-mod privilege;
-mod promotion;
-mod proposal_events;
-mod proposal_records;
-mod proposals;
-mod proposed_change;
-mod proposing;
-mod protections;
-mod restore;
+mod protection;
+mod reading;
 mod review;
-mod rollback;
-mod rules;
-mod search;
+mod state;
 mod store;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
-mod usage;
-mod write_facts;
-mod write_rule;
-mod writes;
+mod writing;
 
 #[cfg(test)]
 mod tests;
 
+pub use approval::caution::Caution;
+pub use approval::proposal_events::ProposalEvents;
+pub use approval::proposal_records::ProposalEnd;
+pub use approval::proposals::{Proposal, ProposalState};
+pub use approval::proposed_change::ProposedChange;
 pub use approval_error::ApprovalError;
-pub use barriers::Barrier;
-pub use caution::Caution;
-pub use change::Expect;
-pub use changes::Changes;
-pub use current::{Current, ServedVersion};
-pub use entry::{Cause, Content, Entry, known_format};
+pub use content::change::Expect;
+pub use content::current::{Current, ServedVersion};
+pub use content::entry::{Cause, Content, Entry, known_format};
+pub use content::gray::{BETA, Client, Gray, Labels, ROLLOUT, Rule};
+pub use content::rules::check_key;
 pub use error::{Error, MergeObstacle};
-pub use existence::KeyEvents;
-pub use gray::{BETA, Client, Gray, Labels, ROLLOUT, Rule};
-pub use history::{Operation, Version};
 pub use homes::{ConfigPattern, Follow};
-pub use import::{Effect, Plan, Policy, Step};
-pub use listener::Listener;
-pub use listeners::ListenerInfo;
 pub use muster_config_files::RollbackTarget;
 pub use options::{NOTE_CHARS_MAX, WriteMode, WriteOptions};
-pub use privilege::Privilege;
-pub use promotion::Promotion;
-pub use proposal_events::ProposalEvents;
-pub use proposal_records::{Decision, ProposalEnd};
-pub use proposals::{Proposal, ProposalState};
-pub use proposed_change::ProposedChange;
-pub use protections::{Protection, ProtectionPlan, RecentWriter};
-pub use review::Review;
-pub use rollback::{Rollback, RollbackChange};
-pub use rules::check_key;
-pub use search::{Page, Search, Stored};
+pub use protection::privilege::Privilege;
+pub use protection::protections::{Protection, ProtectionPlan, RecentWriter};
+pub use reading::changes::Changes;
+pub use reading::existence::KeyEvents;
+pub use reading::history::{Operation, Version};
+pub use reading::listener::Listener;
+pub use reading::search::{Page, Search, Stored};
+pub use review::{Decision, Review};
+pub use state::barriers::Barrier;
+pub use state::listeners::ListenerInfo;
+pub use state::usage::Limits;
 pub use store::Store;
-pub use usage::Limits;
-pub use writes::Publication;
+pub use writing::import::{Effect, Plan, Policy, Step};
+pub use writing::promotion::Promotion;
+pub use writing::rollback::{Rollback, RollbackChange};
+pub use writing::writes::Publication;

@@ -1,6 +1,24 @@
-//! Why a version was allowed in spite of a protection. The history and the events show it.
+//! How a proposal has ended, and why a version was allowed in spite of a protection. The history and the events show both.
 
 use muster_persistent::{ConfigGuard, ConfigReview};
+
+/// How a proposal has ended. The numbers are stored.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Decision {
+    Approved = 1,
+    Rejected = 2,
+    Withdrawn = 3,
+}
+
+impl Decision {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Approved => "approved",
+            Self::Rejected => "rejected",
+            Self::Withdrawn => "withdrawn",
+        }
+    }
+}
 
 /// Why a write was allowed. An ordinary write of an unprotected configuration has none.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,12 +1,12 @@
 //! [`Store`] is the handle to the configurations. It reads them, and follows the changes of the replicated table.
 
-use crate::barriers::{Barrier, Barriers};
-use crate::cache::Cache;
-use crate::current::Current;
-use crate::listeners::Listeners;
+use crate::content::current::Current;
 use crate::metrics::{self, CONFIG_HISTORY_BYTES};
 use crate::options::{WriteMode, WriteOptions};
-use crate::usage::Usage;
+use crate::state::barriers::{Barrier, Barriers};
+use crate::state::cache::Cache;
+use crate::state::listeners::Listeners;
+use crate::state::usage::Usage;
 use crate::{Client, Entry, Error, Limits};
 use muster_access::{Context, Rights};
 use muster_model::{Access, Action, ConfigKey, Resource};

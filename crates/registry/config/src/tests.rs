@@ -9,7 +9,7 @@ mod publishing;
 mod rollbacks;
 mod team;
 
-use crate::cache;
+use crate::state::cache;
 use crate::{Client, Effect, Error, Expect, Gray, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store};
 use bytes::Bytes;
 use muster_access::Context;

@@ -1,7 +1,7 @@
 //! Listeners whose copies may be newer than what the node has.
 
 use super::*;
-use crate::digest::digest;
+use crate::content::digest::digest;
 
 const NOT_CONFIRMED: ProposeError = ProposeError::NoLeader { waited: Duration::ZERO };
 

@@ -30,7 +30,7 @@ impl Rig {
         let change = ConfigChange {
             name: key(id).to_string(),
             gray: Gray::rollout(10).record().ok(),
-            put: Some(crate::entry::put_of(&draft(content))),
+            put: Some(crate::content::entry::put_of(&draft(content))),
             ..ConfigChange::default()
         };
         let write = ConfigWrite {
@@ -74,7 +74,7 @@ async fn a_promotion_loses_no_change_of_either_side() {
         let (id, mut draws) = (format!("{seed}.yml"), 0);
         let mut below = |end: usize| {
             draws += 1;
-            (crate::digest::digest(&format!("{seed} {draws}")) % end as u128) as usize
+            (crate::content::digest::digest(&format!("{seed} {draws}")) % end as u128) as usize
         };
         let mut main = [0; 6];
         for _ in 0..=below(2) {

@@ -1,6 +1,6 @@
 //! Searches among the configurations of a namespace.
 
-use crate::entry::{Entry, id_of};
+use crate::content::entry::{Entry, id_of};
 use crate::store::{reading, resource};
 use crate::{Error, Store};
 use muster_access::Context;

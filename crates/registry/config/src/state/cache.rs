@@ -2,7 +2,7 @@
 //!
 //! After a change, the listeners all ask for the content at the same time, and share one decoded copy and one encoded response.
 
-use crate::current::Current;
+use crate::content::current::Current;
 use muster_model::ConfigKey;
 use muster_persistent::KeyValues;
 use parking_lot::Mutex;

@@ -1,11 +1,11 @@
 //! The one check of protections, which every write passes. It gathers the facts, and `write_rule` decides.
 
-use crate::change::Change;
-use crate::protections::Protections;
+use crate::content::change::Change;
+use crate::protection::protections::Protections;
+use crate::protection::write_facts::act_of;
+use crate::protection::write_rule::{Verdict, judge};
 use crate::review::Clearance;
 use crate::store::Origin;
-use crate::write_facts::act_of;
-use crate::write_rule::{Verdict, judge};
 use crate::{ApprovalError, Error, Privilege, Protection, Review, Store, WriteMode};
 use muster_access::Context;
 use muster_model::ConfigKey;

@@ -1,11 +1,12 @@
 //! Makes a gray version the main content, and keeps what has changed in the main content since the gray release began.
 
-use crate::change::{Change, Intent};
-use crate::cipher_text::is_encrypted;
-use crate::history::versions;
+use crate::content::change::{Change, Intent};
+use crate::content::cipher_text::is_encrypted;
+use crate::content::rules;
+use crate::reading::history::versions;
 use crate::store::resource;
-use crate::writes::no_gray;
-use crate::{Cause, Entry, Error, Expect, MergeObstacle, Publication, Store, Version, rules};
+use crate::writing::writes::no_gray;
+use crate::{Cause, Entry, Error, Expect, MergeObstacle, Publication, Store, Version};
 use muster_access::Context;
 use muster_config_files::{MergeError, check_syntax, format_of, merge, merge_value, repeated_keys};
 use muster_model::{AuditAction, ConfigDraft, ConfigKey};

@@ -1,8 +1,9 @@
 //! Keeps an operator from replacing a cipher text by plain text without noticing.
 
-use crate::change::Change;
+use crate::content::change::Change;
+use crate::content::cipher_text;
 use crate::store::resource;
-use crate::{Error, Expect, Gray, Store, cipher_text};
+use crate::{Error, Expect, Gray, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigDraft, ConfigKey, ErrorKind};
 

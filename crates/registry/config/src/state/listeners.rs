@@ -1,6 +1,6 @@
 //! Remembers which clients of this node listen to which configurations.
 
-use crate::current::Current;
+use crate::content::current::Current;
 use crate::metrics::CONFIG_LISTENED;
 use crate::{Client, Error};
 use muster_model::ConfigKey;

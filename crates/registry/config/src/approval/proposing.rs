@@ -1,13 +1,13 @@
 //! Turns the writes of a handle in [`WriteMode::Propose`](crate::WriteMode::Propose) into one proposal.
 
-use crate::change::Change;
-use crate::commit::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, author_of};
-use crate::entry::put_of;
-use crate::proposal_records::{FORMAT, StoredProposal, account_of, base_in, creation};
-use crate::protections::Protections;
+use crate::approval::proposal_records::{FORMAT, StoredProposal, account_of, base_in, creation};
+use crate::content::change::Change;
+use crate::content::entry::put_of;
+use crate::protection::protections::Protections;
+use crate::protection::write_facts::{act_of, result_of};
+use crate::protection::write_rule::{Act, Verdict, judge};
 use crate::store::resource;
-use crate::write_facts::{act_of, result_of};
-use crate::write_rule::{Act, Verdict, judge};
+use crate::writing::commit::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, author_of};
 use crate::{ApprovalError, Current, Error, Store};
 use muster_access::Context;
 use muster_consensus::Level;

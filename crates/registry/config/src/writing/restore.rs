@@ -1,6 +1,6 @@
 //! Checks the configurations of a saved state before it is restored.
 
-use crate::commit::author_of;
+use crate::writing::commit::author_of;
 use crate::{ApprovalError, Error, Review, Store};
 use muster_access::Context;
 use muster_persistent::{ConfigChange, ConfigWrite, GRAYS_MAX, RestorePolicy, SavedState};

@@ -1,7 +1,7 @@
 //! Lists and shows proposals. A caller sees one only with the permission to read all its configurations.
 
-use crate::proposal_records::{ProposalEnd, StoredProposal};
-use crate::protections::Protections;
+use crate::approval::proposal_records::{ProposalEnd, StoredProposal};
+use crate::protection::protections::Protections;
 use crate::{ApprovalError, Error, ProposedChange, Store};
 use muster_access::Context;
 use muster_model::{ConfigKey, Resource};

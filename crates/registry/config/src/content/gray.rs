@@ -1,7 +1,7 @@
 //! Gray versions: contents that only some clients get. Beta releases, tags, rules for labels and rollouts differ only in their rule.
 
 use crate::Error;
-use crate::digest::digest;
+use crate::content::digest::digest;
 use muster_model::ErrorKind;
 use muster_persistent::GrayRecord;
 use std::cmp::Reverse;

@@ -1,6 +1,6 @@
 //! One change of a main content or a gray version, before it is written.
 
-use crate::entry::put_of;
+use crate::content::entry::put_of;
 use crate::{Cause, Entry, Gray};
 use muster_model::{AuditAction, ConfigDraft, ConfigKey};
 use muster_persistent::{ConfigBase, ConfigChange, ConfigExpect, GrayRecord, KeyValues};

@@ -1,7 +1,7 @@
 //! A version of a configuration, and how the replicated table names it.
 
-use crate::digest::digest;
-use crate::gray::{BETA, Gray};
+use crate::content::digest::digest;
+use crate::content::gray::{BETA, Gray};
 use crate::review::Review;
 use bytes::Bytes;
 use muster_model::ConfigDraft;

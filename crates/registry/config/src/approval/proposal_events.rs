@@ -1,6 +1,6 @@
 //! Follows the beginnings and ends of proposals. There is no queue: each of them is a record in the table.
 
-use crate::proposal_records::{ENDS, StoredProposal};
+use crate::approval::proposal_records::{ENDS, StoredProposal};
 use crate::{Proposal, ProposalState, Store};
 use muster_persistent::{KeyValues, KeysChanged, PROPOSALS};
 use std::collections::HashSet;

@@ -1,6 +1,6 @@
 //! Publishes many configurations, for imports and clones. Everything is checked before anything is written.
 
-use crate::change::Change;
+use crate::content::change::Change;
 use crate::store::{reading, resource};
 use crate::{Entry, Error, Expect, Gray, Store};
 use muster_access::Context;

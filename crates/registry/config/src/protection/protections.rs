@@ -1,6 +1,6 @@
 //! Protections: which configurations need a reviewer, and who is one.
 
-use crate::history::versions;
+use crate::reading::history::versions;
 use crate::store::reading;
 use crate::{ApprovalError, ConfigPattern, Error, Privilege, Store};
 use muster_access::Context;

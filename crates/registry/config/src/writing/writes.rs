@@ -1,8 +1,9 @@
 //! Publishes and removes configurations and their gray versions. Each method checks the permission, and hands its changes to `commit`.
 
-use crate::change::Change;
+use crate::content::change::Change;
+use crate::content::{gray, rules};
 use crate::store::resource;
-use crate::{Entry, Error, Expect, Gray, Privilege, Rule, Store, WriteMode, gray, rules};
+use crate::{Entry, Error, Expect, Gray, Privilege, Rule, Store, WriteMode};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigDraft, ConfigKey};
 use muster_persistent::GRAYS_MAX;

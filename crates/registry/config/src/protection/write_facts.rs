@@ -1,9 +1,9 @@
 //! Finds out what a change would do, in the terms of the rule for protected configurations.
 
-use crate::change::{Change, Intent};
-use crate::gray_approval::lasting_review;
-use crate::history::{row_of, versions};
-use crate::write_rule::{Act, LastChange};
+use crate::content::change::{Change, Intent};
+use crate::protection::gray_approval::lasting_review;
+use crate::protection::write_rule::{Act, LastChange};
+use crate::reading::history::{row_of, versions};
 use crate::{Cause, Current, Entry, Operation, Review, Rule};
 use muster_persistent::{KeyValues, StoredConfig};
 

@@ -1,10 +1,11 @@
 //! Goes back to earlier versions. A content that only some clients had returns only to these clients, unless the caller says otherwise.
 
-use crate::change::{Change, Intent};
-use crate::history::{row_of, versions};
-use crate::promotion::base_record;
+use crate::content::change::{Change, Intent};
+use crate::content::gray;
+use crate::reading::history::{row_of, versions};
 use crate::store::resource;
-use crate::{Cause, Entry, Error, Expect, Publication, Store, Version, gray};
+use crate::writing::promotion::base_record;
+use crate::{Cause, Entry, Error, Expect, Publication, Store, Version};
 use muster_access::Context;
 use muster_config_files::{RollbackStep, RollbackTarget, plan_rollback};
 use muster_consensus::Level;

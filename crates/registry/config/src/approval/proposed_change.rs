@@ -1,9 +1,9 @@
 //! One change of a proposal, as its reviewer sees it.
 
-use crate::caution::{Caution, first_masked_change};
-use crate::entry::draft_of;
-use crate::gray_approval::lasting_review;
-use crate::history::versions;
+use crate::approval::caution::{Caution, first_masked_change};
+use crate::content::entry::draft_of;
+use crate::protection::gray_approval::lasting_review;
+use crate::reading::history::versions;
 use crate::{Entry, Gray, Review, Version};
 use muster_config_files::{check_masks, check_syntax, format_of};
 use muster_model::{ConfigDraft, ConfigKey};

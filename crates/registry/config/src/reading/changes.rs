@@ -1,6 +1,6 @@
 //! Follows the writes of configurations. There is no queue: the writes that wait are in the history.
 
-use crate::history::versions;
+use crate::reading::history::versions;
 use crate::{Store, Version};
 use muster_model::ConfigKey;
 use muster_persistent::{KeysChanged, config_name};

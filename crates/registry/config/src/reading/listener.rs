@@ -5,7 +5,7 @@
 //! cannot replace the barrier: a content that this node knows as old may be the newest again, after a rollback. For the same
 //! reason, a copy that equals the node's content needs a barrier before its first change is reported.
 
-use crate::listeners::{ClientCopy, ListenerInfo, Mailbox, State};
+use crate::state::listeners::{ClientCopy, ListenerInfo, Mailbox, State};
 use crate::store::resource;
 use crate::{Barrier, Client, Error, Store};
 use muster_access::Context;

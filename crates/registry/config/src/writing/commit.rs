@@ -1,9 +1,9 @@
 //! Takes changes to Raft. Every write passes [`Store::write`], which checks the protections and the limits, and records it in the audit.
 
-use crate::change::Change;
+use crate::content::change::Change;
+use crate::protection::write_facts::differs_only_by_defaults;
 use crate::review::Clearance;
 use crate::store::resource;
-use crate::write_facts::differs_only_by_defaults;
 use crate::{ApprovalError, Error, Store, WriteMode};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigKey, Principal};

@@ -8,6 +8,7 @@
 //! No record is ever changed, and ids are random. So an id stands for one content, and the restore of an older backup neither replaces a
 //! proposal nor opens it again.
 
+use crate::review::Decision;
 use bytes::Bytes;
 use muster_model::{ConfigKey, Principal};
 use muster_persistent::{
@@ -19,24 +20,6 @@ use prost::Message;
 pub(crate) const FORMAT: u32 = 1;
 const PARTS: &str = "config-proposal-part/";
 pub(crate) const ENDS: &str = "config-proposal-end/";
-
-/// How a proposal has ended. The numbers are stored.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Decision {
-    Approved = 1,
-    Rejected = 2,
-    Withdrawn = 3,
-}
-
-impl Decision {
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Approved => "approved",
-            Self::Rejected => "rejected",
-            Self::Withdrawn => "withdrawn",
-        }
-    }
-}
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ProposalEnd {

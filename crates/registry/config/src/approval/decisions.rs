@@ -1,12 +1,12 @@
 //! Approves, rejects and withdraws proposals.
 
-use crate::change::Change;
-use crate::commit::{ATTEMPTS_MAX, Attempt, Signature, author_of};
+use crate::approval::proposal_records::{StoredProposal, account_of};
+use crate::approval::proposals::damaged;
+use crate::content::change::Change;
 use crate::options::checked_note;
-use crate::proposal_records::{StoredProposal, account_of};
-use crate::proposals::damaged;
 use crate::review::Clearance;
 use crate::store::resource;
+use crate::writing::commit::{ATTEMPTS_MAX, Attempt, Signature, author_of};
 use crate::{
     ApprovalError, Current, Decision, Error, Gray, Privilege, Proposal, ProposalEnd, ProposalState, ROLLOUT, Review,
     Store,

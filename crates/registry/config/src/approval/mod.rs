@@ -1,0 +1,9 @@
+//! Proposals: how they are made, stored, shown and decided.
+
+pub(crate) mod caution;
+pub(crate) mod decisions;
+pub(crate) mod proposal_events;
+pub(crate) mod proposal_records;
+pub(crate) mod proposals;
+pub(crate) mod proposed_change;
+pub(crate) mod proposing;

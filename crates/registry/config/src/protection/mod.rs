@@ -1,0 +1,8 @@
+//! Which configurations are protected, and which writes may pass.
+
+pub(crate) mod clearance;
+pub(crate) mod gray_approval;
+pub(crate) mod privilege;
+pub(crate) mod protections;
+pub(crate) mod write_facts;
+pub(crate) mod write_rule;
