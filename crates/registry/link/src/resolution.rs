@@ -7,6 +7,7 @@ use crate::{Error, accounts, conflicts, decisions};
 use muster_admin_model::migration::{Conflict, Side, Undecided};
 use muster_auth::Request;
 use muster_model::AuditAction;
+use std::sync::Arc;
 
 struct Differences {
     undecided: Vec<Undecided>,
@@ -16,7 +17,7 @@ struct Differences {
 /// `given` has the state and the name of each difference, as the operator has seen it.
 pub(crate) async fn resolve(
     node: &Node,
-    source: &Source,
+    source: &Arc<Source>,
     keep: Side,
     given: &[(&str, &str)],
     request: &Request,
@@ -30,7 +31,7 @@ pub(crate) async fn resolve(
 /// Returns the open differences. The accounts of Nacos are read only if an account is given, and only for an administrator.
 async fn gather(
     node: &Node,
-    source: &Source,
+    source: &Arc<Source>,
     given: &[(&str, &str)],
     request: &Request,
 ) -> Result<(Differences, Option<Accounts>), Error> {
