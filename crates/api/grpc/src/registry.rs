@@ -11,7 +11,7 @@ use crate::metrics::{GRPC_CONNECTIONS, GRPC_REFUSED, GRPC_UNANSWERED};
 use crate::outbox::queued_bytes;
 use crate::pending_setups::PendingSetups;
 use crate::setup::Setup;
-use crate::silence_guard::{SilenceGuard, are_many};
+use crate::silence_guard::{SilenceGuard, are_many, was_late};
 use crate::unread_responses::UnreadResponses;
 use muster_auth::Auth;
 use muster_membership::Contact;
@@ -21,7 +21,7 @@ use muster_net::fair_queue::FairQueue;
 use muster_net::request_rate::RequestRate;
 use muster_net::silence;
 use muster_push::Push;
-use muster_runtime::{Clock, Full, Permit, Quota, Tasks};
+use muster_runtime::{Clock, Full, Pauses, Permit, Quota, Tasks};
 use muster_standing::{Clients, Conduct, Standing};
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
@@ -81,6 +81,7 @@ pub(crate) struct ConnectionRegistry {
     /// The check for silent machines has failed, and this was logged.
     is_blind: AtomicBool,
     silence_guard: Mutex<SilenceGuard>,
+    pauses: Pauses,
     /// Limits the cost of finding silent machines.
     pace: Mutex<silence::Pace>,
 }
@@ -108,6 +109,7 @@ impl ConnectionRegistry {
             is_leaving: AtomicBool::new(false),
             is_blind: AtomicBool::new(false),
             silence_guard: Mutex::default(),
+            pauses: Pauses::watch(clock.clone(), tasks, Duration::from_secs(1)),
             pace: Mutex::default(),
             clock,
         }
@@ -281,7 +283,6 @@ impl ConnectionRegistry {
     /// Checks every connection, and closes those that have a reason to end.
     pub(crate) async fn check_all(&self, close_timeout: Duration) {
         let now = self.clock.now();
-        self.silence_guard.lock().check(now);
         let clients = self.clients(now);
         self.cut_off.set(clients == Clients::Invited);
         for (checked, connection) in self.all().into_iter().enumerate() {
@@ -323,7 +324,7 @@ impl ConnectionRegistry {
         self.silence_guard.lock().count(&unanswered, connections.len(), now);
         for some in connections.chunks(CHECKS_PER_TURN) {
             let now = self.clock.now();
-            let was_late = self.silence_guard.lock().was_late(now);
+            let was_late = was_late(&self.pauses, now);
             let expires = self.conduct().expires && backend.naming.membership().view().quorum;
             let may_mark = expires && !self.are_silent_together(now);
             for connection in some {

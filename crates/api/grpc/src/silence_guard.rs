@@ -1,13 +1,11 @@
 //! Decides whether the silence of clients says something about them, or about this node and its network.
-//!
-//! Pure: the time is an argument.
 
+use muster_runtime::Pauses;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-/// Connections are checked every second. If a check comes this long after the last one, the node is overloaded or was suspended,
-/// and messages of its clients may also wait to be read.
-const LATE: Duration = Duration::from_secs(2);
+/// A node that was away for this long is overloaded or was suspended, and messages of its clients may wait to be read.
+const LATE: Duration = Duration::from_secs(1);
 
 /// The time that each client has after that, as if it had just sent something: 7 s until it is probed, and 3 s to answer.
 const FULL_PERIOD: Duration = Duration::from_secs(10);
@@ -25,24 +23,19 @@ pub(crate) fn are_many(silent: &[IpAddr], all: usize) -> bool {
     !is_one_machine && silent.len() >= TOGETHER && silent.len() * 100 >= all * TOGETHER_PERCENT
 }
 
+/// Whether this node was late itself, and clients still have time to answer. Short pauses add up, because an overload causes many.
+pub(crate) fn was_late(pauses: &Pauses, now: Instant) -> bool {
+    let since = now.checked_sub(FULL_PERIOD + LATE);
+    since.is_some_and(|since| pauses.away_since(since) > LATE)
+}
+
 #[derive(Default)]
 pub(crate) struct SilenceGuard {
-    last_check: Option<Instant>,
-    /// When a check was last late.
-    late: Option<Instant>,
     /// When many clients were last silent together.
     together: Option<Instant>,
 }
 
 impl SilenceGuard {
-    /// Notes that all connections are checked now.
-    pub(crate) fn check(&mut self, now: Instant) {
-        let last = self.last_check.replace(now);
-        if last.is_some_and(|last| now.saturating_duration_since(last) >= LATE) {
-            self.late = Some(now);
-        }
-    }
-
     /// Notes the addresses of the clients that do not answer, out of `all` clients.
     pub(crate) fn count(&mut self, silent: &[IpAddr], all: usize, now: Instant) {
         if are_many(silent, all) {
@@ -50,36 +43,30 @@ impl SilenceGuard {
         }
     }
 
-    /// Whether this node was late itself, and clients still have time to answer.
-    pub(crate) fn was_late(&self, now: Instant) -> bool {
-        is_recent(self.late, now)
-    }
-
     /// Whether many clients are silent together, or were until a moment ago.
     pub(crate) fn are_silent_together(&self, now: Instant) -> bool {
-        is_recent(self.together, now)
+        self.together.is_some_and(|at| now < at + FULL_PERIOD)
     }
-}
-
-fn is_recent(at: Option<Instant>, now: Instant) -> bool {
-    at.is_some_and(|at| now.saturating_duration_since(at) < FULL_PERIOD)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use muster_runtime::Clock;
+    use muster_runtime::{Clock, Shutdown, Tasks};
+    use tokio::time::{advance, sleep};
 
-    #[test]
-    fn after_a_late_check_clients_have_a_full_new_period_to_answer() {
-        let (start, mut guard) = (Clock::system().now(), SilenceGuard::default());
-        let at = |ms| start + Duration::from_millis(ms);
-        guard.check(at(0));
-        guard.check(at(1_900));
-        assert!(!guard.was_late(at(1_900)));
-        guard.check(at(30_000));
-        assert!(guard.was_late(at(30_000)) && guard.was_late(at(39_999)));
-        assert!(!guard.was_late(at(40_000)));
+    #[tokio::test(start_paused = true)]
+    async fn after_a_pause_clients_have_a_full_new_period_to_answer() {
+        let clock = Clock::manual(0);
+        let pauses = Pauses::watch(clock.clone(), &Tasks::new(Shutdown::new()), Duration::from_secs(1));
+        advance(Duration::from_millis(1_900)).await;
+        assert!(!was_late(&pauses, clock.now()));
+        advance(Duration::from_secs(30)).await;
+        assert!(was_late(&pauses, clock.now()));
+        sleep(Duration::from_millis(9_999)).await;
+        assert!(was_late(&pauses, clock.now()));
+        sleep(Duration::from_millis(1)).await;
+        assert!(!was_late(&pauses, clock.now()));
     }
 
     #[test]

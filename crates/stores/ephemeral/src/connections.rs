@@ -14,6 +14,10 @@ use std::time::Duration;
 
 /// Number of instances that are unpublished before other tasks may run. They take about a millisecond.
 const SLICE: usize = 256;
+/// Clients wait three seconds for a response, and then move. A pause is measured up to half a second too short.
+const CLIENTS_MOVE_AFTER: Duration = Duration::from_millis(2_500);
+/// Within this time after a pause, the other members have sent their changes, and the stores were compared more than once.
+const CAUGHT_UP_MS: u64 = 10_000;
 
 /// Why a connection ended. This decides whether its instances are removed at once or stay listed for up to 30 s, so
 /// that their clients can publish them at another node.
@@ -121,6 +125,12 @@ impl Ephemeral {
         self.node.replicate(&applied, received);
     }
 
+    /// A process that continues after a pause hears that connections have ended before it hears where their clients are now.
+    fn was_just_suspended(&self, now: MonotonicMs) -> bool {
+        let resumed = self.node.pauses.last_of(CLIENTS_MOVE_AFTER);
+        resumed.is_some_and(|resumed| now.since_ms(self.node.clock.at(resumed)) < CAUGHT_UP_MS)
+    }
+
     fn how_to_unpublish(&self, remaining: &Remaining, ending: Ending, now: MonotonicMs) -> Unpublish {
         let (is_silent, is_held) = match ending {
             Ending::Silent => (true, self.node.brake.holds_any(remaining.services())),
@@ -129,7 +139,7 @@ impl Ephemeral {
         };
         let clients_move = ending == Ending::Evicted
             || self.node.draining.load(Ordering::Acquire)
-            || self.node.stall.has_stalled_recently(now)
+            || self.was_just_suspended(now)
             || is_silent && !self.node.membership.view().quorum;
         if clients_move {
             Unpublish::LetExpire

@@ -14,7 +14,7 @@ use crate::brake::{BEAT_MS, HOLD_MS, MassSilence, Silence};
 use crate::metrics;
 use crate::replication::beats::{self, ReceivedBeat, Responses};
 use crate::replication::messages::HASHES_MAX;
-use crate::replication::node::Node;
+use crate::replication::node::{CHECK_EVERY, Node};
 use crate::replication::renewals::Renewals;
 use crate::store::digest::LEAVES;
 use crate::store::lease::Due;
@@ -26,12 +26,10 @@ use muster_model::ServiceKey;
 use responsibility_history::{ResponsibilityHistory, may_end};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::Instant;
 
-/// A lease of 15 s is found ended after 15.5 s at the latest.
-const CHECK_EVERY: Duration = Duration::from_millis(500);
-/// If a check makes no progress for longer than this, the process was suspended and has missed beats.
-const STALL_MS: u64 = 5_000;
+/// A process that was away for 5 s has missed beats. A pause is measured up to half a second too short.
+const STALL_MS: u64 = 4_500;
 /// How long a lease outlives its end while a living member does not answer. This is longer than a dead member counts as
 /// living (3 s), and short enough that an instance is removed within 35 s: 30 s, this time and the interval of the
 /// checks.
@@ -81,14 +79,15 @@ pub(crate) async fn run(node: Arc<Node>) {
     let start = node.clock.now();
     let mut responsible = [0; RENEWED_EVERY_CHECKS as usize];
     let (mut number, mut renewals) = (0u64, Renewals::default());
-    let (mut last, mut reported, mut swept) = (start, start, MonotonicMs::default());
+    let mut last = node.clock.instant();
+    let (mut reported, mut swept) = (start, MonotonicMs::default());
     loop {
         tokio::select! {
             () = node.tasks.shutdown().begun() => return,
             _ = interval.tick() => {}
         }
         let now = node.clock.now();
-        note_progress(&node, &mut last, now);
+        allow_for_pauses(&node, &mut last);
         node.replicate(&node.store.release_delayed(now), node.clock.instant());
         let view = node.membership.view();
         let since = node.clock.at(view.since);
@@ -122,24 +121,24 @@ pub(crate) async fn run(node: Arc<Node>) {
         let has_lost_member = history.has_lost_member(now.minus_ms(CONNECTION_SILENT_MS), now);
         node.brake.set_has_lost_member(has_lost_member);
         node.brake.set_held(findings.held, listed);
-        node.stall.tick(node.clock.now());
         end_leases(&node, &history, findings.due, &mut last).await;
-        node.stall.tick(node.clock.now());
         update_metrics(&node, now);
     }
 }
 
-/// Gives all leases their full time again if the process was suspended since `last`.
-pub(crate) fn note_progress(node: &Node, last: &mut MonotonicMs, now: MonotonicMs) {
-    node.stall.tick(now);
-    let suspended_ms = now.since_ms(*last);
+/// Gives all leases their full time again if the process was suspended since `last`, and sets `last` to now.
+///
+/// Call it after reading the time by which leases are judged, so that it knows each pause before that time.
+fn allow_for_pauses(node: &Node, last: &mut Instant) {
+    let now = node.clock.instant();
+    let suspended_ms = ms(node.pauses.away_since(*last));
     if suspended_ms > STALL_MS {
         tracing::warn!(
             suspended_ms,
             "the process was suspended; all leases get their full time again"
         );
         metrics::STALLS.inc();
-        node.restart_leases(now);
+        node.restart_leases(node.clock.at(now));
     }
     *last = now;
 }
@@ -348,9 +347,8 @@ fn is_held(
         && now.since_ms(seen) <= lease.delete_ms() + HOLD_MS
 }
 
-/// Asks the other members for later beats and ends the leases that are still due. `last` is the time of the last progress: a million
-/// leases can take longer than [`STALL_MS`].
-async fn end_leases(node: &Arc<Node>, history: &ResponsibilityHistory, due: Vec<Arc<Record>>, last: &mut MonotonicMs) {
+/// Asks the other members for later beats and ends the leases that are still due. `last` is that of [`allow_for_pauses`].
+async fn end_leases(node: &Arc<Node>, history: &ResponsibilityHistory, due: Vec<Arc<Record>>, last: &mut Instant) {
     for part in due.chunks(HASHES_MAX) {
         let hashes: Vec<u64> = part.iter().map(|record| record.hash).collect();
         let responses = beats::request(node, &hashes).await;
@@ -363,7 +361,7 @@ async fn end_leases(node: &Arc<Node>, history: &ResponsibilityHistory, due: Vec<
         }
         let received = node.clock.instant();
         let now = node.clock.at(received);
-        note_progress(node, last, now);
+        allow_for_pauses(node, last);
         let (view, silence) = (node.membership.view(), node.brake.silence());
         let mut ended = Vec::new();
         for record in part {

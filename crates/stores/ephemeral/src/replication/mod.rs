@@ -12,7 +12,7 @@
 //! - [`wrong_versions`] corrects writes that were made while the clock of this node was wrong.
 //!
 //! [`node`] is the state that all of them share, [`peers`] what they know about each other member, and [`messages`]
-//! and [`batch`] what they send. [`stall`] detects that the process was suspended.
+//! and [`batch`] what they send.
 
 pub(crate) mod anti_entropy;
 pub(crate) mod batch;
@@ -26,5 +26,4 @@ pub(crate) mod peers;
 pub(crate) mod renewals;
 pub(crate) mod sender;
 pub(crate) mod snapshot_file;
-pub(crate) mod stall;
 pub(crate) mod wrong_versions;

@@ -3,7 +3,6 @@
 use super::batch::BatchBuilder;
 use super::messages::{Batch, DecodeError};
 use super::peers::{Peers, TRACES_MAX, TracedChange};
-use super::stall::StallDetector;
 use crate::brake::Brake;
 use crate::config::{Config, Rules};
 use crate::metrics;
@@ -13,16 +12,18 @@ use crate::store::{Applied, Store};
 use crate::time::{MonotonicClock, MonotonicMs, OncePerMinute};
 use muster_membership::Membership;
 use muster_model::{ChangeSink, MemberId, ServiceKey, Trace};
-use muster_runtime::{HybridClock, Tasks};
+use muster_runtime::{HybridClock, Pauses, Tasks};
 use muster_storage::Disk;
 use muster_transport::{HandlerError, Route, Transport};
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, AtomicUsize, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
+/// The time between two checks for ended leases and for pauses. A lease of 15 s is found ended after 15.5 s at the latest.
+pub(crate) const CHECK_EVERY: Duration = Duration::from_millis(500);
 const COPY_ABANDONED_MS: u64 = 10_000;
 /// A longer call is about a thousand records or more. Raft must not wait for it, although it uses the same threads.
 const SHORT_CALL_BYTES_MAX: usize = 64 << 10;
@@ -73,7 +74,8 @@ pub(crate) struct Node {
     pub(crate) beats_unreported_since: AtomicU64,
     /// Leases count missing beats from this time on at the earliest.
     leases_restarted: AtomicU64,
-    pub(crate) stall: StallDetector,
+    /// The pauses of the runtime that reads the beats of clients.
+    pub(crate) pauses: Pauses,
     pub(crate) short_lease_warning: OncePerMinute,
     /// Number of instances that this node is responsible for.
     pub(crate) responsible: AtomicUsize,
@@ -116,6 +118,7 @@ impl Node {
     ) -> Self {
         let clock = MonotonicClock::new(hybrid.clock().clone());
         let now = clock.now();
+        let pauses = Pauses::watch(hybrid.clock().clone(), &tasks, CHECK_EVERY);
         let (loading, _) = watch::channel(Loading::Waiting {
             reason: "starting".to_owned(),
         });
@@ -136,7 +139,7 @@ impl Node {
             brake: Brake::new(Rules::default().hold_percent),
             beats_unreported_since: AtomicU64::new(0),
             leases_restarted: AtomicU64::new(now.0),
-            stall: StallDetector::new(now),
+            pauses,
             short_lease_warning: OncePerMinute::default(),
             responsible: AtomicUsize::new(0),
             saved: Arc::default(),

@@ -1,8 +1,6 @@
 //! Beats and missing beats on one node.
 
 use super::cluster::*;
-use crate::expiry::note_progress;
-use crate::time::MonotonicMs;
 use crate::{Beat, Config, Error, Rules};
 use muster_model::{ChangeId, InstanceEdit};
 use muster_transport::memory::Network;
@@ -236,18 +234,20 @@ async fn after_a_suspension_of_the_process_all_leases_have_their_full_time() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_process_that_works_for_long_was_not_suspended() {
+async fn only_a_long_pause_restarts_the_leases_and_only_once() {
     let node = alone().await;
     let node = &node.store.node;
-    let (begun, restarted) = (node.clock.now(), node.leases_restarted());
-    let mut last = begun;
-    let after = |seconds: u64| MonotonicMs(begun.0 + seconds * 1_000);
-    for seconds in [4, 8, 12] {
-        note_progress(node, &mut last, after(seconds));
+    seconds(1).await;
+    let restarted = node.leases_restarted();
+    for _ in 0..3 {
+        tokio::time::advance(Duration::from_secs(4)).await;
+        seconds(1).await;
     }
     assert_eq!(node.leases_restarted(), restarted);
-    note_progress(node, &mut last, after(18));
-    assert_eq!(node.leases_restarted(), after(18));
+    tokio::time::advance(Duration::from_secs(6)).await;
+    let resumed = node.clock.now();
+    seconds(3).await;
+    assert_eq!(node.leases_restarted(), resumed);
 }
 
 #[tokio::test(start_paused = true)]
