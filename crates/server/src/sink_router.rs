@@ -61,6 +61,8 @@ mod tests {
                 app: "".into(),
                 principal: Principal::Anonymous,
                 datagram_bytes_max: 1_400,
+                reads_answer_first: false,
+                delays_beat_after_change: false,
                 takes_deltas: false,
                 earliest_ms: 0,
                 reported_ip: None,

@@ -4,11 +4,9 @@ use hyper::StatusCode;
 use muster_http::call::CheckedRequest;
 use muster_http::cut_off::{Dispensable, EUREKA_INTERVAL};
 use muster_http::reply::Reply;
+use muster_wire::Library;
 use parking_lot::Mutex;
 use std::time::{Duration, Instant};
-
-/// How the HTTP clients begin their `User-Agent` that Netflix's library and Spring Cloud can use.
-const JAVA_AGENTS: [&str; 4] = ["Java", "Jersey", "Apache-HttpClient", "ReactorNetty"];
 
 /// Longer than a drain that was under way when a delta was refused.
 const REFUSAL_MATTERS: Duration = Duration::from_secs(300);
@@ -19,10 +17,12 @@ pub(crate) fn after_renewal(request: &CheckedRequest<'_>, answer: Reply) -> Repl
     if answer.status != StatusCode::OK || !request.is_cut_off() {
         return answer;
     }
-    let is_java_or_python = request.form.verbatim("lastDirtyTimestamp").is_some();
-    // eureka-js-client 4.5 sends neither parameters nor a name.
-    let is_node = request.header("user-agent").is_none() && request.header("accept-encoding") == Some("gzip, deflate");
-    if !is_java_or_python && !is_node {
+    let library = Library::of_eureka_renewal(
+        request.form.verbatim("lastDirtyTimestamp").is_some(),
+        request.header("user-agent"),
+        request.header("accept-encoding"),
+    );
+    if !library.retries_renewals {
         return answer;
     }
     request
@@ -41,7 +41,7 @@ impl RefusedDeltas {
             return answer;
         }
         let agent = request.agent_text();
-        if !JAVA_AGENTS.iter().any(|name| agent.starts_with(name)) {
+        if !Library::of(agent).fetches_deltas_apart {
             return answer;
         }
         let Some(refusal) = request.send_on(Dispensable::EurekaDelta, agent) else {

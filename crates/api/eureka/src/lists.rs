@@ -110,7 +110,7 @@ impl Eureka {
             .into_iter()
             .flat_map(|service| naming.snapshot(context, service))
         {
-            naming.note_poll(context, &list, "Eureka", "");
+            naming.note_poll(context, &list, muster_wire::EUREKA_AGENT, "");
         }
         Ok(format.answer(render::application(&name, &shown, format)))
     }

@@ -5,7 +5,7 @@ use crate::frame::{self, Code, Status};
 use crate::lifecycle::{Action, EndReason, Lifecycle, SetupOutcome, StreamEnd, StreamId};
 use crate::message_reader::Budget;
 use crate::outbox::{Outbox, QueueError};
-use crate::setup::{Moves, Setup};
+use crate::setup::Setup;
 use crate::unread_responses::UnreadResponses;
 use bytes::Bytes;
 use muster_auth::LastToken;
@@ -20,6 +20,7 @@ use muster_wire::grpc::{
     Ack, CLIENT_DETECTION_MEMBERS, CLIENT_DETECTION_REQUEST, CONNECT_RESET_REQUEST, SETUP_ACK, SETUP_ACK_REQUEST,
     connect_reset_members,
 };
+use muster_wire::{Library, Moves};
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap};
 use std::net::{IpAddr, SocketAddr};
@@ -284,9 +285,9 @@ impl Connection {
         self.with_setup(|setup| setup.request.client_version.as_str().into())
     }
 
-    /// Whether the client uses Nacos's SDK for Rust.
-    pub(crate) fn has_rust_sdk(&self) -> bool {
-        self.with_setup(|setup| setup.request.client_version.starts_with("Nacos-Rust-Client"))
+    pub(crate) fn library(&self) -> &'static Library {
+        let library = self.with_setup(|setup| Some(setup.library()));
+        library.unwrap_or_else(|| Library::of(""))
     }
 
     /// Whether the client has asked for pushes that contain only what has changed.

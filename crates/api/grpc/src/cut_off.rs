@@ -3,9 +3,9 @@
 //! The connection is served as before, and so is the next one if the client comes back. Its instances get a lease for the time between.
 
 use crate::connection::Connection;
-use crate::setup::Moves;
 use muster_net::cut_off::{Pace, Rounds};
 use muster_runtime::SourceShare;
+use muster_wire::Moves;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 

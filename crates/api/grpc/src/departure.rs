@@ -11,9 +11,9 @@
 //!
 //! Pure: the time is an argument.
 
-use crate::setup::Moves;
 use muster_net::connections::ASK_AGAIN_AFTER;
 use muster_standing::Clients;
+use muster_wire::Moves;
 use std::time::{Duration, Instant};
 
 /// A health check that arrives this soon after the request to move was begun before it. Java sleeps for up to 0.5 s between the two

@@ -11,6 +11,7 @@ use muster_model::ConnectionId;
 use muster_naming::Naming;
 use muster_net::connections::{ConnectionInfo, ConnectionList};
 use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriptionKey, Target};
+use muster_wire::Library;
 use muster_wire::grpc::{delta_payload, notify_payload, short_notify_payload};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::{IpAddr, SocketAddr};
@@ -25,10 +26,6 @@ const STEP: Duration = Duration::from_millis(50);
 
 /// Time in which a client sets up a connection that it has just opened.
 const SETUP_TIME: Duration = Duration::from_secs(1);
-
-/// The longest message that Nacos's SDK for Rust reads. After a longer one it connects again, and its own instances are missing for
-/// some seconds. With the next push it would do so again.
-const RUST_MESSAGE_BYTES_MAX: usize = 4 << 20;
 
 /// All connections of this node. Cheap to clone.
 #[derive(Clone)]
@@ -126,8 +123,7 @@ pub(crate) fn encode(delivery: &Delivery) -> SplitPayload {
         .base
         .as_ref()
         .and_then(|base| delta_payload(base, snapshot, clusters, token));
-    // Java computes the times of an instance from its metadata. Go gives them to the application as it receives them.
-    let is_short = delivery.info.takes_deltas || delivery.info.agent.starts_with("Nacos-Java-Client");
+    let is_short = delivery.info.takes_deltas || Library::of(&delivery.info.agent).computes_instance_times;
     let whole = if is_short { short_notify_payload } else { notify_payload };
     if snapshot.stamp_ms < delivery.info.earliest_ms {
         return with_time(whole(snapshot, clusters, token), delivery.info.earliest_ms);
@@ -195,7 +191,7 @@ impl Sink for Connections {
             return SendOutcome::Unreachable;
         };
         let payload = encode(delivery);
-        if payload.len() > RUST_MESSAGE_BYTES_MAX && connection.has_rust_sdk() {
+        if payload.len() > Library::of(&delivery.info.agent).message_bytes_max {
             return SendOutcome::TooLarge;
         }
         let namespace = delivery.key.service.namespace().as_str();

@@ -17,10 +17,11 @@
 
 use crate::departure::{Departure, Step};
 use crate::metrics::GRPC_ENDED;
-use crate::setup::{Moves, Setup};
+use crate::setup::Setup;
 use muster_naming::Ending;
 use muster_net::client_stream::HEAD_WAIT;
 use muster_standing::Clients;
+use muster_wire::Moves;
 use std::time::{Duration, Instant};
 
 /// Silence after which a client is probed, as in Nacos. Most clients send something every 5 s, Hyperf every 10 s.
@@ -263,7 +264,7 @@ impl Lifecycle {
 
     /// Whether the client may be probed before [`SILENCE_MAX`].
     fn answers_probes(&self) -> bool {
-        self.setups().any(|(_, setup)| setup.habits().answers_probes)
+        self.setups().any(|(_, setup)| setup.library().answers_probes)
     }
 
     /// Notes whether the machine of the client acknowledges packets. Returns what to do.
@@ -340,7 +341,7 @@ impl Lifecycle {
     /// Returns how the client follows a request to move.
     pub(crate) fn moves(&self) -> Moves {
         let setup = self.setups().next();
-        setup.map_or(Moves::Unknown, |(_, setup)| setup.habits().moves)
+        setup.map_or(Moves::Unknown, |(_, setup)| setup.library().moves)
     }
 
     /// Notes that the client must use another node. Returns what to do.

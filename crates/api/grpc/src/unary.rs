@@ -130,7 +130,7 @@ pub(crate) async fn respond(
 fn refusal_type(expected: &'static str, connection: &Connection) -> &'static str {
     match expected {
         INSTANCE_RESPONSE | BATCH_INSTANCE_RESPONSE | QUERY_SERVICE_RESPONSE | SUBSCRIBE_SERVICE_RESPONSE
-            if connection.has_rust_sdk() =>
+            if connection.library().needs_error_response =>
         {
             ERROR_RESPONSE
         }

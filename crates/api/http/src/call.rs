@@ -11,7 +11,7 @@ use hyper::header::HeaderMap;
 use muster_auth::Auth;
 use muster_naming::{Context, Naming};
 use muster_net::request_bytes::RequestBytes;
-use muster_wire::{Agent, Form, Refusal, v1, v2};
+use muster_wire::{Form, Library, Refusal, agent_text, v1, v2};
 use std::hash::Hash;
 use std::net::SocketAddr;
 use std::ops::Deref;
@@ -104,11 +104,11 @@ impl CheckedRequest<'_> {
     }
 
     /// The client library that sent the request.
-    pub fn agent(&self) -> Agent {
-        Agent::parse(self.header("user-agent"), self.header("client-version"))
+    pub fn library(&self) -> &'static Library {
+        Library::of_headers(self.header("user-agent"), self.header("client-version"))
     }
 
     pub fn agent_text(&self) -> &str {
-        Agent::text(self.header("user-agent"), self.header("client-version"))
+        agent_text(self.header("user-agent"), self.header("client-version"))
     }
 }

@@ -6,7 +6,7 @@ use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_net::connections::ConnectionInfo;
 use muster_operations::moves;
-use muster_wire::{Parameter, Refusal};
+use muster_wire::{Library, Parameter, Refusal};
 use schemars::JsonSchema;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -35,8 +35,9 @@ fn done<const VERSION: u8>(text: &str) -> Reply {
 
 /// v2 moves connections with GET, which any web page can make a browser send without an origin.
 fn refuse_browsers<const VERSION: u8>(call: &Call<'_>) -> Result<(), Refusal> {
-    match call.headers.get(hyper::header::USER_AGENT) {
-        Some(agent) if VERSION == 2 && agent.as_bytes().starts_with(b"Mozilla/") => Err(Refusal::Text(
+    let agent = call.headers.get(hyper::header::USER_AGENT);
+    match agent.map(|agent| Library::of(&String::from_utf8_lossy(agent.as_bytes()))) {
+        Some(library) if VERSION == 2 && library.obeys_web_pages => Err(Refusal::Text(
             "browsers must use POST and /v3/admin/core/loader".to_owned(),
         )),
         _ => Ok(()),

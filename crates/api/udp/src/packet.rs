@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use muster_model::RenderKey;
 use muster_push::Delivery;
-use muster_wire::{Agent, Datagram, ListFilter, service_list_for_datagram};
+use muster_wire::{Datagram, Library, ListFilter, service_list_for_datagram};
 
 /// Identifies datagrams among the encoded forms of a snapshot. HTTP uses the numbers from `0x200`, and gRPC those from
 /// `0x300`.
@@ -15,8 +15,7 @@ const PUSH_CACHE_MS: u64 = 10_000;
 /// Returns the datagram of a delivery, still without its token. It is encoded and compressed once for each snapshot, cluster
 /// filter and kind of agent, and shared by all subscribers. `None` if the list does not fit into a datagram.
 pub(super) fn packet(delivery: &Delivery) -> Option<Datagram> {
-    let agent = Agent::parse(Some(&delivery.info.agent), None);
-    let bare_names = !agent.grouped_names();
+    let bare_names = !Library::of(&delivery.info.agent).needs_grouped_names;
     let clusters = &delivery.key.clusters;
     let key = RenderKey {
         dialect: DIALECT + u16::from(bare_names),

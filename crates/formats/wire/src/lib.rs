@@ -6,6 +6,7 @@
 //!   service, the answer that clients ask for most.
 //! - [`grpc`] holds the messages of Nacos's gRPC protocol.
 //! - [`Datagram`] and [`parse_ack`] are the two directions of the UDP push.
+//! - [`Library`] is the table of client libraries and their abilities.
 //!
 //! The parsers accept what the real server accepts, and no more. Nacos's own terms (`group@@service`, `enable`) are not
 //! used outside this crate.
@@ -13,13 +14,13 @@
 //! Bytes that are not UTF-8 become U+FFFD, as in Java. No name may contain that character, so such names are refused.
 //! Free text such as metadata keeps it.
 
-mod agent;
 mod checker;
 mod config;
 mod form;
 pub mod grpc;
 mod hosts;
 mod json;
+mod library;
 mod list;
 mod login;
 mod metadata;
@@ -36,11 +37,11 @@ pub mod v1;
 pub mod v2;
 pub mod v3;
 
-pub use agent::{Agent, AgentFamily, DATAGRAM_BYTES_MAX};
 pub use checker::{Checker, parse_checker};
 pub use config::{ListenedConfig, changed_configs, config_draft, config_key, listening_configs};
 pub use form::Form;
 pub use json::DecodeError;
+pub use library::{DATAGRAM_BYTES_MAX, EUREKA_AGENT, Library, Moves, agent_text};
 pub use list::{
     ListFilter, ProtectionRule, grouped_name, host, service_hosts, service_list, service_list_by,
     service_list_for_datagram,

@@ -1,6 +1,6 @@
 //! Push over UDP: the datagram to the subscriber and its ack.
 
-use crate::agent::DATAGRAM_BYTES_MAX;
+use crate::library::DATAGRAM_BYTES_MAX;
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;

@@ -8,6 +8,7 @@ use crate::withdrawn_list::{WithdrawnList, ms_between};
 use muster_model::{InstanceKey, ServiceKey};
 use muster_naming::Context;
 use muster_push::{SubscriptionStatus, Target};
+use muster_wire::Library;
 use prost::Message;
 use std::time::{Duration, Instant};
 
@@ -46,7 +47,7 @@ impl CacheFacts<'_> {
         // Their registrations are gone. Taking them for Spring would slow Dubbo's drains whenever one of its callers restarts.
         let departed = departed
             .iter()
-            .filter(|it| self.audience.may_cache(&it.info.agent, || false));
+            .filter(|it| self.audience.may_cache(Library::of(&it.info.agent), || false));
         let departed = departed.map(|it| (self.cache_of_departed(it, all_confirmed_at), it));
         let caches = present.chain(departed);
         DrainCaches {
@@ -66,7 +67,8 @@ impl CacheFacts<'_> {
             let mut instances = published.iter().flat_map(|(_, instances)| instances);
             instances.any(|it| is_spring_cloud(it))
         };
-        self.audience.may_cache(&status.info.agent, may_register_as_spring)
+        self.audience
+            .may_cache(Library::of(&status.info.agent), may_register_as_spring)
     }
 
     /// Whether a connected subscriber has come when this node did not offer the instances.

@@ -6,6 +6,7 @@
 
 use crate::drain_times::ANSWER;
 use muster_model::{Instance, InstanceKey, ServiceKey, ServiceSnapshot};
+use muster_wire::Library;
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -43,10 +44,10 @@ impl Audience {
         Self::Anybody
     }
 
-    /// Whether a caller with this user agent may have the cache of a load balancer. `may_register_as_spring` looks at what the caller
+    /// Whether a caller with this library may have the cache of a load balancer. `may_register_as_spring` looks at what the caller
     /// has registered.
-    pub(crate) fn may_cache(self, agent: &str, may_register_as_spring: impl FnOnce() -> bool) -> bool {
-        if !may_be_java(agent) {
+    pub(crate) fn may_cache(self, library: &Library, may_register_as_spring: impl FnOnce() -> bool) -> bool {
+        if !library.may_cache_lists {
             return false;
         }
         match self {
@@ -74,11 +75,6 @@ fn is_dubbo(instance: &Instance) -> bool {
 
 pub(crate) fn is_spring_cloud(instance: &Instance) -> bool {
     instance.metadata.get(SPRING_CLOUD.0) == Some(SPRING_CLOUD.1)
-}
-
-/// Spring gets its lists from Nacos's client for Java, which names itself. All of Eureka's clients are recorded as "Eureka".
-pub(crate) fn may_be_java(agent: &str) -> bool {
-    agent.is_empty() || agent == "Eureka" || agent.to_ascii_lowercase().contains("java")
 }
 
 /// For each drain, the time when this node has first seen that its connected subscribers had all confirmed.
@@ -167,7 +163,7 @@ mod tests {
             (Audience::DubboApplication, JAVA, false, false),
             (Audience::DubboInterface, JAVA, true, false),
         ] {
-            let found = audience.may_cache(agent, || registers_as_spring);
+            let found = audience.may_cache(Library::of(agent), || registers_as_spring);
             assert_eq!(found, may_cache, "{audience:?} {agent:?} {registers_as_spring}");
         }
     }

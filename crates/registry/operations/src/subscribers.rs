@@ -524,6 +524,8 @@ mod tests {
                 app: "shop".into(),
                 principal: Principal::Anonymous,
                 datagram_bytes_max: 0,
+                reads_answer_first: false,
+                delays_beat_after_change: false,
                 takes_deltas: false,
                 earliest_ms: 0,
                 reported_ip: None,

@@ -25,12 +25,17 @@ pub struct SubscriptionKey {
 /// Details of a subscriber, for listings, for the encoding of its lists, and for the check of its rights.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SubscriptionInfo {
+    /// For listings and for the sink. No rule of this crate depends on the text.
     pub agent: Box<str>,
     pub app: Box<str>,
     /// Who subscribed. It may lose the right to the service, see [`Push::restrict`](crate::Push::restrict).
     pub principal: Principal,
     /// The largest datagram that this client can receive. Not used for connections.
     pub datagram_bytes_max: usize,
+    /// Whether the client reads no datagram while it waits for the answer to a poll. Not used for connections.
+    pub reads_answer_first: bool,
+    /// Whether the client puts off its next beat when a list changes its own instance. Not used for connections.
+    pub delays_beat_after_change: bool,
     /// Whether the client can apply the difference between two lists. Only for connections.
     pub takes_deltas: bool,
     /// A list with an earlier stamp is sent with this time. Otherwise a client that comes from another node would ignore it, if that

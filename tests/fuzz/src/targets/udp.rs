@@ -2,7 +2,7 @@
 
 use crate::input::split;
 use flate2::read::GzDecoder;
-use muster_wire::{ACK_BYTES_MAX, Agent, DATAGRAM_BYTES_MAX, Datagram, parse_ack};
+use muster_wire::{ACK_BYTES_MAX, DATAGRAM_BYTES_MAX, Datagram, Library, agent_text, parse_ack};
 use serde_json::Value;
 use std::io::Read;
 
@@ -34,11 +34,9 @@ fn agents(input: &[u8]) {
         return;
     };
     for version in [None, Some(version)] {
-        let read = Agent::parse(Some(agent), version);
-        let text = Agent::text(Some(agent), version);
-        assert_eq!(Agent::parse(Some(text), None), read, "{text}");
-        assert!(read.datagram_bytes_max() <= DATAGRAM_BYTES_MAX);
-        let _ = (read.grouped_names(), read.strict_put());
+        let text = agent_text(Some(agent), version);
+        assert_eq!(agent_text(Some(text), None), text);
+        assert!(Library::of_headers(Some(agent), version).datagram_bytes_max <= DATAGRAM_BYTES_MAX);
     }
 }
 

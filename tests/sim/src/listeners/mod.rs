@@ -402,6 +402,8 @@ impl Listeners {
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: 64 * 1024,
+            reads_answer_first: false,
+            delays_beat_after_change: false,
             takes_deltas: false,
             earliest_ms: match target {
                 Target::Connection { .. } => naming.before_next_list_ms(),

@@ -163,6 +163,8 @@ impl Caller {
             app: "".into(),
             principal: Principal::clone(&context.caller.principal),
             datagram_bytes_max: usize::MAX,
+            reads_answer_first: false,
+            delays_beat_after_change: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,

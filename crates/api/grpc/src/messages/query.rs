@@ -4,10 +4,10 @@ use super::failure::{Failure, HandlerResult, require_naming};
 use crate::call::Call;
 use muster_naming::ServiceFilter;
 use muster_push::{SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
+use muster_wire::Library;
 use muster_wire::grpc::{
     InfoFilter, ServiceListRequest, ServiceQueryRequest, SubscribeServiceRequest, answer_time_ms,
-    needs_subscription_time, query_service_response, readable_by, service_list_response, subscribe_service_response,
-    subscription_time_ms,
+    query_service_response, readable_by, service_list_response, subscribe_service_response, subscription_time_ms,
 };
 
 /// Characters kept of the `app` header.
@@ -73,10 +73,10 @@ pub(super) fn subscribe(call: &Call<'_>) -> HandlerResult {
         clusters: &request.clusters,
         healthy_only: false,
     };
-    let version = call.connection.version();
-    let time_ms = subscription_time_ms(&snapshot, call.received_ms, &version).max(earliest_ms);
+    let library = call.connection.library();
+    let time_ms = subscription_time_ms(&snapshot, call.received_ms, library).max(earliest_ms);
     Ok(readable_by(
-        &version,
+        library,
         subscribe_service_response(&snapshot, &filter, time_ms),
     ))
 }
@@ -90,7 +90,7 @@ fn info(call: &Call<'_>) -> SubscriptionInfo {
     }
     let agent = call.connection.version();
     SubscriptionInfo {
-        earliest_ms: match needs_subscription_time(&agent) {
+        earliest_ms: match Library::of(&agent).ignores_older_lists {
             true => call.naming.before_next_list_ms(),
             false => 0,
         },
@@ -98,6 +98,8 @@ fn info(call: &Call<'_>) -> SubscriptionInfo {
         app,
         principal: call.context.caller.principal.clone(),
         datagram_bytes_max: usize::MAX,
+        reads_answer_first: false,
+        delays_beat_after_change: false,
         takes_deltas: call.connection.takes_deltas(),
         reported_ip: call.connection.reported_ip(),
         source: call.connection.peer.ip(),

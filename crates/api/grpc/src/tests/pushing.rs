@@ -183,6 +183,8 @@ fn delivery(rig: &Rig, to: &ConnectionInfo) -> Delivery {
             app: "".into(),
             principal: Principal::Anonymous,
             datagram_bytes_max: usize::MAX,
+            reads_answer_first: false,
+            delays_beat_after_change: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,

@@ -59,7 +59,7 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             keys = listener.changed() => keys,
             () = tokio::time::sleep_until(began + wait) => Default::default(),
             () = call.server.stopping.begun() => Default::default(),
-            () = call.naming.standing().until_cut_off(), if polls_again_after_failure(call) => {
+            () = call.naming.standing().until_cut_off(), if call.library().repeats_long_polls => {
                 if !was_cut_off {
                     // Replicas behind one address share their rounds. This reaches each of them.
                     return Ok(Dispensable::LongPoll.substitute());
@@ -79,29 +79,13 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
 
 /// Returns the reply that makes the client poll another node, if this node is cut off.
 fn send_on(call: &Call<'_>) -> Option<Reply> {
-    if !call.is_cut_off() || !polls_again_after_failure(call) {
+    if !call.is_cut_off() || !call.library().repeats_long_polls {
         return None;
     }
     call.send_on(
         Dispensable::LongPoll,
         (call.agent_text(), LISTENING.value(&call.form).ok()),
     )
-}
-
-/// Nacos's libraries do. A script or muster's SDK would report the failure.
-fn polls_again_after_failure(call: &Call<'_>) -> bool {
-    let agent = call.agent_text();
-    let is_go_or_python = agent.starts_with("Nacos-");
-    // The library 1.x leaves the header to the JDK.
-    let is_java = agent.starts_with("Java/");
-    let is_node = call
-        .header("client-version")
-        .is_some_and(|name| name.starts_with("nodejs-"));
-    is_go_or_python || is_java || is_node
-}
-
-fn is_of_sdk(call: &Call<'_>) -> bool {
-    call.agent_text().starts_with("muster-sdk")
 }
 
 /// How long the client wants to wait. `None` if it wants an answer at once.
@@ -111,8 +95,12 @@ fn wait(call: &Call<'_>) -> Option<Duration> {
     }
     let wanted = call.header("Long-Pulling-Timeout")?.trim().parse().ok()?;
     let wait = Duration::from_millis(wanted).min(WAIT_MAX).saturating_sub(ANSWER_AHEAD);
-    // muster's SDK lets its caller choose any time, and gives up soon after it.
-    Some(if is_of_sdk(call) { wait } else { wait.max(WAIT_MIN) }).filter(|wait| !wait.is_zero())
+    let wait = if call.library().needs_exact_timeout {
+        wait
+    } else {
+        wait.max(WAIT_MIN)
+    };
+    Some(wait).filter(|wait| !wait.is_zero())
 }
 
 /// Lists the addresses that listen to a configuration, on all members.

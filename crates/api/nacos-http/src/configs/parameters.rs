@@ -42,7 +42,7 @@ pub(super) fn named_namespace(call: &Call<'_>, names: &[&str]) -> Result<Option<
 fn is_alias(call: &Call<'_>, id: &NamespaceId) -> bool {
     let text = id.as_str();
     let is_alias = text != "public" && ["null", "public"].iter().any(|alias| text.eq_ignore_ascii_case(alias));
-    let is_literal = || call.uri.path().contains("/v3/") || call.agent_text().starts_with("muster-sdk");
+    let is_literal = || call.uri.path().contains("/v3/") || call.library().names_namespaces_literally;
     is_alias && !is_literal() && !call.naming.is_created(id)
 }
 

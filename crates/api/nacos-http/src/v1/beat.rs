@@ -43,7 +43,7 @@ pub(crate) fn renew(call: &Call<'_>, form: v1::BeatForm) -> Result<Reply, Failur
 
 /// Returns the reply that makes the client repeat the beat at another node, if this node is cut off.
 fn send_on(call: &Call<'_>, service: &ServiceKey) -> Option<Reply> {
-    if !call.is_cut_off() || !call.agent().retries_in_background() {
+    if !call.is_cut_off() || !call.library().retries_in_background {
         return None;
     }
     let instance = ["ip", "port", "clusterName", "beat"].map(|name| call.form.verbatim(name));

@@ -41,7 +41,7 @@ pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
     let form = v1::instance(&call.form, call.naming.switches().default_ephemeral)?;
     let edit = v1::sent_fields(&call.form)?;
     let (context, service) = (&call.context, &form.service);
-    if call.agent().strict_put() {
+    if call.library().needs_strict_put {
         let key = &form.instance.key;
         call.naming.edit(context, service, key, None, edit).await?;
     } else {

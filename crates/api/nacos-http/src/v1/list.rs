@@ -8,7 +8,9 @@ use muster_http::failure::Failure;
 use muster_http::reply::{Reply, start_of};
 use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
 use muster_push::{Obstacle, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
-use muster_wire::{ListFilter, ProtectionRule, Refusal, check_cluster_filter, service_hosts, service_list_by, v1};
+use muster_wire::{
+    Library, ListFilter, ProtectionRule, Refusal, check_cluster_filter, service_hosts, service_list_by, v1,
+};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -46,7 +48,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         service,
         clusters,
         healthy_only: call.form.is_true("healthyOnly"),
-        bare_names: !call.agent().grouped_names(),
+        bare_names: !call.library().needs_grouped_names,
         rule: ProtectionRule::Nacos1,
         push_ip: call.form.optional("clientIP"),
         push_port: push_port(call.form.int("udpPort")?)?,
@@ -63,7 +65,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
 
 /// Returns the reply that lets a subscriber keep the majority's list, if this node is cut off and has already sent it `list`.
 fn send_on(call: &Call<'_>, list: &ServiceSnapshot) -> Option<Reply> {
-    if !call.is_cut_off() || !call.agent().retries_in_background() {
+    if !call.is_cut_off() || !call.library().retries_in_background {
         return None;
     }
     let subscriber = ["clientIP", "udpPort", "clusters"].map(|name| call.form.verbatim(name));
@@ -105,8 +107,8 @@ fn snapshot_and_answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<(Arc<Ser
 /// The list for a client that gets no pushes.
 pub(crate) fn polled(call: &Call<'_>, service: &ServiceKey, clusters: &str) -> Result<Arc<ServiceSnapshot>, Failure> {
     let (snapshot, agent) = (call.naming.snapshot(&call.context, service)?, call.agent_text());
-    // A watch of our library names its application, and subscribes with its next request.
-    if !(agent.starts_with("muster-sdk") && call.form.verbatim("app").is_some()) {
+    let will_subscribe = Library::of(agent).announces_subscriptions && call.form.verbatim("app").is_some();
+    if !will_subscribe {
         call.naming.note_poll(&call.context, &snapshot, agent, clusters);
     }
     Ok(snapshot)
@@ -133,11 +135,14 @@ fn subscribe(
         clusters: query.clusters.into(),
         target: Target::Udp(SocketAddr::new(push_ip(call, query.push_ip), port)),
     };
+    let library = call.library();
     let info = SubscriptionInfo {
         agent: shortened(call.agent_text()),
         app: shortened(call.form.optional("app").unwrap_or("unknown")),
         principal: call.context.caller.principal.clone(),
-        datagram_bytes_max: call.agent().datagram_bytes_max(),
+        datagram_bytes_max: library.datagram_bytes_max,
+        reads_answer_first: library.reads_answer_first,
+        delays_beat_after_change: library.delays_beat_after_change,
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,

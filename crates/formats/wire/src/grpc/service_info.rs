@@ -9,13 +9,14 @@
 //! have. Java and Rust also accept the same time. So:
 //!
 //! - A push has the stamp of its snapshot, which grows from each list of a service to the next. For Java and Rust, it has at
-//!   least the time of the subscription ([`needs_subscription_time`]).
+//!   least the time of the subscription ([`Library::ignores_older_lists`]).
 //! - A response to a query must have a new time each time. Otherwise Go and Python, which poll, ask again every second. Its time
 //!   is the millisecond before the snapshot was taken, or the stamp of the snapshot if that is later
 //!   ([`answer_time_ms`]). The stamp of any later list is greater, so an old list never looks newer than a later push.
 
 use super::payload::{payload_bytes, put_payload_head};
 use crate::hosts::{HostFormat, NO_HOSTS, with_hosts, write_hosts};
+use crate::library::Library;
 use crate::list::{Clusters, Text, derived_fields, grouped_name, host_fields, protected_in_nacos_2};
 use bytes::Bytes;
 use muster_model::{Instance, RenderKey, Renders, ServiceKey, ServiceSnapshot};
@@ -58,20 +59,13 @@ pub fn answer_time_ms(snapshot: &ServiceSnapshot, before_ms: u64) -> u64 {
 ///
 /// It is the stamp of the list, so that the push does not look older. Java logs a warning for an older list and does not compare
 /// it with the one it has. Go and Python get a new time, as in other responses: after a move to another node they would drop a
-/// list with the stamp that they know. The caller raises both times if the client [`needs_subscription_time`].
-pub fn subscription_time_ms(snapshot: &ServiceSnapshot, before_ms: u64, client_version: &str) -> u64 {
-    let polls = ["Nacos-Go-Client", "Nacos-Python-Client"];
-    if polls.iter().any(|client| client_version.starts_with(client)) {
+/// list with the stamp that they know. The caller raises both times for [`Library::ignores_older_lists`].
+pub fn subscription_time_ms(snapshot: &ServiceSnapshot, before_ms: u64, library: &Library) -> u64 {
+    if library.ignores_same_time {
         answer_time_ms(snapshot, before_ms)
     } else {
         snapshot.stamp_ms
     }
-}
-
-/// Whether the lists for a subscription of this client must not look older than the subscription. After a move to another node, Java's
-/// listeners would miss such a list for good, and Rust's until its next poll.
-pub fn needs_subscription_time(client_version: &str) -> bool {
-    client_version.starts_with("Nacos-Java-Client") || client_version.starts_with("Nacos-Rust-Client")
 }
 
 /// Encodes a `QueryServiceResponse`.
@@ -86,12 +80,12 @@ pub fn subscribe_service_response(snapshot: &ServiceSnapshot, filter: &InfoFilte
     answer(head, &list(snapshot, filter), time_ms)
 }
 
-/// Returns a response with a list as this client can read it. Hyperf fails on a member that Nacos 2 does not send.
-pub fn readable_by(client_version: &str, response: Bytes) -> Bytes {
+/// Returns a response with a list as this client can read it.
+pub fn readable_by(library: &Library, response: Bytes) -> Bytes {
     const OF_NACOS_3: &[u8] = br#""allIps":false,"#;
     // The last one, because the instances come before it.
     let find = || memchr::memmem::rfind(&response, OF_NACOS_3);
-    match client_version.starts_with("Nacos-Hyperf-Client").then(find).flatten() {
+    match library.needs_nacos_2_lists.then(find).flatten() {
         Some(at) => [&response[..at], &response[at + OF_NACOS_3.len()..]].concat().into(),
         None => response,
     }

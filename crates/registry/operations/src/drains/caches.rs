@@ -13,11 +13,11 @@
 //! All times are milliseconds before now, so the smaller one is the later one.
 
 use super::clients::{self, POLL_MS, Times};
-use crate::caching_callers::may_be_java;
 use crate::drain_times::RECONNECT;
 use crate::proto::{CachingCaller, DrainClient, DrainClientKind as ClientKind, DrainFacts};
 use muster_admin_model::drains::{Blocker, Kind, Reason};
 use muster_model::MemberId;
+use muster_wire::Library;
 use std::collections::BTreeMap;
 
 /// Returns a blocker for each cache that has not expired. `cache_ms` is the time for which a cache is used.
@@ -59,7 +59,7 @@ pub(super) fn blockers(members: &[(MemberId, &DrainFacts)], times: Times, cache_
         }
     }
     let pollers = clients::pollers(members, times);
-    for poller in pollers.into_iter().filter(|it| may_be_java(&it.agent)) {
+    for poller in pollers.into_iter().filter(|it| Library::of(&it.agent).may_cache_lists) {
         found.push((cached_at(Kind::Poller, poller), after_round(0)));
     }
 

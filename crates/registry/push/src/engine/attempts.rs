@@ -167,13 +167,13 @@ impl Engine {
         }
     }
 
-    /// Drops a due push to a Java 1.x client that [can change sides](crate::Snapshots::can_change_sides). Returns whether it has.
+    /// Drops a due push to a client that delays beats and [can change sides](crate::Snapshots::can_change_sides). Returns whether it has.
     ///
-    /// From 1.3.1 on, the client puts its next beat off by a whole interval whenever a list describes its own instance differently
+    /// From 1.3.1 on, Java's client puts its next beat off by a whole interval whenever a list describes its own instance differently
     /// than the one before (`HostReactor.updateBeatInfo`). Two registries do that, so it sends no beats while both push in turn.
     pub(crate) fn leave_to_poll(&mut self, id: SubscriptionId, can_change_sides: impl FnOnce(IpAddr) -> bool) -> bool {
         let only_polls = self.subscriptions.get(&id).is_some_and(|it| {
-            matches!(it.recipient(), Recipient::Address(address) if it.info.agent.starts_with("Nacos-Java-Client:") && can_change_sides(address.ip()))
+            matches!(it.recipient(), Recipient::Address(address) if it.info.delays_beat_after_change && can_change_sides(address.ip()))
         });
         if only_polls {
             self.abandon(id);

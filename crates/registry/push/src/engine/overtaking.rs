@@ -32,8 +32,7 @@ impl Engine {
         let Some(subscription) = self.subscriptions.get_mut(&id) else {
             return;
         };
-        // The SDK reads no datagram while it waits for an answer.
-        if subscription.is_connected() || subscription.info.agent.starts_with("muster-sdk") {
+        if subscription.is_connected() || subscription.info.reads_answer_first {
             return;
         }
         subscription.poll_answer = Some(Box::new(PollAnswer {

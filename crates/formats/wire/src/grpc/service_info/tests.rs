@@ -268,10 +268,18 @@ fn a_push_does_not_look_older_than_the_answer_to_the_subscription() {
     let list = snapshot(vec![]);
     let asked = STAMP_MS + 5_000;
     for client in ["Nacos-Java-Client:v2.4.3", "Nacos-Rust-Client:0.8.3", ""] {
-        assert_eq!(subscription_time_ms(&list, asked, client), STAMP_MS, "{client}");
+        assert_eq!(
+            subscription_time_ms(&list, asked, Library::of(client)),
+            STAMP_MS,
+            "{client}"
+        );
     }
     for client in ["Nacos-Go-Client:v2.3.5", "Nacos-Python-Client:v3.2.0"] {
-        assert_eq!(subscription_time_ms(&list, asked, client), asked - 1, "{client}");
+        assert_eq!(
+            subscription_time_ms(&list, asked, Library::of(client)),
+            asked - 1,
+            "{client}"
+        );
     }
 }
 

@@ -66,6 +66,8 @@ fn info() -> SubscriptionInfo {
         app: "unknown".into(),
         principal: Principal::Anonymous,
         datagram_bytes_max: 65_507,
+        reads_answer_first: false,
+        delays_beat_after_change: false,
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,

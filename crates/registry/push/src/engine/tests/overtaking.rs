@@ -36,6 +36,24 @@ fn a_push_just_after_a_poll_is_repeated_once_and_only_then_confirmed() {
 }
 
 #[test]
+fn a_push_is_not_repeated_for_a_client_that_reads_the_answer_first() {
+    let (mut world, a) = (World::with_slow_answers(), service("a"));
+    let info = SubscriptionInfo {
+        reads_answer_first: true,
+        ..info()
+    };
+    let seen = SnapshotId::of(&world.list(&a));
+    world
+        .engine
+        .add(subscription(&a, 1), info, permit(), seen, world.now)
+        .unwrap();
+    world.change(&a);
+    assert_eq!(acknowledged(&mut world), [2]);
+    world.pass(5_000);
+    assert!(world.sent().is_empty() && is_confirmed(&mut world, &a));
+}
+
+#[test]
 fn a_push_between_the_reading_of_a_list_and_its_answer_is_repeated() {
     let (mut world, a) = (World::with_slow_answers(), service("a"));
     world.poll(&subscription(&a, 1));

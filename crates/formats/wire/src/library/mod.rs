@@ -1,0 +1,276 @@
+//! The table of client libraries: how each is recognized, and what it can do.
+//!
+//! A client names its library in its *agent*: a header in HTTP, and `clientVersion` in gRPC. Other code may show an agent, but decides
+//! only by the fields of [`Library`]. A client can claim any agent, so no permission depends on it.
+
+mod moves;
+#[cfg(test)]
+mod tests;
+
+pub use moves::Moves;
+
+/// The largest UDP payload over IPv4: 65,535 bytes without the IP and UDP headers.
+pub const DATAGRAM_BYTES_MAX: usize = 65_507;
+
+/// The agent that is recorded for all of Eureka's clients.
+pub const EUREKA_AGENT: &str = "Eureka";
+
+/// What a client library can do, and what it needs. The library is the subject of each field.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Library {
+    /// Can be used by Spring Cloud's load balancer, which keeps a list for longer than the library does (G13).
+    pub may_cache_lists: bool,
+
+    // Nacos's HTTP API
+    /// Expects `dom` and `hosts[].serviceName` to contain the group.
+    pub needs_grouped_names: bool,
+    /// Expects an error from `PUT /instance` of an unknown instance. For other clients, that request registers the instance.
+    pub needs_strict_put: bool,
+    /// Sends beats and renews subscriptions in the background, and hides their failures from the application.
+    pub retries_in_background: bool,
+    /// Repeats a failed long poll for configurations, and does not report the failure.
+    pub repeats_long_polls: bool,
+    /// Lets its caller choose any timeout for a long poll, and gives up soon after it.
+    pub needs_exact_timeout: bool,
+    /// Never writes `null` or `PUBLIC` for the default namespace.
+    pub names_namespaces_literally: bool,
+    /// Names its application in a query only if it subscribes with its next request.
+    pub announces_subscriptions: bool,
+    /// Sends a `GET` whenever any web page asks for it.
+    pub obeys_web_pages: bool,
+
+    // UDP
+    /// Loses datagrams that are longer.
+    pub datagram_bytes_max: usize,
+    /// Reads no datagram while it waits for the answer to a poll.
+    pub reads_answer_first: bool,
+    /// Puts off its next beat whenever a list describes its own instance differently than the list before.
+    pub delays_beat_after_change: bool,
+
+    // gRPC
+    /// Answers a `ClientDetectionRequest`.
+    pub answers_probes: bool,
+    pub moves: Moves,
+    /// Connects again after each longer message, and its own instances are then missing for some seconds.
+    pub message_bytes_max: usize,
+    /// Computes the times of an instance from its metadata, so a push can leave them out.
+    pub computes_instance_times: bool,
+    /// Ignores a list that looks older than the one that it has from another node. So no list may look older than the subscription.
+    pub ignores_older_lists: bool,
+    /// Drops a list with the time that it knows, also after a move to another node.
+    pub ignores_same_time: bool,
+    /// Understands the refusal of a registration, query or subscription only as an `ErrorResponse`.
+    pub needs_error_response: bool,
+    /// Fails on a member of a list that Nacos 2 does not send.
+    pub needs_nacos_2_lists: bool,
+
+    // Eureka
+    /// Tries its next server after a failed renewal.
+    pub retries_renewals: bool,
+    /// Chooses the server for deltas apart from the server for renewals.
+    pub fetches_deltas_apart: bool,
+}
+
+/// Scripts, and libraries that are not listed. Nothing is expected of them that Nacos does not expect.
+const UNKNOWN: Library = Library {
+    may_cache_lists: false,
+    needs_grouped_names: false,
+    needs_strict_put: false,
+    retries_in_background: false,
+    repeats_long_polls: false,
+    needs_exact_timeout: false,
+    names_namespaces_literally: false,
+    announces_subscriptions: false,
+    obeys_web_pages: false,
+    datagram_bytes_max: DATAGRAM_BYTES_MAX,
+    reads_answer_first: false,
+    delays_beat_after_change: false,
+    answers_probes: false,
+    moves: Moves::Unknown,
+    message_bytes_max: usize::MAX,
+    computes_instance_times: false,
+    ignores_older_lists: false,
+    ignores_same_time: false,
+    needs_error_response: false,
+    needs_nacos_2_lists: false,
+    retries_renewals: false,
+    fetches_deltas_apart: false,
+};
+
+/// What all of Nacos's libraries have in common.
+const NACOS: Library = Library {
+    repeats_long_polls: true,
+    ..UNKNOWN
+};
+
+/// Node's library for naming uses Java's agent, too.
+const JAVA: Library = Library {
+    may_cache_lists: true,
+    needs_grouped_names: true,
+    needs_strict_put: true,
+    retries_in_background: true,
+    delays_beat_after_change: true,
+    answers_probes: true,
+    moves: Moves::OncePerSignal,
+    computes_instance_times: true,
+    ignores_older_lists: true,
+    ..NACOS
+};
+
+const JAVA_BEFORE_1: Library = Library {
+    needs_grouped_names: false,
+    needs_strict_put: false,
+    ..JAVA
+};
+
+const GO: Library = Library {
+    retries_in_background: true,
+    datagram_bytes_max: 4_024,
+    answers_probes: true,
+    moves: Moves::AfterFailedCheck,
+    ignores_same_time: true,
+    ..NACOS
+};
+
+/// Over HTTP, applications send the beats themselves, and a failed poll ends a subscription.
+const PYTHON: Library = Library {
+    answers_probes: true,
+    moves: Moves::AfterFailedIdleCheck,
+    ignores_same_time: true,
+    ..NACOS
+};
+
+const RUST: Library = Library {
+    answers_probes: true,
+    message_bytes_max: 4 << 20,
+    ignores_older_lists: true,
+    needs_error_response: true,
+    ..NACOS
+};
+
+const C_SHARP: Library = Library {
+    answers_probes: true,
+    ..NACOS
+};
+
+/// Hyperf throws an exception when it is probed.
+const HYPERF: Library = Library {
+    needs_nacos_2_lists: true,
+    ..NACOS
+};
+
+const MUSTER: Library = Library {
+    needs_grouped_names: true,
+    needs_exact_timeout: true,
+    names_namespaces_literally: true,
+    announces_subscriptions: true,
+    reads_answer_first: true,
+    answers_probes: true,
+    moves: Moves::WhenAsked,
+    ..UNKNOWN
+};
+
+const BROWSER: Library = Library {
+    obeys_web_pages: true,
+    ..UNKNOWN
+};
+
+/// In doubt, a drain waits for a cache.
+const MAYBE_SPRING: Library = Library {
+    may_cache_lists: true,
+    ..UNKNOWN
+};
+
+/// Netflix's library and Spring Cloud have the agent of the HTTP client that they use.
+const EUREKA_JAVA: Library = Library {
+    fetches_deltas_apart: true,
+    ..MAYBE_SPRING
+};
+
+/// Java 1.x leaves the agent of its requests for configurations to the JDK. Spring Cloud can do that for Eureka.
+const JDK: Library = Library {
+    repeats_long_polls: true,
+    ..EUREKA_JAVA
+};
+
+/// Eureka's libraries for Java, Python and Node, as far as a renewal shows them.
+const EUREKA_RENEWER: Library = Library {
+    retries_renewals: true,
+    ..MAYBE_SPRING
+};
+
+impl Library {
+    /// Returns the library with this agent. The first row that fits counts.
+    pub fn of(agent: &str) -> &'static Self {
+        let begins = |prefix: &str| agent.starts_with(prefix);
+        match agent {
+            _ if begins("Nacos-Java-Client") && is_version_1_or_later(agent) => &JAVA,
+            _ if begins("Nacos-Java-Client") => &JAVA_BEFORE_1,
+            _ if begins("muster-sdk") => &MUSTER,
+            // Version 1.0.0 has the second spelling.
+            _ if begins("Nacos-Go-Client") || begins("Nacos-go-Client") => &GO,
+            _ if begins("Nacos-Python-Client") => &PYTHON,
+            _ if begins("Nacos-Rust-Client") => &RUST,
+            _ if begins("Nacos-CSharp-Client") => &C_SHARP,
+            _ if begins("Nacos-Hyperf-Client") => &HYPERF,
+            _ if begins("Nacos-SDK-Java") => &Self {
+                may_cache_lists: true,
+                ..NACOS
+            },
+            _ if begins("Nacos-") => &NACOS,
+            _ if begins("Java/") => &JDK,
+            _ if begins("Java") || begins("Apache-HttpClient") => &EUREKA_JAVA,
+            // Nacos's library uses neither, so their polls of Nacos's API fill no cache of Spring.
+            _ if begins("Jersey") || begins("ReactorNetty") => &Self {
+                may_cache_lists: false,
+                ..EUREKA_JAVA
+            },
+            _ if begins("Mozilla/") => &BROWSER,
+            _ if mentions_java(agent) => &MAYBE_SPRING,
+            "" | EUREKA_AGENT => &MAYBE_SPRING,
+            _ => &UNKNOWN,
+        }
+    }
+
+    /// Returns the library that sends these values of `User-Agent` and `Client-Version`.
+    pub fn of_headers(user_agent: Option<&str>, client_version: Option<&str>) -> &'static Self {
+        match client_version {
+            // Node's library for configurations leaves `User-Agent` to its HTTP client.
+            Some(version) if version.starts_with("nodejs-") => &NACOS,
+            _ => Self::of(agent_text(user_agent, client_version)),
+        }
+    }
+
+    /// Returns the library that sends a renewal to Eureka. The agent does not tell such a library from a script.
+    pub fn of_eureka_renewal(
+        has_dirty_timestamp: bool,
+        user_agent: Option<&str>,
+        accept_encoding: Option<&str>,
+    ) -> &'static Self {
+        // Java and Python send `lastDirtyTimestamp`. eureka-js-client 4.5 sends neither parameters nor an agent.
+        let is_node = user_agent.is_none() && accept_encoding == Some("gzip, deflate");
+        if has_dirty_timestamp || is_node {
+            &EUREKA_RENEWER
+        } else {
+            &UNKNOWN
+        }
+    }
+}
+
+/// Returns the agent of an HTTP request. As in Nacos, `Client-Version` counts only if `User-Agent` is absent or blank.
+pub fn agent_text<'a>(user_agent: Option<&'a str>, client_version: Option<&'a str>) -> &'a str {
+    let nonblank = |header: Option<&'a str>| header.map(str::trim).filter(|text| !text.is_empty());
+    nonblank(user_agent).or(nonblank(client_version)).unwrap_or("")
+}
+
+fn is_version_1_or_later(java_agent: &str) -> bool {
+    let version = java_agent.strip_prefix("Nacos-Java-Client:v").unwrap_or("");
+    matches!(version.as_bytes(), [b'1'..=b'9', ..])
+}
+
+fn mentions_java(agent: &str) -> bool {
+    agent
+        .as_bytes()
+        .windows(4)
+        .any(|word| word.eq_ignore_ascii_case(b"java"))
+}
