@@ -130,10 +130,10 @@ async fn a_rust_client_is_sent_no_list_that_it_cannot_read() {
     long.metadata = [("text".to_owned(), "x".repeat(4 << 20))].into_iter().collect();
     let snapshot = Arc::new(ServiceSnapshot::new(service("s"), 1, [Arc::new(long)]));
     let sent_to = |client: &ConnectionInfo| {
-        rig.connections.deliver(&Delivery {
-            snapshot: snapshot.clone(),
-            ..delivery(&rig, client)
-        })
+        let mut push = delivery(&rig, client);
+        push.snapshot = snapshot.clone();
+        Arc::make_mut(&mut push.info).agent = client.version.as_str().into();
+        rig.connections.deliver(&push)
     };
     assert!(sent_to(&java).is_sent());
     assert_eq!(sent_to(&rust), SendOutcome::TooLarge);
