@@ -1,0 +1,175 @@
+//! Goes back to earlier versions. A content that only some clients had returns only to these clients, unless the caller says otherwise.
+
+use crate::content::change::{Change, Intent};
+use crate::content::gray;
+use crate::reading::history::{row_of, versions};
+use crate::store::resource;
+use crate::writing::promotion::base_record;
+use crate::{Cause, Entry, Error, Expect, Publication, Store, Version};
+use muster_access::Context;
+use muster_config_files::{RollbackStep, RollbackTarget, plan_rollback};
+use muster_consensus::Level;
+use muster_model::{AuditAction, ConfigKey};
+
+/// What a rollback does.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Rollback {
+    pub steps: Vec<RollbackChange>,
+    /// The number of the newest version. Each write makes it grow.
+    pub newest: u64,
+    /// Whether a gray version starts again and forgets that it was made from an older main content, so that its promotion would drop
+    /// the changes since then. That happens below feature level 4.
+    pub forgets_base: bool,
+}
+
+/// A change of the main content or of one gray version.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RollbackChange {
+    pub is_gray: bool,
+    /// The version that is replaced. `None` if there is none now.
+    pub from: Option<Entry>,
+    /// The version that is published again. `None` removes `from`.
+    pub to: Option<Entry>,
+}
+
+impl Rollback {
+    /// Returns the step that changes the main content.
+    pub fn main(&self) -> Option<&RollbackChange> {
+        self.steps.iter().find(|step| !step.is_gray)
+    }
+}
+
+/// Whether a gray version starts again beside another main content than the one that it was made from.
+fn restarts_on_other_base(steps: &[RollbackChange], history: &[Version]) -> bool {
+    let current = history.iter().find(|it| it.is_current && it.entry.gray.is_none());
+    let main_step = steps.iter().find(|step| !step.is_gray);
+    let Some(main) = main_step.map_or(current.map(|it| &it.entry), |step| step.to.as_ref()) else {
+        return false;
+    };
+    let restarted = steps.iter().filter(|step| step.is_gray && step.from.is_none());
+    restarted
+        .filter_map(|step| step.to.as_ref())
+        .any(|gray| match &gray.base {
+            Some(base) => base.md5 != main.md5,
+            None => main.version > gray.version,
+        })
+}
+
+impl Store {
+    /// Returns what [`Store::rollback`] would do now. Writes nothing.
+    ///
+    /// # Errors
+    /// [`Error::Denied`], [`Error::NotFound`].
+    pub fn rollback_plan(&self, context: &Context, key: &ConfigKey, target: RollbackTarget) -> Result<Rollback, Error> {
+        self.check_read(context, resource(key))?;
+        self.plan_rollback(key, target)
+    }
+
+    fn plan_rollback(&self, key: &ConfigKey, target: RollbackTarget) -> Result<Rollback, Error> {
+        let history = versions(&self.persistent().table(), &key.to_string());
+        let rows: Vec<_> = history.iter().map(row_of).collect();
+        let ends_grays = self.options().is_some_and(|options| options.ends_grays);
+        let steps = plan_rollback(&rows, target, ends_grays);
+        let steps = steps.map_err(|error| Error::NotFound(format!("configuration {key} {error}")))?;
+        let entry = |number: Option<u64>| {
+            let mut entries = history.iter().map(|version| &version.entry);
+            entries.find(|entry| Some(entry.version) == number).cloned()
+        };
+        let change = |step: RollbackStep| RollbackChange {
+            is_gray: step.gray.is_some(),
+            from: entry(step.from),
+            to: entry(step.to).map(|to| Entry {
+                base: base_record(&history, &to),
+                ..to
+            }),
+        };
+        let steps: Vec<_> = steps.into_iter().map(change).collect();
+        Ok(Rollback {
+            forgets_base: self.persistent().certain_level() < Level::FOURTH && restarts_on_other_base(&steps, &history),
+            steps,
+            newest: rows[0].number,
+        })
+    }
+
+    /// Publishes earlier versions again, with their details and rules, in one write. `main` is the state that the main content must have.
+    /// With `newest`, nothing is written unless that is still [`Rollback::newest`].
+    ///
+    /// # Errors
+    /// [`Error`], including [`Error::NotFound`] and [`Error::Changed`].
+    pub async fn rollback(
+        &self,
+        context: &Context,
+        key: &ConfigKey,
+        target: RollbackTarget,
+        main: Expect,
+        newest: Option<u64>,
+    ) -> Result<Publication, Error> {
+        self.check_write(context, key)?;
+        self.persistent().read_barrier(context.deadline).await?;
+        let plan = self.plan_rollback(key, target)?;
+        let is_main_expected = self
+            .persistent()
+            .table()
+            .allows(&Change::new(AuditAction::RollBackConfiguration, key, None, main).stored);
+        if !is_main_expected || newest.is_some_and(|newest| newest != plan.newest) {
+            return Err(Error::Changed);
+        }
+        let intent = self.intent_of(key, target, &plan);
+        let mut changes = Vec::new();
+        for step in &plan.steps {
+            changes.push(self.change_of(context, key, step)?.meant_as(intent));
+        }
+        let changed = self.write(context, None, changes).await?;
+        let published = plan.steps.iter().find(|step| step.to.is_some());
+        let entry = published.and_then(|step| step.to.as_ref());
+        let gray = entry.filter(|_| published.is_some_and(|step| step.is_gray));
+        let overridden_by = entry.map(|_| self.overriding(context, key, gray.and_then(|it| it.gray.as_ref())));
+        Ok(Publication {
+            changed,
+            md5: entry.map(|entry| entry.md5.clone()).unwrap_or_default(),
+            is_merged: false,
+            overridden_by: overridden_by.unwrap_or_default(),
+        })
+    }
+
+    fn intent_of(&self, key: &ConfigKey, target: RollbackTarget, plan: &Rollback) -> Intent {
+        let undoes_last_change = match target {
+            RollbackTarget::LastChange => true,
+            // In place of a deletion, it goes further back.
+            RollbackTarget::LastChangeWithoutDeletion => {
+                self.plan_rollback(key, RollbackTarget::LastChange).as_ref() == Ok(plan)
+            }
+            RollbackTarget::PreviousMain => return Intent::UndoOfMain,
+            RollbackTarget::Version(_) | RollbackTarget::VersionToAll(_) => false,
+        };
+        if undoes_last_change {
+            Intent::Undo { newest: plan.newest }
+        } else {
+            Intent::Edit
+        }
+    }
+
+    fn change_of<'k>(&self, context: &Context, key: &'k ConfigKey, step: &RollbackChange) -> Result<Change<'k>, Error> {
+        let (from, to) = (step.from.as_ref(), step.to.as_ref());
+        let draft = to.map(Entry::draft);
+        if let Some(draft) = &draft {
+            self.check_draft(context, key, draft)?;
+        }
+        let mut change = Change::new(
+            AuditAction::RollBackConfiguration,
+            key,
+            draft.as_ref(),
+            Expect::unchanged(from),
+        );
+        if let Some(gray) = to.or(from).and_then(|it| it.gray.as_ref()).filter(|_| step.is_gray) {
+            change = match to {
+                Some(to) => change.of_gray(gray.record()?).with_base(to.base.clone()),
+                None => change.of_gray(gray::named(&gray.name)?),
+            };
+        }
+        Ok(match to {
+            Some(to) => change.caused_by(Cause::RolledBack(to.version)),
+            None => change,
+        })
+    }
+}
