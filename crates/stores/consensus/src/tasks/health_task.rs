@@ -26,9 +26,9 @@ use tokio::time::MissedTickBehavior;
 const PROBE_EVERY: Duration = Duration::from_millis(487);
 /// The period of the timer that notices pauses of this process. It is shorter than a pause that makes a probe late, and also drifts
 /// against a CPU limit.
-pub(crate) const WATCH_EVERY: Duration = Duration::from_millis(93);
+pub(crate) const WATCH_EVERY: Duration = Duration::from_millis(97);
 /// The period of that timer while the links are examined, and so the shortest time between two probes of a link.
-const EXAMINE_EVERY: Duration = Duration::from_millis(20);
+const EXAMINE_EVERY: Duration = Duration::from_millis(19);
 const PROBE_WITHIN: Duration = Duration::from_secs(2);
 /// How long a follower tries to apply what the leader has committed. Later, it would be behind all the same.
 const APPLIED_WITHIN: Duration = Duration::from_secs(5);
