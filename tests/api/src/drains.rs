@@ -282,6 +282,37 @@ async fn a_client_that_polls_another_member_is_waited_for_and_one_request_is_not
 }
 
 #[tokio::test]
+async fn a_script_that_names_a_port_and_gets_no_pushes_is_waited_for_as_a_poller() {
+    let (one, _two) = two_members().await;
+    one.register("svc", "10.0.0.7:80", Kind::Ephemeral).await;
+    one.call("PUT", "/v1/ns/operator/switches?entry=pushEnabled&value=false")
+        .await;
+    for pause_ms in [1_100, 0] {
+        for (agent, port) in [("curl/8", 50_000), (JAVA, 50_001)] {
+            one.call_as(
+                agent,
+                "GET",
+                &format!("/v1/ns/instance/list?serviceName=svc&udpPort={port}"),
+            )
+            .await;
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(pause_ms)).await;
+    }
+    one.call("PUT", &format!("{DRAIN}?addresses=10.0.0.7:80&timeout=0"))
+        .await;
+    let verdict = one
+        .call("GET", &format!("{DRAIN}?serviceName=svc&addresses=10.0.0.7:80"))
+        .await
+        .json();
+    let blockers = verdict["blockers"].as_array().unwrap().iter();
+    let pollers: Vec<_> = blockers
+        .filter(|it| it["kind"] == "poller")
+        .map(|it| &it["detail"])
+        .collect();
+    assert_eq!(pollers, ["curl/8"], "{verdict}");
+}
+
+#[tokio::test]
 async fn a_subscriber_in_java_delays_a_drain_by_the_cache_time_after_it_has_confirmed() {
     let (one, _two) = two_members().await;
     one.register("svc", "10.0.0.7:80", Kind::Ephemeral).await;

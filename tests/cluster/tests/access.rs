@@ -4,7 +4,7 @@ use anyhow::ensure;
 use muster_sdk::calls::CallError;
 use muster_sdk::{Instance, Naming};
 use muster_testkit::login::{act_as, log_in, token};
-use muster_testkit::{Cluster, GrpcClient, Listed, Spec, Subscriber, cluster_prepared, eventually};
+use muster_testkit::{Cluster, GrpcClient, Http, Listed, Spec, Subscriber, V1, cluster_prepared, eventually};
 use std::ops::Deref;
 use std::time::Duration;
 use tokio::sync::{Mutex, MutexGuard};
@@ -77,6 +77,37 @@ async fn all_answer(cluster: &Cluster, status: u16) {
     })
     .await
     .unwrap();
+}
+
+// In the gate.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_script_with_a_login_gets_udp_pushes_of_both_kinds_from_each_node() {
+    let cluster = enforced().await;
+    let (admin, ann) = (token(), reader(&cluster, "ann").await);
+    act_as(Some(ann.clone()));
+    all_answer(&cluster, 200).await;
+    for node in cluster.ids() {
+        let script = V1::new(Http::new().with_agent("curl/8.5.0"), cluster.address(node));
+        let ephemeral = Spec::ephemeral(&format!("orders-{node}"), "127.0.0.1", 9);
+        let persistent = Spec::persistent(&format!("database-{node}"), "127.0.0.1", 9);
+        for instance in [ephemeral, persistent] {
+            let socket = Subscriber::bind([127, 0, 0, 1].into()).await.unwrap();
+            act_as(Some(ann.clone()));
+            script
+                .subscribe(&instance.service, "127.0.0.1", socket.port)
+                .await
+                .unwrap();
+            act_as(admin.clone());
+            cluster
+                .v1(node % 3 + 1)
+                .register(&instance)
+                .await
+                .unwrap()
+                .ok()
+                .unwrap();
+            while !has(&socket.next(SOON).await.unwrap().list, "127.0.0.1:9") {}
+        }
+    }
 }
 
 /// Revokes a right at node 1 while its user is subscribed at all nodes.

@@ -28,8 +28,8 @@ mod restarts;
 mod sdk;
 mod silence;
 mod sites;
-#[cfg(feature = "strangers")]
 mod slow_disks;
+#[cfg(feature = "strangers")]
 mod strangers;
 mod takeovers;
 mod traces;

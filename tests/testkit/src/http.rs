@@ -60,6 +60,11 @@ impl Http {
         }
     }
 
+    /// Sends another `User-Agent` than Java's.
+    pub fn with_agent(self, agent: &'static str) -> Self {
+        Self { agent, ..self }
+    }
+
     /// # Errors
     /// Fails if there is no answer within 15 s.
     pub async fn get(&self, address: &str, path: &str, parameters: &[(&str, &str)]) -> anyhow::Result<Answer> {

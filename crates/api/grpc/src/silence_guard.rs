@@ -23,10 +23,10 @@ pub(crate) fn are_many(silent: &[IpAddr], all: usize) -> bool {
     !is_one_machine && silent.len() >= TOGETHER && silent.len() * 100 >= all * TOGETHER_PERCENT
 }
 
-/// Whether this node was late itself, and clients still have time to answer. Short pauses add up, because an overload causes many.
+/// Whether this node was late itself, and clients still have time to answer. Short pauses do not add up, or a busy node would
+/// never mark a hung client.
 pub(crate) fn was_late(pauses: &Pauses, now: Instant) -> bool {
-    let since = now.checked_sub(FULL_PERIOD + LATE);
-    since.is_some_and(|since| pauses.away_since(since) > LATE)
+    pauses.last_of(LATE).is_some_and(|ended| now < ended + FULL_PERIOD)
 }
 
 #[derive(Default)]
@@ -67,6 +67,17 @@ mod tests {
         assert!(was_late(&pauses, clock.now()));
         sleep(Duration::from_millis(1)).await;
         assert!(!was_late(&pauses, clock.now()));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_whose_checks_are_all_a_little_late_still_judges_its_clients() {
+        let clock = Clock::manual(0);
+        let pauses = Pauses::watch(clock.clone(), &Tasks::new(Shutdown::new()), Duration::from_secs(1));
+        for _ in 0..20 {
+            sleep(Duration::from_millis(700)).await;
+            advance(Duration::from_millis(600)).await;
+            assert!(!was_late(&pauses, clock.now()));
+        }
     }
 
     #[test]

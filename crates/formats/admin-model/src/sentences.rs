@@ -86,7 +86,7 @@ const PARTS: &[(&str, ErrorKind)] = &[
     ("this node is behind", ErrorKind::Behind),
     ("this node has caught up", ErrorKind::CaughtUp),
     ("the disk is almost full", ErrorKind::DiskFull),
-    ("more than a second for a sync", ErrorKind::SlowDisk),
+    ("for a sync", ErrorKind::SlowDisk),
     ("too little CPU time", ErrorKind::CpuStarved),
     ("only small packets pass", ErrorKind::SmallPacketsOnly),
     ("for packet loss", ErrorKind::PacketLoss),

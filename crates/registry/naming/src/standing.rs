@@ -73,11 +73,13 @@ impl StandingTracker {
     }
 
     pub(crate) fn conduct(&self) -> Conduct {
+        let cached = self.cache.get(self.now(), || self.current()).conduct();
         // Old permissions must not stay in use for as long as the cache lasts.
-        if self.components.consensus.is_behind() {
+        if cached.authorizes && self.components.consensus.is_behind() {
+            self.cache.clear();
             return self.current().conduct();
         }
-        self.cache.get(self.now(), || self.current()).conduct()
+        cached
     }
 
     /// Waits until this node has lost its majority and invites its HTTP clients to move, and at least 7 s.

@@ -491,3 +491,16 @@ pub fn trace(stamp: u64) -> Trace {
         applied: now,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_that_falls_behind_distrusts_its_permissions_before_its_standing_is_published() {
+        let bed = Testbed::start();
+        assert!(bed.naming.conduct().authorizes);
+        bed.group.status.lock().health.is_behind = true;
+        assert!(!bed.naming.conduct().authorizes);
+    }
+}

@@ -24,7 +24,7 @@ pub enum Standing {
     Behind,
     /// The node knows of a majority that it cannot reach, as over a link that works in one direction.
     BehindAndCutOff,
-    /// The node has a [`Defect`](crate::Defect), such as a wrong clock.
+    /// The node has a [`Defect`](crate::Defect), such as a wrong clock. Operators can still use the admin API and the console.
     Unfit,
     UnfitAndBehind,
     /// The node shuts down. It answers, because some clients do not know that yet.
@@ -73,7 +73,7 @@ impl Standing {
         use Requests::{All, Beats, Refused};
 
         let                          (probes,    requests, authorizes, pushes, expires, grpc_clients, invites_http_clients) = match self {
-            Self::Starting        => (Live,      Refused,  false,      false,  true,    Kept,         false),
+            Self::Starting        => (Live,      Refused,  false,      false,  false,   Kept,         false),
             Self::Serving         => (Preferred, All,      true,       true,   true,    Kept,         false),
             Self::Unconfirmed     => (Ready,     All,      true,       true,   true,    Kept,         false),
             Self::CutOff          => (Ready,     All,      true,       true,   false,   Invited,      true),
@@ -110,11 +110,15 @@ pub struct Conduct {
     pub authorizes: bool,
     /// Whether subscribers and gRPC listeners are told of changes. If not, their pushes wait.
     pub pushes: bool,
-    /// Whether silent instances become unhealthy and expire. That also needs a quorum at that very moment. gRPC reads this column. The
-    /// ephemeral store must work without Raft, so it applies the same rule to leases by itself, in `may_end_leases`.
+    /// Whether the instances of silent gRPC clients are marked unhealthy. That also needs a quorum at that very moment.
+    ///
+    /// Leases do not depend on the standing, because the ephemeral store works without Raft. They end while that store is loaded, has a
+    /// quorum, and is not stopping (`may_end_leases`).
     pub expires: bool,
+    /// A shutdown drains the clients in every standing.
     pub grpc_clients: Clients,
-    /// Whether the node withholds the answers that HTTP clients can do without, so that they try another node.
+    /// Whether the node withholds the answers that HTTP clients can do without, so that they try another node. A long poll that is
+    /// already waiting ends only when the majority is lost too.
     pub invites_http_clients: bool,
 }
 

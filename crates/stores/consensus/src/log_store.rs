@@ -116,6 +116,9 @@ impl RaftLogStorage<Types> for LogStore {
             leader: vote.leader_id.node_id,
             committed: vote.committed,
         };
+        if vote.committed {
+            self.elections.leader_elected();
+        }
         self.elections.saving_vote();
         let saved = flushed(|done| self.log.save_vote(vote, self.syncs.timed(done))).await;
         self.elections.vote_saved();
@@ -153,7 +156,7 @@ impl RaftLogStorage<Types> for LogStore {
         self.log.truncate_after(last.map(|last| last.index))
     }
 
-    /// openraft purges only entries that are in a snapshot, and every reported snapshot is synced.
+    /// openraft purges only entries that are in a synced snapshot, or, at the start, in the checkpoint that was loaded from the disk.
     async fn purge(&mut self, upto: LogId) -> io::Result<()> {
         self.log.purge(wire::position(&upto))
     }

@@ -130,9 +130,10 @@ pub(crate) struct Dispute {
 impl Dispute {
     /// Call this only when others have confirmed this member, because it may be the one that differs. Its log would then show the
     /// others that they must not follow it, but its snapshot would replace their data unnoticed.
-    pub(crate) fn allow_purge(&self) {
+    pub(crate) fn allow_purge(&self, confirmed_index: u64) {
+        let differs_at = self.differs_at.load(Ordering::Acquire);
         self.purge_through
-            .fetch_max(self.differs_at.load(Ordering::Acquire), Ordering::AcqRel);
+            .fetch_max(differs_at.min(confirmed_index), Ordering::AcqRel);
     }
 }
 

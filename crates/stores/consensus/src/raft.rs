@@ -5,6 +5,9 @@ use crate::types::{LogId, Metrics, Types};
 use muster_model::MemberId;
 use openraft::async_runtime::watch::WatchReceiver;
 
+/// A member that is at most this many entries behind has caught up. It gets them within one heartbeat.
+pub(crate) const CAUGHT_UP_ENTRIES: u64 = 1_000;
+
 pub(crate) type Raft = openraft::Raft<Types, Applier>;
 
 /// Returns the current metrics.

@@ -212,7 +212,7 @@ fn chinese(kind: ErrorKind) -> &'static str {
         ErrorKind::MemberUnusable => "无法使用该成员，请检查其所属集群、集群密钥以及 egress.allowed",
         ErrorKind::Behind => "该节点已落后于多数成员，暂不提供服务",
         ErrorKind::CaughtUp => "该节点已追上，确认稳定后（最多 15 秒）恢复服务",
-        ErrorKind::SlowDisk => "磁盘同步耗时超过 1 秒",
+        ErrorKind::SlowDisk => "磁盘同步耗时超过 400 毫秒",
         ErrorKind::CpuStarved => "进程获得的 CPU 时间不足",
         ErrorKind::SmallPacketsOnly => "链路只能通过小数据包，请检查 MTU",
         ErrorKind::PacketLoss => "许多调用延迟过高，请检查网络丢包",

@@ -86,11 +86,6 @@ fn snapshot_and_answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<(Arc<Ser
         None => (polled(call, &query.service, clusters)?, None),
     };
     let (cache_ms, poll_only) = match outcome {
-        // `push` learns of the switch a moment later.
-        Some(_) if !switches.push => (
-            switches.default_cache_ms,
-            PollOnly::of(SubscribeOutcome::PollOnly(Obstacle::Disabled)),
-        ),
         Some(SubscribeOutcome::Pushed) => (switches.push_cache_ms, None),
         _ => (switches.default_cache_ms, outcome.and_then(PollOnly::of)),
     };
@@ -148,8 +143,18 @@ fn subscribe(
         reported_ip: None,
         source: call.peer.ip(),
     };
-    let (snapshot, subscribed) = call.naming.subscribe(&call.context, key, info)?;
-    if subscribed == SubscribeOutcome::Refused {
+    let (snapshot, mut subscribed) = call.naming.subscribe(&call.context, key, info)?;
+    // `push` learns of the switch a moment later.
+    if subscribed != SubscribeOutcome::Refused && !call.naming.switches().push {
+        subscribed = SubscribeOutcome::PollOnly(Obstacle::Disabled);
+    }
+    // A drain waits longer for a poller than for a silent subscriber, because a script can poll at any interval (G13).
+    let is_poller = match subscribed {
+        SubscribeOutcome::Pushed => false,
+        SubscribeOutcome::PollOnly(_) => !library.renews_on_time,
+        SubscribeOutcome::Refused => true,
+    };
+    if is_poller {
         call.naming
             .note_poll(&call.context, &snapshot, call.agent_text(), query.clusters);
     }

@@ -40,6 +40,8 @@ pub struct Library {
     pub obeys_web_pages: bool,
 
     // UDP
+    /// Renews a subscription after the `cacheMillis` of the last answer, so one that is overdue has ended.
+    pub renews_on_time: bool,
     /// Loses datagrams that are longer.
     pub datagram_bytes_max: usize,
     /// Reads no datagram while it waits for the answer to a poll.
@@ -82,6 +84,7 @@ const UNKNOWN: Library = Library {
     names_namespaces_literally: false,
     announces_subscriptions: false,
     obeys_web_pages: false,
+    renews_on_time: false,
     datagram_bytes_max: DATAGRAM_BYTES_MAX,
     reads_answer_first: false,
     delays_beat_after_change: false,
@@ -105,6 +108,7 @@ const NACOS: Library = Library {
 
 /// Node's library for naming uses Java's agent, too.
 const JAVA: Library = Library {
+    renews_on_time: true,
     may_cache_lists: true,
     needs_grouped_names: true,
     needs_strict_put: true,
@@ -124,6 +128,7 @@ const JAVA_BEFORE_1: Library = Library {
 };
 
 const GO: Library = Library {
+    renews_on_time: true,
     retries_in_background: true,
     datagram_bytes_max: 4_024,
     answers_probes: true,
@@ -149,6 +154,7 @@ const RUST: Library = Library {
 };
 
 const C_SHARP: Library = Library {
+    renews_on_time: true,
     answers_probes: true,
     ..NACOS
 };
@@ -160,6 +166,7 @@ const HYPERF: Library = Library {
 };
 
 const MUSTER: Library = Library {
+    renews_on_time: true,
     needs_grouped_names: true,
     needs_exact_timeout: true,
     names_namespaces_literally: true,
@@ -207,8 +214,12 @@ impl Library {
             _ if begins("Nacos-Java-Client") && is_version_1_or_later(agent) => &JAVA,
             _ if begins("Nacos-Java-Client") => &JAVA_BEFORE_1,
             _ if begins("muster-sdk") => &MUSTER,
-            // Version 1.0.0 has the second spelling.
-            _ if begins("Nacos-Go-Client") || begins("Nacos-go-Client") => &GO,
+            _ if begins("Nacos-Go-Client") => &GO,
+            // Version 1.0.0 has this spelling. It is not known to hide failures.
+            _ if begins("Nacos-go-Client") => &Self {
+                retries_in_background: false,
+                ..GO
+            },
             _ if begins("Nacos-Python-Client") => &PYTHON,
             _ if begins("Nacos-Rust-Client") => &RUST,
             _ if begins("Nacos-CSharp-Client") => &C_SHARP,

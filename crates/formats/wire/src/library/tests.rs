@@ -18,20 +18,16 @@ const AGENTS: &[(&[&str], &str)] = &[
             "Nacos-Java-Client:v3.2.1",
         ],
         "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls \
-         delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
+         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
     ),
     (
         &["Nacos-Java-Client:v0.9.9", "Nacos-Java-Client:v", "Nacos-Java-Client"],
         "may_cache_lists retries_in_background repeats_long_polls \
-         delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
+         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
     ),
     (
-        &[
-            "Nacos-go-Client:v1.0.1",
-            "Nacos-Go-Client:v1.1.4",
-            "Nacos-Go-Client:v2.3.5",
-        ],
-        "retries_in_background repeats_long_polls datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck \
+        &["Nacos-Go-Client:v1.1.4", "Nacos-Go-Client:v2.3.5"],
+        "retries_in_background repeats_long_polls renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck \
          ignores_same_time",
     ),
     (
@@ -46,7 +42,14 @@ const AGENTS: &[(&[&str], &str)] = &[
         &["Nacos-Rust-Client:0.8.3"],
         "repeats_long_polls answers_probes message_bytes_max=4194304 ignores_older_lists needs_error_response",
     ),
-    (&["Nacos-CSharp-Client:v0.9.0"], "repeats_long_polls answers_probes"),
+    (
+        &["Nacos-CSharp-Client:v0.9.0"],
+        "repeats_long_polls renews_on_time answers_probes",
+    ),
+    (
+        &["Nacos-go-Client:v1.0.1"],
+        "repeats_long_polls renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck ignores_same_time",
+    ),
     (&["Nacos-Hyperf-Client:v3.1"], "repeats_long_polls needs_nacos_2_lists"),
     (&["Nacos-SDK-Java:v2.0.0"], "may_cache_lists repeats_long_polls"),
     (
@@ -56,7 +59,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["muster-sdk:v0.1.0", "muster-sdk:v0.5.0"],
         "needs_grouped_names needs_exact_timeout names_namespaces_literally announces_subscriptions \
-         reads_answer_first answers_probes moves=WhenAsked",
+         renews_on_time reads_answer_first answers_probes moves=WhenAsked",
     ),
     (
         &["Java/17.0.15"],

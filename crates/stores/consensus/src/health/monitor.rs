@@ -210,6 +210,10 @@ impl Monitor {
 
     /// Returns what this member tells the others.
     pub(crate) fn report(&mut self, group: &Group) -> Probe {
+        if self.served.0 < group.status.term {
+            // A new leader begins with no time against it.
+            self.served = (group.status.term, group.now);
+        }
         let leads_well = self.leads_well(group);
         // Only the leader passes on here what it has heard. Otherwise a report could circle and never get old.
         let worked_at = match group.status.role {
@@ -370,9 +374,6 @@ impl Monitor {
     }
 
     fn complaint(&mut self, group: &Group) -> Complaint {
-        if self.served.0 < group.status.term {
-            self.served = (group.status.term, group.now);
-        }
         let (term, served_at) = self.served;
         if group.status.role != Role::Follower {
             return Complaint::None;

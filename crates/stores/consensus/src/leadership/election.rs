@@ -32,7 +32,7 @@ pub(crate) struct ElectionPacer {
     clock: Clock,
     syncs: SyncTimer,
     step: Mutex<Step>,
-    /// This member has handed over, and does not campaign before this time.
+    /// This member has handed over, and does not campaign until one step after this time.
     abstains_until: Mutex<Option<Instant>>,
 }
 
@@ -64,7 +64,12 @@ impl ElectionPacer {
 
     /// Lets the other members campaign first, for `head_start` after their disks have had their time.
     pub(crate) fn abstain(&self, head_start: Duration) {
-        *self.abstains_until.lock() = Some(self.clock.now() + self.step_time() + head_start);
+        *self.abstains_until.lock() = Some(self.clock.now() + head_start);
+    }
+
+    /// Records that an election has a winner. If that leader fails, this member may be the only one that can follow it.
+    pub(crate) fn leader_elected(&self) {
+        *self.abstains_until.lock() = None;
     }
 
     /// The time for one step. It follows the latest sync, so one stall of the disk delays nothing once the disk is quick again.
@@ -89,7 +94,10 @@ impl ElectionPacer {
 
     /// Checks whether this member may ask for pre-votes.
     pub(crate) fn check_own(&self) -> Result<(), UnderWay> {
-        let abstains = self.abstains_until.lock().is_some_and(|until| self.clock.now() < until);
+        let abstains = self
+            .abstains_until
+            .lock()
+            .is_some_and(|until| self.clock.now() < until + self.step_time());
         if abstains {
             return Err(UnderWay);
         }
@@ -130,6 +138,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn one_stall_of_the_disk_delays_no_election_after_a_quick_sync() {
         let pacer = after_vote(60 * SECOND).await;
+        pacer.abstain(Duration::ZERO);
         pacer.syncs.timed(Box::new(drop))(Ok(()));
         assert!(pacer.check_own().is_ok());
     }
@@ -140,6 +149,9 @@ mod tests {
         pacer.abstain(SECOND);
         assert!(pacer.check_own().is_err() && pacer.check_other().is_ok());
         advance(SECOND).await;
+        assert!(pacer.check_own().is_ok());
+        pacer.abstain(SECOND);
+        pacer.leader_elected();
         assert!(pacer.check_own().is_ok());
     }
 }

@@ -1,5 +1,6 @@
 //! Chooses the next leader. Every transfer of the leadership asks [`choose`], whatever its cause.
 
+use crate::raft::CAUGHT_UP_ENTRIES;
 use std::cmp::Reverse;
 use std::fmt;
 use std::time::Duration;
@@ -28,8 +29,8 @@ pub(crate) struct Voter {
     pub(crate) is_disk_full: bool,
     /// Its last probe says that it is not slow, and reaches a majority without the leader.
     pub(crate) can_take_over: bool,
-    /// The last entry that it is known to have.
-    pub(crate) matched_index: Option<u64>,
+    /// The number of the leader's entries that it is not known to have.
+    pub(crate) missing_entries: u64,
 }
 
 /// Why a member cannot lead.
@@ -114,10 +115,11 @@ fn check(cause: &Cause, id: u64, voters: &[Voter]) -> Result<Voter, Obstacle> {
 struct Rank {
     answers: bool,
     has_space: bool,
+    keeps_up: bool,
     /// Only for a removal. Kubernetes removes the members with the highest ids, all at once, so the lowest id stays.
     lowest_id: Option<Reverse<u64>>,
     can_take_over: bool,
-    matched_index: Option<u64>,
+    longest_log: Reverse<u64>,
     /// A member that has stopped a moment ago still counts as one that answers.
     latest_answer: Option<Reverse<Duration>>,
 }
@@ -127,9 +129,10 @@ impl Rank {
         Self {
             answers: voter.answered_ago.is_some(),
             has_space: !voter.is_disk_full,
+            keeps_up: voter.missing_entries <= CAUGHT_UP_ENTRIES,
             lowest_id: (*cause == Cause::Removal).then_some(Reverse(voter.id)),
             can_take_over: voter.can_take_over,
-            matched_index: voter.matched_index,
+            longest_log: Reverse(voter.missing_entries),
             latest_answer: voter.answered_ago.map(Reverse),
         }
     }
@@ -146,11 +149,11 @@ mod tests {
         is_outdated: false,
         is_disk_full: false,
         can_take_over: true,
-        matched_index: Some(9),
+        missing_entries: 0,
     };
     const SHORTER: Voter = Voter {
         id: 3,
-        matched_index: Some(8),
+        missing_entries: 1,
         ..FIT
     };
     const SILENT: Voter = Voter {
@@ -224,5 +227,10 @@ mod tests {
         assert_eq!(choose(&Cause::Shutdown, &[slow, SHORTER]), Ok(3));
         assert_eq!(choose(&Cause::Shutdown, &[FIT, just_stopped]), Ok(2));
         assert_eq!(choose(&Cause::Removal, &[slow, SHORTER]), Ok(2));
+        let far_behind = Voter {
+            missing_entries: CAUGHT_UP_ENTRIES + 1,
+            ..FIT
+        };
+        assert_eq!(choose(&Cause::Removal, &[far_behind, SHORTER]), Ok(3));
     }
 }

@@ -83,6 +83,15 @@ impl RaftNetworkFactory<Types> for Network {
 }
 
 impl Connection {
+    /// openraft lets most calls run on after its shutdown. They would keep the state machine and its files open.
+    async fn until_stop<T>(&self, call: impl Future<Output = T>) -> Result<T, RPCError<Types>> {
+        tokio::select! {
+            biased;
+            answer = call => Ok(answer),
+            () = self.network.ending.begun() => Err(RPCError::Unreachable(Unreachable::from_string("this member is stopping"))),
+        }
+    }
+
     async fn call<A: Message + Default>(
         &self,
         route: Route,
@@ -90,12 +99,9 @@ impl Connection {
         body: Bytes,
         within: Duration,
     ) -> Result<A, RPCError<Types>> {
-        let answer = tokio::select! {
-            biased;
-            answer = self.network.transport.call(self.to, route, body, within) => answer,
-            // openraft never cancels a call. It would keep the state machine and its files open after the stop.
-            () = self.network.ending.begun() => return Err(RPCError::Unreachable(Unreachable::from_string("this member is stopping"))),
-        };
+        let answer = self
+            .until_stop(self.network.transport.call(self.to, route, body, within))
+            .await?;
         let answer = match answer.inspect_err(|_| self.network.levels.distrust(self.to)) {
             Ok(answer) => answer,
             Err(Error::NoAnswer { .. }) => {
@@ -151,7 +157,7 @@ impl Connection {
         ));
         let message = match select(direct, relayed).await {
             Either::Left((Ok(message), _)) | Either::Right((Some(message), _)) => message,
-            Either::Left((Err(error), relayed)) => relayed.await.ok_or(error)?,
+            Either::Left((Err(error), relayed)) => self.until_stop(relayed).await?.ok_or(error)?,
             Either::Right((None, direct)) => direct.await?,
         };
         let response = VoteResponse::try_from(message).map_err(unreachable)?;

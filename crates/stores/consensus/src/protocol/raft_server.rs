@@ -31,6 +31,9 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+/// Ends the wait of a successor whose disk hangs, after 20 s by default.
+const TRANSFER_ATTEMPTS_MAX: u32 = 40;
+
 pub(crate) struct RaftServer {
     raft: Raft,
     leader: Arc<LeaderTracker>,
@@ -247,7 +250,9 @@ impl RaftServer {
     ) -> Result<TransferResponseMessage, HandlerError> {
         self.check(from, request.from_leader())?;
         self.elections.transfer_begun();
+        let mut attempts = 0;
         loop {
+            attempts += 1;
             // openraft lets the successor wait one election timeout for the leader's last entries. A slow disk needs longer.
             let response = self
                 .raft
@@ -255,7 +260,8 @@ impl RaftServer {
                 .await
                 .map_err(failed)?;
             let lacks_entries = matches!(response, Err(TransferLeaderError::LogNotFlushed { .. }));
-            if !(lacks_entries && self.elections.is_under_way()) {
+            let may_wait = self.elections.is_under_way() && attempts < TRANSFER_ATTEMPTS_MAX;
+            if !(lacks_entries && may_wait) {
                 return Ok(response.into());
             }
         }

@@ -4,7 +4,7 @@ use crate::batcher::failed_write;
 use crate::disk_io::blocking;
 use crate::leadership::successor::Cause;
 use crate::node::Node;
-use crate::raft::{current, is_alone, matched};
+use crate::raft::{CAUGHT_UP_ENTRIES, current, is_alone, matched};
 use crate::types::{Metrics, Peer};
 use crate::wire::{NodeMessage, Operation, Outcome, Readmit};
 use muster_model::MemberId;
@@ -16,8 +16,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 use tokio::sync::MutexGuard;
 
-/// A learner becomes a voter when it is at most this many entries behind. It gets them within one heartbeat.
-const CAUGHT_UP_ENTRIES: u64 = 1_000;
 /// How long a new member may take to start.
 const PROBE_WITHIN: Duration = Duration::from_secs(10);
 /// How long the leader tries to call a member that asks to be added.
@@ -172,10 +170,10 @@ impl Node {
             return refused;
         }
         // Only a leader that a majority confirms knows the current members.
-        match self.read_index(deadline).await {
-            Outcome::Index(_) => {}
+        let confirmed_index = match self.read_index(deadline).await {
+            Outcome::Index(index) => index,
             other => return other,
-        }
+        };
         // A member that the leader cannot call would stay a learner.
         let is_known = current(&self.raft)
             .membership_config
@@ -202,7 +200,7 @@ impl Node {
             return failed;
         }
         // The member may have diverged. Then it needs a snapshot instead of the log.
-        self.dispute.allow_purge();
+        self.dispute.allow_purge(confirmed_index);
         let until = deadline.min(self.clock.now() + PURGE_WITHIN);
         self.wait_until(until, |_| self.pending_purge().is_none()).await;
         let change = ChangeMembers::AddNodes(BTreeMap::from([(node.id, Peer::from(&node))]));

@@ -40,6 +40,10 @@ impl Node {
                 Outcome::Member(leader)
             }
             Err(TransferError::NotLeader) => Outcome::NotDone(()),
+            Err(error @ TransferError::NotTakenOver(successor)) if self.elections.is_under_way() => {
+                tracing::info!(?cause, successor, "the election of the next raft leader goes on");
+                Outcome::Refused(format!("{error}; slow disks delay its election"))
+            }
             Err(error) => {
                 tracing::warn!(?cause, %error, "cannot hand over the raft leadership");
                 Outcome::Refused(error.to_string())
@@ -85,13 +89,14 @@ impl Node {
     }
 
     fn other_voters(&self, metrics: &Metrics) -> Vec<Voter> {
+        let last_index = metrics.last_log_index.unwrap_or(0);
         let describe = |id| Voter {
             id,
             answered_ago: self.leader.answered_ago(metrics, id),
             is_outdated: self.levels.outdated(MemberId(id)).is_some(),
             is_disk_full: !self.folder.space.has_space(id),
             can_take_over: self.monitor.lock().offers_to_take_over(MemberId(id), self.clock.now()),
-            matched_index: matched(metrics, id).map(|entry| entry.index),
+            missing_entries: last_index.saturating_sub(matched(metrics, id).map_or(0, |entry| entry.index)),
         };
         let voters = metrics.membership_config.voter_ids();
         voters.filter(|id| *id != metrics.id).map(describe).collect()

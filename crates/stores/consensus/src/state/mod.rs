@@ -2,5 +2,5 @@
 
 pub(crate) mod applied_index;
 pub(crate) mod applier;
-mod divergence;
+pub(crate) mod divergence;
 pub(crate) mod state_guard;

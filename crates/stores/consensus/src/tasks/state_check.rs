@@ -73,7 +73,7 @@ impl Node {
     fn follow(&self, verdict: Verdict, index: u64, hashes: &BTreeMap<u64, u64>) {
         let outcome = match verdict {
             Verdict::Confirmed => {
-                self.dispute.allow_purge();
+                self.dispute.allow_purge(index);
                 if self.dispute.is_open.swap(false, Ordering::AcqRel) {
                     tracing::info!(
                         index,

@@ -3,6 +3,7 @@
 use crate::cluster::{Cluster, SILENCE, command};
 use muster_consensus::Fault;
 use muster_model::MemberId;
+use muster_storage::testing::Random;
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -133,4 +134,31 @@ async fn an_election_alone_shows_that_the_disks_are_slow() {
     let new = cluster.leader().await;
     assert!(cluster.status(new).health.faults.contains(&Fault::SlowDisk));
     cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn writes_resume_although_the_time_of_a_sync_keeps_changing() {
+    for seed in 0..3 {
+        let mut cluster = Cluster::started(3).await;
+        cluster.crash(cluster.leader().await).await;
+        let mut random = Random::new(seed);
+        let jitter = async {
+            loop {
+                slow_down(&cluster, &[(); 3].map(|()| random.below(2_000)));
+                sleep(Duration::from_millis(100)).await;
+            }
+        };
+        let survivor = cluster.node(*cluster.nodes.keys().next().unwrap());
+        let deadline = cluster.clock.now() + Duration::from_secs(120);
+        let write = async {
+            while let Err(error) = survivor.propose(command("after"), deadline).await {
+                assert!(cluster.clock.now() < deadline, "seed {seed}: {error}");
+            }
+        };
+        tokio::select! {
+            () = jitter => {}
+            () = write => {}
+        }
+        cluster.stop().await;
+    }
 }
