@@ -2,8 +2,7 @@
 
 use crate::library::DATAGRAM_BYTES_MAX;
 use bytes::Bytes;
-use flate2::Compression;
-use flate2::write::GzEncoder;
+use flate2::{Compress, Compression, FlushCompress};
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 use std::fmt;
 use std::io::Write;
@@ -39,6 +38,8 @@ const DATAGRAM_HEAD_BYTES: usize = 8;
 /// What follows the shared part: `,"lastRefTime":1700000000000001}`, in gzip with a block header and the trailer.
 const END_BYTES: usize = 32;
 const GZIP_END_BYTES: usize = 5 + END_BYTES + 8;
+/// Deflate, without a name, a time or an operating system (RFC 1952).
+const GZIP_HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
 
 impl Datagram {
     /// Encodes the push of `list`, which is the result of [`crate::service_list_for_datagram`]. `None` if it does not fit
@@ -48,14 +49,9 @@ impl Datagram {
         let begun = if text.len() + END_BYTES < GZIP_FROM_BYTES {
             text.clone()
         } else if text.len() <= GZIP_BEST_UP_TO_BYTES {
-            gzip(&text, Compression::default())
+            gzip(&text, Compression::default())?
         } else if text.len() <= PACKET_BYTES_MAX {
-            let quick = gzip(&text, Compression::fast());
-            if quick.len() + GZIP_END_BYTES <= DATAGRAM_BYTES_MAX {
-                quick
-            } else {
-                gzip(&text, Compression::default())
-            }
+            gzip(&text, Compression::fast()).or_else(|| gzip(&text, Compression::default()))?
         } else {
             return None;
         };
@@ -63,8 +59,7 @@ impl Datagram {
         datagram.extend_from_slice(&crc32fast::hash(&text).to_le_bytes());
         datagram.extend_from_slice(&(text.len() as u32).to_le_bytes());
         datagram.extend_from_slice(&begun);
-        let datagram = Self(datagram.into());
-        (datagram.len() <= DATAGRAM_BYTES_MAX).then_some(datagram)
+        Some(Self(datagram.into()))
     }
 
     /// Restores a datagram from [`Datagram::into_bytes`]. `None` for other bytes.
@@ -130,14 +125,18 @@ fn beginning(list: &[u8]) -> Option<Vec<u8>> {
     Some(text)
 }
 
-/// Compresses the beginning of a text. More blocks can follow.
-fn gzip(text: &[u8], level: Compression) -> Vec<u8> {
-    let mut encoder = GzEncoder::new(Vec::with_capacity(text.len() / 8), level);
-    encoder
-        .write_all(text)
-        .and_then(|()| encoder.flush())
-        .expect("writing to a Vec never fails");
-    encoder.get_ref().clone()
+/// Compresses the beginning of a text. More blocks can follow. `None` if a datagram has no room for the result and its end.
+///
+/// A flush is complete only if it leaves room in the output. So the output has room for a whole datagram, and one call compresses
+/// and flushes. `GzEncoder::flush` loses the end of the text when its own buffer is full.
+fn gzip(text: &[u8], level: Compression) -> Option<Vec<u8>> {
+    let mut begun = Vec::with_capacity(DATAGRAM_BYTES_MAX);
+    begun.extend_from_slice(&GZIP_HEADER);
+    let mut deflate = Compress::new(level, false);
+    deflate
+        .compress_vec(text, &mut begun, FlushCompress::Sync)
+        .expect("a new stream takes any input");
+    (begun.len() + GZIP_END_BYTES <= DATAGRAM_BYTES_MAX).then_some(begun)
 }
 
 /// Encodes a datagram that has no effect on the client, except that it is acknowledged: the clients for Java, Go and Node
@@ -247,6 +246,29 @@ mod tests {
         let packet = datagram(list.as_bytes()).unwrap();
         let outer: serde_json::Value = serde_json::from_str(&unzipped(&packet)).unwrap();
         assert_eq!((&outer["data"], &outer["lastRefTime"]), (&list.into(), &TOKEN.into()));
+    }
+
+    #[test]
+    fn a_list_that_hardly_shrinks_arrives_whole_at_each_size_that_fits() {
+        // Like instances with random metadata. At about 80,000 bytes, a block of over 32 KB ends just before the flush.
+        let mut state = 1_u64;
+        let symbol = |at: usize| {
+            if at % 1_300 < 340 {
+                return 'x';
+            }
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            char::from(b'#' + ((state >> 33) % 57) as u8)
+        };
+        let noise: String = (0..130_000).map(symbol).collect();
+        for length in (40_000..noise.len()).step_by(2_000) {
+            let list = &noise[..length];
+            let Some(packet) = datagram(list.as_bytes()) else {
+                assert!(length > 100_000, "{length} bytes do not fit");
+                continue;
+            };
+            let outer: serde_json::Value = serde_json::from_str(&unzipped(&packet)).unwrap();
+            assert!(outer["data"] == list, "{length} bytes");
+        }
     }
 
     #[test]

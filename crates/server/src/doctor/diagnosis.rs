@@ -230,7 +230,7 @@ fn mixed_versions(reports: &[&NodeReport]) -> Option<String> {
     let versions = Vec::from_iter(versions);
     (versions.len() > 1).then(|| {
         format!(
-            "the nodes run different versions, {}: finish the upgrade",
+            "the nodes run different versions, {}: upgrade the older nodes",
             versions.join(" and ")
         )
     })

@@ -135,10 +135,15 @@ impl Node {
 
     /// Removes a member. If it is this one, hands over the leadership first.
     pub(crate) async fn remove(&self, id: u64, deadline: Instant) -> Outcome {
-        if voters_without(&current(&self.raft), id).is_empty() {
+        let remaining = voters_without(&current(&self.raft), id);
+        if remaining.is_empty() {
             return Outcome::Refused(format!("member {id} is the last voter"));
         }
         if id == self.local().0 {
+            // A removal that the next leader would refuse must not move the leadership.
+            if let Err(refused) = self.check_majority(&remaining, deadline).await {
+                return refused;
+            }
             // The caller retries at the new leader.
             return match self.hand_over(Cause::Removal, deadline).await {
                 Outcome::Member(_) => Outcome::NotDone(()),

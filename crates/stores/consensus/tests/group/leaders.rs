@@ -186,3 +186,19 @@ async fn a_follower_gets_the_entries_that_it_lacks_from_a_new_leader_with_a_long
     }
     cluster.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_removal_of_the_leader_that_is_refused_changes_no_leader() {
+    let mut cluster = Cluster::started(3).await;
+    let leader = cluster.leader().await;
+    cluster.crash(cluster.follower_of(leader)).await;
+    tokio::time::sleep(SILENCE).await;
+    let term = cluster.status(leader).term;
+    let refused = cluster
+        .node(leader)
+        .remove_member(MemberId(leader), cluster.soon())
+        .await;
+    assert!(refused.unwrap_err().to_string().contains("no majority"));
+    assert_eq!(cluster.status(leader).term, term);
+    cluster.stop().await;
+}
