@@ -285,10 +285,8 @@ async fn a_client_that_polls_another_member_is_waited_for_and_one_request_is_not
 async fn a_script_that_names_a_port_and_gets_no_pushes_is_waited_for_as_a_poller() {
     let (one, _two) = two_members().await;
     one.register("svc", "10.0.0.7:80", Kind::Ephemeral).await;
-    one.call("PUT", "/v1/ns/operator/switches?entry=pushEnabled&value=false")
-        .await;
-    for pause_ms in [1_100, 0] {
-        for (agent, port) in [("curl/8", 50_000), (JAVA, 50_001)] {
+    for (script_port, pause_ms) in [(50_000, 1_100), (50_002, 0)] {
+        for (agent, port) in [("curl/8", script_port), (JAVA, 50_001)] {
             one.call_as(
                 agent,
                 "GET",

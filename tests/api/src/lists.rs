@@ -41,6 +41,15 @@ async fn cache_millis_depends_on_pushes_and_is_never_missing() {
 }
 
 #[tokio::test]
+async fn a_web_page_cannot_subscribe_an_address() {
+    let rig = Rig::open().await;
+    let path = "/v1/ns/instance/list?serviceName=s&udpPort=51234&clientIP=127.0.0.1";
+    let list = rig.call_as("Mozilla/5.0 (X11; Linux x86_64)", "GET", path).await.json();
+    assert_eq!(list["pollOnly"]["reason"], "browser");
+    assert!(rig.bed.subscriptions().is_empty());
+}
+
+#[tokio::test]
 async fn a_subscription_to_an_unknown_service_is_kept() {
     let rig = Rig::open().await;
     let path = "/v1/ns/instance/list?serviceName=nobody&udpPort=51234&clientIP=10.0.0.9";

@@ -20,7 +20,7 @@ use tokio::sync::{Notify, watch};
 /// Two sides that are not equal for this time differ. Before, a change is on its way.
 const DIFFERS_AFTER: Duration = Duration::from_secs(10);
 const COPYING_READ_EVERY: Duration = Duration::from_secs(1);
-/// For edits that are made again, and for running beta releases.
+/// The interval for reading a service with an edit that the link repeats, or a configuration with a running beta release.
 const WORK_READ_EVERY: Duration = Duration::from_secs(3);
 const DIFFERING_READ_EVERY: Duration = Duration::from_secs(10);
 const UNDECIDED_READ_EVERY: Duration = Duration::from_secs(60);

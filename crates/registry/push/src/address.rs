@@ -88,6 +88,10 @@ impl Address {
         self.probe.due
     }
 
+    pub(crate) fn is_verified(&self) -> bool {
+        self.verified
+    }
+
     /// Whether a list may be sent now.
     pub(crate) fn may_send(&self, now: Instant) -> bool {
         self.verified && self.back_off.is_none_or(|(until, _)| until <= now)

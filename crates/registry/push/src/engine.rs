@@ -134,6 +134,10 @@ impl Engine {
         self.tally
     }
 
+    pub(crate) fn has_answered(&self, recipient: Recipient) -> bool {
+        matches!(recipient, Recipient::Address(at) if self.addresses.get(&at).is_some_and(Address::is_verified))
+    }
+
     /// Allows or forbids pushing. Changes that happen while it is forbidden are due once it is allowed again.
     pub(crate) fn set_allowed(&mut self, allowed: bool) {
         self.allowed = allowed;

@@ -146,6 +146,12 @@ impl Push {
         }
     }
 
+    /// Whether a subscriber at this address has ever acknowledged a datagram.
+    pub fn has_answered(&self, address: SocketAddr) -> bool {
+        let recipient = Target::Udp(address).canonical().recipient();
+        self.0.shards[shard_of(recipient)].with_engine(|engine| engine.has_answered(recipient))
+    }
+
     /// Tells the subscribers' shards that a service has a newer snapshot. Cheap, as it is called for every change.
     pub fn changed(&self, service: &ServiceKey) {
         let mut shards = self.0.shared.topics.shards_of(service);

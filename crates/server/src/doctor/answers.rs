@@ -61,11 +61,11 @@ impl NodeReport {
         cluster_id(&self.metrics)
     }
 
-    /// Names the standing of a member that is not ready or has no majority. Nodes before version 0.6.0 do not tell it.
+    /// Names the standing of a member, unless all is well. Nodes before version 0.6.0 do not tell it.
     pub(super) fn standing_note(&self) -> Option<String> {
         let labels = raised(&self.metrics, "muster_node_standing").next()?;
         let word = labels.strip_prefix("standing=\"")?;
-        let is_well = self.status.ready && self.status.quorum;
+        let is_well = word == "serving";
         (!is_well).then(|| format!("the standing of member {} is {word}", self.status.local))
     }
 

@@ -109,7 +109,7 @@ impl Consensus {
         let guard = StateGuard::open(machine.clone(), disk.clone(), config.data_dir.clone(), fatal.clone()).await;
         let mut applier = Applier::new(machine, snapshots.clone(), guard.clone()).map_err(&io_error)?;
         applier.levels = Some(levels.clone());
-        applier.remove_overtaken_entries(&log).map_err(io_error)?;
+        Applier::remove_overtaken_entries(&log, applied).map_err(io_error)?;
         let applied_index = applier.applied_index();
         let space = DiskSpace::new(disk.clone(), config.data_dir.clone(), config.disk_reserve_bytes);
         let space = Arc::new(space);

@@ -80,14 +80,15 @@ pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Fai
 fn snapshot_and_answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<(Arc<ServiceSnapshot>, Bytes), Failure> {
     let switches = call.naming.switches();
     let (clusters, healthy_only, bare_names) = (query.clusters, query.healthy_only, query.bare_names);
-    let rule = query.rule;
-    let (snapshot, outcome) = match query.push_port {
-        Some(port) => subscribe(call, query, port).map(|(snapshot, outcome)| (snapshot, Some(outcome)))?,
+    let (rule, names_port) = (query.rule, query.push_port.is_some());
+    let (snapshot, poll_only) = match query.push_port {
         None => (polled(call, &query.service, clusters)?, None),
+        Some(_) if call.library().obeys_web_pages => (polled(call, &query.service, clusters)?, Some(PollOnly::BROWSER)),
+        Some(port) => subscribe(call, query, port).map(|(snapshot, outcome)| (snapshot, PollOnly::of(outcome)))?,
     };
-    let (cache_ms, poll_only) = match outcome {
-        Some(SubscribeOutcome::Pushed) => (switches.push_cache_ms, None),
-        _ => (switches.default_cache_ms, outcome.and_then(PollOnly::of)),
+    let cache_ms = match names_port && poll_only.is_none() {
+        true => switches.push_cache_ms,
+        false => switches.default_cache_ms,
     };
     let filter = ListFilter {
         clusters,
@@ -125,10 +126,11 @@ fn subscribe(
     query: ListQuery<'_>,
     port: u16,
 ) -> Result<(Arc<ServiceSnapshot>, SubscribeOutcome), Failure> {
+    let address = SocketAddr::new(push_ip(call, query.push_ip), port);
     let key = SubscriptionKey {
         service: query.service,
         clusters: query.clusters.into(),
-        target: Target::Udp(SocketAddr::new(push_ip(call, query.push_ip), port)),
+        target: Target::Udp(address),
     };
     let library = call.library();
     let info = SubscriptionInfo {
@@ -150,7 +152,7 @@ fn subscribe(
     }
     // A drain waits longer for a poller than for a silent subscriber, because a script can poll at any interval (G13).
     let is_poller = match subscribed {
-        SubscribeOutcome::Pushed => false,
+        SubscribeOutcome::Pushed => !library.renews_on_time && !call.naming.push().has_answered(address),
         SubscribeOutcome::PollOnly(_) => !library.renews_on_time,
         SubscribeOutcome::Refused => true,
     };

@@ -11,6 +11,12 @@ pub(super) struct PollOnly {
 }
 
 impl PollOnly {
+    /// Any web page can make a browser send the request, with an address of the page's choice.
+    pub(super) const BROWSER: Self = Self {
+        reason: "browser",
+        message: "browsers cannot subscribe: send a User-Agent that does not begin with Mozilla/",
+    };
+
     /// Returns `None` for a subscriber that gets pushes.
     pub(super) fn of(outcome: SubscribeOutcome) -> Option<Self> {
         let (reason, message) = match outcome {

@@ -44,6 +44,8 @@ pub(crate) enum Obstacle {
     Outdated(u64),
     #[error("the disk of member {0} is almost full")]
     FullDisk(u64),
+    #[error("member {0} has not caught up with the leader")]
+    Behind(u64),
 }
 
 /// The obstacle of each member that was considered.
@@ -51,9 +53,10 @@ pub(crate) enum Obstacle {
 pub(crate) struct NoSuccessor(Vec<Obstacle>);
 
 impl NoSuccessor {
-    /// Whether an answer to a heartbeat could change the choice.
+    /// Whether the next answer of a member could change the choice.
     pub(crate) fn lacks_an_answer(&self) -> bool {
-        self.0.iter().any(|obstacle| matches!(obstacle, Obstacle::Silent(_)))
+        let may_pass = |obstacle: &Obstacle| matches!(obstacle, Obstacle::Silent(_) | Obstacle::Behind(_));
+        self.0.iter().any(may_pass)
     }
 }
 
@@ -99,12 +102,16 @@ fn check(cause: &Cause, id: u64, voters: &[Voter]) -> Result<Voter, Obstacle> {
     let is_alive = voter.answered_ago.is_some() || matches!(cause, Cause::Complaints(_));
     // If the leader goes away and all other disks are full, an election would find no better member.
     let leader_can_stay = !matches!(cause, Cause::Shutdown | Cause::Removal);
+    // For every other cause, the leader is no better than an election.
+    let leader_is_well = matches!(cause, Cause::Command(_));
     if !is_alive {
         Err(Obstacle::Silent(id))
     } else if voter.is_outdated {
         Err(Obstacle::Outdated(id))
     } else if voter.is_disk_full && leader_can_stay {
         Err(Obstacle::FullDisk(id))
+    } else if voter.missing_entries > CAUGHT_UP_ENTRIES && leader_is_well {
+        Err(Obstacle::Behind(id))
     } else {
         Ok(voter)
     }
@@ -168,6 +175,10 @@ mod tests {
         is_disk_full: true,
         ..FIT
     };
+    const FAR_BEHIND: Voter = Voter {
+        missing_entries: CAUGHT_UP_ENTRIES + 1,
+        ..FIT
+    };
 
     #[test]
     fn no_cause_chooses_a_member_with_an_obstacle_while_another_one_has_none() {
@@ -180,7 +191,7 @@ mod tests {
             complaints,
         ] {
             assert_eq!(choose(&cause, &[FIT, SHORTER]), Ok(2), "{cause:?}");
-            for unfit in [SILENT, OUTDATED, FULL] {
+            for unfit in [SILENT, OUTDATED, FULL, FAR_BEHIND] {
                 assert_eq!(choose(&cause, &[unfit, SHORTER]), Ok(3), "{cause:?} {unfit:?}");
             }
         }
@@ -191,6 +202,10 @@ mod tests {
         let refusal = |to, voters: &[Voter]| choose(&Cause::Command(to), voters).unwrap_err().to_string();
         assert_eq!(refusal(Some(7), &[FIT]), "member 7 is not a voter");
         assert_eq!(refusal(Some(2), &[OUTDATED, SHORTER]), "member 2 needs an upgrade");
+        assert_eq!(
+            refusal(Some(2), &[FAR_BEHIND]),
+            "member 2 has not caught up with the leader"
+        );
         assert_eq!(refusal(None, &[]), "there is no other voter");
         assert_eq!(
             refusal(None, &[FULL, Voter { id: 3, ..SILENT }]),
@@ -210,6 +225,8 @@ mod tests {
         ] {
             assert_eq!(choose(&cause, &[FULL]).is_ok(), takes_full, "{cause:?}");
             assert_eq!(choose(&cause, &[SILENT]).is_ok(), takes_silent, "{cause:?}");
+            let is_command = matches!(cause, Cause::Command(_));
+            assert_eq!(choose(&cause, &[FAR_BEHIND]).is_err(), is_command, "{cause:?}");
         }
     }
 
@@ -227,10 +244,5 @@ mod tests {
         assert_eq!(choose(&Cause::Shutdown, &[slow, SHORTER]), Ok(3));
         assert_eq!(choose(&Cause::Shutdown, &[FIT, just_stopped]), Ok(2));
         assert_eq!(choose(&Cause::Removal, &[slow, SHORTER]), Ok(2));
-        let far_behind = Voter {
-            missing_entries: CAUGHT_UP_ENTRIES + 1,
-            ..FIT
-        };
-        assert_eq!(choose(&Cause::Removal, &[far_behind, SHORTER]), Ok(3));
     }
 }

@@ -68,13 +68,13 @@ impl Applier {
     }
 
     /// Empties a log whose end contradicts the state, because openraft would refuse to start. Called before Raft starts.
+    /// `applied` is the last entry in the state or in the snapshot.
     ///
     /// After a power loss the applied state can be ahead of the local log: an entry is applied when a majority has it
     /// on disk, and this member need not be part of that majority. The log may then still end with entries of an old leader that
     /// were never committed. openraft lets an empty log start after the state, and writes a snapshot.
-    pub(crate) fn remove_overtaken_entries(&self, log: &RaftLog) -> io::Result<()> {
+    pub(crate) fn remove_overtaken_entries(log: &RaftLog, applied: Option<Position>) -> io::Result<()> {
         let known = log.state();
-        let applied = self.machine.applied().map(|applied| applied.position);
         let log_lacks_state = applied > known.last;
         if log_lacks_state && index_of(known.last) >= index_of(applied) {
             tracing::warn!(?applied, last = ?known.last, "removed uncommitted entries of an old leader from the log");
