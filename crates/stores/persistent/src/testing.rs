@@ -35,6 +35,7 @@ struct Log {
     /// Number of elections after the first one.
     elections: u64,
     is_leaderless: bool,
+    was_founded: bool,
     /// The members of a cluster that is being upgraded. Without them, the cluster has the newest level.
     members: Option<Vec<MemberLevel>>,
     /// How often each of the next proposals yields to other tasks first.
@@ -95,6 +96,11 @@ impl InstantGroup {
     /// Makes this a cluster that is being upgraded, whose members know these levels.
     pub fn set_members(&self, members: Vec<MemberLevel>) {
         self.log.lock().members = Some(members);
+    }
+
+    /// Lets this member be a founder, also after [`InstantGroup::set_members`].
+    pub fn set_founded(&self) {
+        self.log.lock().was_founded = true;
     }
 
     /// Lets each of the next proposals yield so many times before it is committed, so that concurrent writes overtake each other.
@@ -228,7 +234,8 @@ impl Proposer for InstantGroup {
     }
 
     fn founding_level(&self) -> Option<Level> {
-        self.assumes_newest_level().then_some(Level::NEWEST)
+        let was_founded = self.log.lock().was_founded;
+        (was_founded || self.assumes_newest_level()).then_some(Level::NEWEST)
     }
 
     fn assumes_newest_level(&self) -> bool {

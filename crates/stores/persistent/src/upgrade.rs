@@ -36,8 +36,9 @@ impl Persistent {
     /// Raises a cluster of level 1 that has nothing to lose by it: a new one, and one that is upgraded from the second release,
     /// whose members use level 2 without asking. Returns when the level has risen, or when all members run a later release.
     pub async fn settle_level(self) {
-        // A member that has come late to the founding is certain only of level 5, and may record that level first.
-        while self.store().levels.used() < self.founding_level().max(Level::SECOND) {
+        // A member that has come late to the founding is certain only of level 5, and may record that level first. A higher level
+        // that is rejected then counts as used, but only a recorded one outlasts a snapshot.
+        while self.store().levels.used() < Level::SECOND || !self.has_recorded(self.founding_level()) {
             let deadline = self.store().hybrid().clock().now() + SETTLE_WITHIN;
             match self.try_to_settle(deadline).await {
                 Ok(true) => return,

@@ -148,6 +148,19 @@ async fn a_cluster_with_a_member_of_the_second_release_gets_its_level() {
 }
 
 #[tokio::test]
+async fn a_founder_records_its_level_although_a_late_member_has_recorded_a_lower_one_first() {
+    let (_dir, persistent, group) = upgrading(&[6, 6, 6]);
+    persistent.require(Level::FIFTH, in_seconds(5)).await.unwrap();
+    persistent
+        .transact(put(level::KEY, "6"), in_seconds(5))
+        .await
+        .unwrap_err();
+    group.set_founded();
+    persistent.clone().settle_level().await;
+    assert_eq!(level::recorded(&persistent.table()), Level::NEWEST);
+}
+
+#[tokio::test]
 async fn level_5_gives_a_cluster_an_id_and_keeps_the_one_that_its_sites_know() {
     for known in [None, Some(77)] {
         let (_dir, persistent, _group) = upgrading(&[6]);
