@@ -70,7 +70,7 @@ fn no_answer(connection: &Connection) -> String {
         }
         Origin::Context(name) => format!("that is the context {name}, and `muster context list` shows the others"),
         Origin::Named if is_port_80 => "an http:// address without a port means port 80, and nodes usually listen on 8848".to_owned(),
-        Origin::Named => "check the address, and that the node runs".to_owned(),
+        Origin::Named => "check the address, and that the node runs with a --listen that includes this address".to_owned(),
     }
 }
 

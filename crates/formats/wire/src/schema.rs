@@ -99,7 +99,7 @@ pub struct ServiceList {
 /// Why a subscriber gets no UDP pushes.
 #[derive(JsonSchema)]
 struct PollOnly {
-    /// One of `unanswered`, `too_large`, `not_allowed`, `limit` and `disabled`.
+    /// One of `unanswered`, `too_large`, `not_allowed`, `browser`, `limit` and `disabled`.
     reason: String,
     message: String,
 }

@@ -24,7 +24,8 @@ pub(super) async fn note(client: &Client, reports: &[&NodeReport]) -> Option<Str
     };
     Some(format!(
         "UDP pushes are not answered for {}{example}. Such a client only polls, and sees changes seconds late: check that it listens at \
-         the address that `muster service subscribers SERVICE` shows, and that firewalls and NAT let UDP pass in both directions",
+         the address that `muster service subscribers SERVICE` shows, that firewalls and NAT let UDP pass in both directions, and \
+         that the settings udp.allowed and egress.allowed include that address",
         counted(count, "subscription")
     ))
 }

@@ -165,7 +165,8 @@ fn subscribers(members: &[MemberSubscribers], output: &mut Output) -> anyhow::Re
     {
         output.line(
             "a client that does not answer pushes only polls, and sees changes seconds late: check that it listens at its ADDRESS, \
-             and that firewalls and NAT let UDP pass between it and the nodes in both directions",
+             that firewalls and NAT let UDP pass between it and the nodes in both directions, and that the settings udp.allowed and \
+             egress.allowed include that address",
         )?;
     }
     for member in members {

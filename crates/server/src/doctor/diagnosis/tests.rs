@@ -465,7 +465,8 @@ fn the_standing_of_a_member_in_trouble_is_the_word_of_its_metric() {
     };
     let metrics = "muster_node_standing{standing=\"behind\"} 0\nmuster_node_standing{standing=\"cut_off\"} 1";
     assert_eq!(note(false, metrics).unwrap(), "the standing of member 2 is cut_off");
-    assert_eq!(note(true, metrics), None);
+    assert_eq!(note(true, "muster_node_standing{standing=\"serving\"} 1"), None);
+    assert!(note(true, "muster_node_standing{standing=\"unconfirmed\"} 1").is_some());
     assert_eq!(note(false, ""), None);
 }
 
