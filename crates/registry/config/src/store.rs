@@ -5,7 +5,7 @@ use crate::metrics::{self, CONFIG_HISTORY_BYTES};
 use crate::options::{WriteMode, WriteOptions};
 use crate::state::barriers::{Barrier, Barriers};
 use crate::state::cache::Cache;
-use crate::state::listeners::Listeners;
+use crate::state::listeners::{Listeners, Reference};
 use crate::state::usage::Usage;
 use crate::{Client, Entry, Error, Limits};
 use muster_access::{Context, Rights};
@@ -283,6 +283,18 @@ impl Store {
         kept.unwrap_or_else(|| Current::read(&table, key))
     }
 
+    /// Whether this cluster has never had a configuration, so that it must not announce its deletion.
+    pub fn has_never_had(&self, key: &ConfigKey) -> bool {
+        self.persistent().has_never_had_config(&key.to_string())
+    }
+
+    pub(crate) fn reference(&self, key: &ConfigKey, current: Current) -> Reference {
+        match current.entries().next().is_none() && self.has_never_had(key) {
+            true => Reference::Unknown,
+            false => Reference::Versions(current),
+        }
+    }
+
     /// Whether lists for this caller show a configuration.
     pub fn shows(&self, context: &Context, key: &ConfigKey) -> bool {
         self.rights().visible(&reading(context)).shows(resource(key))
@@ -305,7 +317,7 @@ impl Store {
     }
 
     fn tell_listeners(&self, key: &ConfigKey) {
-        let current = || self.inner.cache.keep(&self.persistent().table(), key);
+        let current = || self.reference(key, self.inner.cache.keep(&self.persistent().table(), key));
         self.listeners().changed(key, current);
     }
 

@@ -181,12 +181,16 @@ async fn a_refused_or_failed_write_changes_nothing() {
 async fn a_listener_is_notified_of_configurations_that_differ_from_its_copy() {
     let rig = Rig::start(Limits::default());
     rig.publish("a", "one", None).await.unwrap();
+    rig.publish("b", "old", None).await.unwrap();
+    rig.remove("b").await.unwrap();
+    // Lets the store tell of these writes before anybody listens.
+    tokio::task::yield_now().await;
     let listener = rig.store.listener();
     assert!(!listen(&rig, &listener, &key("a"), &rig.md5("a")).await.unwrap());
     assert!(!listen(&rig, &listener, &key("later"), "").await.unwrap());
     assert!(
         listen(&rig, &listener, &key("b"), "old").await.unwrap(),
-        "the client has a copy, but the configuration does not exist"
+        "the client has a copy, but the configuration was removed"
     );
     rig.publish("a", "one", None).await.unwrap();
     rig.publish("other", "one", None).await.unwrap();

@@ -47,6 +47,11 @@ impl Persistent {
         self.certain_level() >= Level::THIRD
     }
 
+    /// Whether this cluster has certainly never had a configuration with this name, as far as this member knows.
+    pub fn has_never_had_config(&self, name: &str) -> bool {
+        self.certain_level() >= Level::FOURTH && self.table().has_never_had(name)
+    }
+
     /// How many bytes of different configurations can be replaced now, so that a history with this budget keeps them all.
     pub fn config_history_room(&self, budget: u64) -> u64 {
         // Below level 6, the history reserves nothing for small versions.

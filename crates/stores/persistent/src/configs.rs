@@ -181,6 +181,11 @@ impl KeyValues {
         self.has_prefix(&format!("{HISTORY}{name}/"))
     }
 
+    /// Whether a configuration has certainly never existed. Only from feature level 4 on does each removal leave a trace.
+    pub(crate) fn has_never_had(&self, name: &str) -> bool {
+        self.last_number(name) == 0
+    }
+
     fn has_prefix(&self, prefix: &str) -> bool {
         self.starting_with(prefix).next().is_some()
     }

@@ -171,7 +171,9 @@ impl<S: Source> Session<S> {
         self.source.matching(&self.context, pattern).unwrap_or_default()
     }
 
-    async fn begin(&mut self, watch: Watch, keys: Vec<S::Key>) -> Result<(), ConnectionClosed> {
+    async fn begin(&mut self, mut watch: Watch, keys: Vec<S::Key>) -> Result<(), ConnectionClosed> {
+        let (source, context) = (&self.source, &self.context);
+        watch.received.retain(|key| !source.has_never_had(context, key));
         let sync = self
             .state
             .watch(&watch.pattern, watch.received, watch.initializing, keys.into_iter());

@@ -25,6 +25,11 @@ pub(crate) trait Source: Clone + Send + Sync + 'static {
 
     fn shows(&self, context: &Context, key: &Self::Key) -> bool;
 
+    /// Whether a key that a client names has never existed here. The client is then not told of a deletion.
+    fn has_never_had(&self, _context: &Context, _fuzzy_key: &str) -> bool {
+        false
+    }
+
     /// Requests a barrier after which this node has all changes that a client can know. `None` if the keys must work without a leader.
     fn barrier(&self) -> Option<Barrier>;
 
@@ -99,6 +104,15 @@ impl Source for ConfigSource {
 
     fn shows(&self, context: &Context, key: &ConfigKey) -> bool {
         self.store.shows(context, key)
+    }
+
+    fn has_never_had(&self, context: &Context, fuzzy_key: &str) -> bool {
+        let [id, group, namespace] = fuzzy_key.split('+').collect::<Vec<_>>()[..] else {
+            return false;
+        };
+        // The answer must not show a caller which forbidden configurations exist.
+        ConfigKey::from_name(&format!("{namespace}/{group}/{id}"))
+            .is_some_and(|key| self.store.shows(context, &key) && self.store.has_never_had(&key))
     }
 
     fn barrier(&self) -> Option<Barrier> {

@@ -118,7 +118,7 @@ impl Listener {
             named,
             &self.mailbox,
             store.limits().listened_max,
-            || store.read_current(key),
+            || store.reference(key, store.read_current(key)),
             || barrier.get_or_insert_with(|| store.barrier()).number,
         )?;
         keys.insert(key);
@@ -134,7 +134,7 @@ impl Listener {
     }
 
     fn release(&self, key: &ConfigKey, passed: u64) -> bool {
-        let current = || self.store.read_current(key);
+        let current = || self.store.reference(key, self.store.read_current(key));
         self.store.listeners().release(key, self.id, passed, current)
     }
 
@@ -168,7 +168,7 @@ impl Listener {
 
     /// Whether the client listens to a configuration that has changed, and has neither read nor named the new content.
     pub fn is_behind(&self, key: &ConfigKey) -> bool {
-        let current = || self.store.read_current(key);
+        let current = || self.store.reference(key, self.store.read_current(key));
         self.store.listeners().is_behind(key, self.id, current)
     }
 

@@ -141,13 +141,31 @@ impl Mailbox {
     }
 }
 
+/// What listeners compare their copies with.
+pub(crate) enum Reference {
+    Versions(Current),
+    /// The cluster has never had the configuration, so it announces no deletion. The cluster may have lost its data, and the clients
+    /// would erase the last copies.
+    Unknown,
+}
+
+impl Reference {
+    /// Whether a client may keep its copy.
+    fn accepts(&self, client: &Client, md5: &str) -> bool {
+        match self {
+            Self::Versions(current) => current.md5_of(client) == md5,
+            Self::Unknown => true,
+        }
+    }
+}
+
 impl Subscription {
-    fn has(&self, current: &Current) -> bool {
-        *self.md5 == *current.md5_of(&self.client)
+    fn has(&self, current: &Reference) -> bool {
+        current.accepts(&self.client, &self.md5)
     }
 
     /// Tells the listener of a change, unless the client has this content already, or may have a newer one.
-    fn compare(&mut self, key: &ConfigKey, current: &Current) {
+    fn compare(&mut self, key: &ConfigKey, current: &Reference) {
         match self.state {
             // Also if the content equals the copy: the copy may be from a later rollback to this content.
             State::Held(_) => {}
@@ -182,7 +200,7 @@ impl Listeners {
         named: ClientCopy<'_>,
         mailbox: &Arc<Mailbox>,
         listened_max: usize,
-        current: impl FnOnce() -> Current,
+        current: impl FnOnce() -> Reference,
         barrier: impl FnOnce() -> u64,
     ) -> Result<(ConfigKey, State), Error> {
         let ClientCopy {
@@ -207,7 +225,7 @@ impl Listeners {
             registry.listened += 1;
             CONFIG_LISTENED.set(registry.listened as i64);
         }
-        let is_equal = current().md5_of(client) == md5;
+        let is_equal = current().accepts(client, md5);
         let state = match judge(of_same_copy, md5, is_equal) {
             Verdict::Current => State::Equal,
             Verdict::LooksCurrent => State::Unconfirmed(next_barrier),
@@ -230,7 +248,7 @@ impl Listeners {
 
     /// Ends the hold of a listener if its barrier is not later than the one that has `passed`. Returns whether the caller must
     /// tell the client of a change.
-    pub(crate) fn release(&self, key: &ConfigKey, id: u64, passed: u64, current: impl FnOnce() -> Current) -> bool {
+    pub(crate) fn release(&self, key: &ConfigKey, id: u64, passed: u64, current: impl FnOnce() -> Reference) -> bool {
         if let Some(listened) = self.0.lock().get_mut(key, id)
             && let State::Held(barrier) | State::Unconfirmed(barrier) = listened.state
             && barrier <= passed
@@ -242,7 +260,7 @@ impl Listeners {
         false
     }
 
-    pub(crate) fn is_behind(&self, key: &ConfigKey, id: u64, current: impl FnOnce() -> Current) -> bool {
+    pub(crate) fn is_behind(&self, key: &ConfigKey, id: u64, current: impl FnOnce() -> Reference) -> bool {
         let mut registry = self.0.lock();
         let listened = registry.get_mut(key, id);
         listened.is_some_and(|listened| listened.state == State::Told && !listened.has(&current()))
@@ -277,7 +295,7 @@ impl Listeners {
     }
 
     /// Tells the listeners of `key` who get another content now. `current` is called only if there are listeners.
-    pub(crate) fn changed(&self, key: &ConfigKey, current: impl FnOnce() -> Current) {
+    pub(crate) fn changed(&self, key: &ConfigKey, current: impl FnOnce() -> Reference) {
         if let Some(listened) = self.0.lock().by_key.get_mut(key) {
             let current = current();
             listened

@@ -189,3 +189,35 @@ async fn barriers_are_shared_and_run_only_while_a_copy_is_in_doubt() {
     tokio::time::sleep(Duration::from_secs(60)).await;
     assert_eq!(rig.store.barriers_begun(), begun);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_cluster_that_has_lost_its_data_announces_no_deletion_until_it_has_had_the_configuration() {
+    let rig = node_with(&["other"]).await;
+    let listener = rig.store.listener();
+    for _ in 0..2 {
+        assert!(!is_reported(&rig, &listener, "lost", "one").await);
+        assert!(!is_told(&listener).await);
+    }
+    rig.publish("lost", "one", None).await.unwrap();
+    assert!(!is_told(&listener).await, "the restored content is the client's");
+    rig.remove("lost").await.unwrap();
+    assert!(is_told(&listener).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_client_that_was_away_learns_of_a_deletion_that_the_history_has_dropped() {
+    let rig = Rig::start(Limits {
+        history_bytes_max: 0,
+        ..Limits::default()
+    });
+    rig.bed.group.log.set_members(Vec::new());
+    rig.bed
+        .persistent
+        .finish_upgrade(rig.bed.context().deadline)
+        .await
+        .unwrap();
+    rig.publish("removed", "one", None).await.unwrap();
+    rig.remove("removed").await.unwrap();
+    assert!(!rig.bed.persistent.table().has_history(&key("removed").to_string()));
+    assert!(is_reported(&rig, &rig.store.listener(), "removed", "one").await);
+}

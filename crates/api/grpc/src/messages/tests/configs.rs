@@ -55,6 +55,11 @@ async fn a_listener_gets_the_differences_and_then_the_changes() {
     let rig = Rig::start();
     let (one, mut asked) = rig.connect(1);
     let answer = "ConfigChangeBatchListenResponse";
+    rig.ask(&one, "ConfigPublishRequest", PUBLISH).await;
+    rig.ask(&one, "ConfigRemoveRequest", r#"{"dataId":"a","group":"G"}"#)
+        .await;
+    // Lets the store tell of these writes before anybody listens.
+    tokio::task::yield_now().await;
     let differs = rig
         .json(&one, "ConfigBatchListenRequest", answer, &listen(true, "old"))
         .await;

@@ -207,8 +207,16 @@ async fn a_change_that_is_not_read_is_repeated_for_minutes_and_the_connection_st
 async fn a_watcher_of_configurations_that_knows_other_names_is_told_nothing_until_a_barrier_succeeds() {
     let rig = Rig::start();
     let client = Client::connect(&rig);
+    client.publish(&rig, "b", "one").await;
+    rig.ask(
+        &client.connection,
+        "ConfigRemoveRequest",
+        r#"{"dataId":"b","group":"G"}"#,
+    )
+    .await;
     rig.bed.set_leader(false);
-    let moved = json!({ "groupKeyPattern": "public>>G>>*", "watchType": "WATCH", "receivedGroupKeys": ["a+G+public", "b+G+public"] });
+    let known = ["a+G+public", "b+G+public", "never-here+G+public"];
+    let moved = json!({ "groupKeyPattern": "public>>G>>*", "watchType": "WATCH", "receivedGroupKeys": known });
     let starts = json!({ "groupKeyPattern": "public>>H>>*", "watchType": "WATCH", "initializing": true });
     for watch in [moved, starts] {
         rig.ask(&client.connection, "ConfigFuzzyWatchRequest", &watch.to_string())
