@@ -8,7 +8,7 @@ use anyhow::Context;
 use muster_auth::Auth;
 use muster_consensus::{Consensus, Files, Level, Role, StateMachine};
 use muster_ephemeral::{Ephemeral, Loading};
-use muster_membership::{ConnectionsReport, Membership, Report, StorageReport};
+use muster_membership::{ConnectionsReport, Contact, Membership, Report, StorageReport};
 use muster_model::{Member, MemberId};
 use muster_naming::{Changes, Naming};
 use muster_net::connections::ConnectionList;
@@ -74,10 +74,10 @@ pub struct Core {
 pub struct Loaded<'a>(&'a Core);
 
 impl Loaded<'_> {
-    /// Ends the standing `Starting`, tells the other members that this node is ready, and starts pushing to clients.
+    /// Ends the standing `Starting`, tells the other members whether this node is ready, and starts pushing to clients.
     pub fn open(self) {
         self.0.naming.standing().note_started();
-        self.0.membership.set_ready(true);
+        self.0.membership.set_ready(!self.0.naming.standing().awaits_majority());
         self.0.push.open();
     }
 }
@@ -185,8 +185,8 @@ impl Core {
     }
 
     /// Waits until this node has all instances (G7, G8): it has copied the ephemeral ones from a peer and applied all
-    /// committed changes. If there is no leader for `leader_wait`, it continues with the persistent instances on its
-    /// disk, because ephemeral instances need no leader. A node that belongs to no group keeps waiting, and so does
+    /// committed changes. If there is no leader for `leader_wait`, or if the node is cut off, it continues with the persistent data on its
+    /// disk, because reads and ephemeral instances need no leader. A node that belongs to no group keeps waiting, and so does
     /// one whose state differs from that of the others (G14).
     pub async fn loaded(&self, leader_wait: Duration) -> Loaded<'_> {
         let mut loading = self.ephemeral.loading();
@@ -221,8 +221,11 @@ impl Core {
                         .await;
                     break;
                 }
-                Err(error) if now >= give_up && self.knows_its_group_and_no_leader() => {
+                Err(error) if self.may_serve_from_disk(now >= give_up) => {
                     tracing::warn!(%error, "no leader, using the persistent instances on disk");
+                    if !self.membership.view().quorum {
+                        self.naming.standing().note_started_alone();
+                    }
                     break;
                 }
                 Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
@@ -235,10 +238,13 @@ impl Core {
         Loaded(self)
     }
 
-    /// False for a node that belongs to no group, because it has no instances.
-    fn knows_its_group_and_no_leader(&self) -> bool {
+    fn may_serve_from_disk(&self, has_waited: bool) -> bool {
         let status = self.consensus.status();
-        status.initialized && status.leader.is_none() && !status.levels.needs_upgrade
+        // A node that belongs to no group has no data.
+        let has_data = status.initialized && !status.levels.needs_upgrade;
+        // A leader that such a node reaches has lost its quorum, or will tell the node that it is behind.
+        let is_cut_off = self.membership.view().contact(self.clock.now()) == Contact::CutOff;
+        has_data && (is_cut_off || has_waited && status.leader.is_none())
     }
 
     /// Starts to move connections to other members whenever this node has too many.

@@ -22,6 +22,7 @@ mod encryption;
 mod first_admin;
 pub mod help;
 mod key_file;
+mod last_stop;
 mod limits;
 mod listeners;
 mod logging;

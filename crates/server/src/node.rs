@@ -5,6 +5,7 @@ use crate::apis::{self, States};
 use crate::backup::{self, Backups};
 use crate::core::{Core, World};
 use crate::encryption;
+use crate::last_stop::LastStop;
 use crate::listeners::Listeners;
 use crate::settings::Settings;
 use crate::shutdown::{Deadlines, Parts, run_steps, steps};
@@ -161,6 +162,7 @@ struct Node {
     caller_cache: Duration,
     console_label: muster_console::ClusterLabel,
     leave_file: PathBuf,
+    last_stop: LastStop,
     client_tls: [ClientTls; 2],
     /// `None` if the lists do not follow pods.
     pods: Option<Follower>,
@@ -224,6 +226,10 @@ impl Node {
             peer_tasks,
         };
         let core = Core::start(settings, world).await?;
+        let last_stop = LastStop::in_folder(&settings.data_dir);
+        if last_stop.has_left_majority() && !settings.force_open {
+            core.naming.standing().note_left_majority();
+        }
         core.auth
             .keep_audit(folder.disk.clone(), settings.data_dir.join("audit.segments"), &tasks)
             .await;
@@ -244,6 +250,7 @@ impl Node {
             caller_cache: settings.drains.caller_cache(),
             console_label: settings.console_label(),
             leave_file,
+            last_stop,
             client_tls: settings.tls.demands(),
             pods,
             first_password,
@@ -331,6 +338,12 @@ impl Node {
         tasks.spawn_until_shutdown("minutes", TaskKind::Contained, watching);
         states.eureka.follow(eureka_servers, tasks).await;
 
+        tokio::select! {
+            biased;
+            () = self.listeners.stop.begun() => return,
+            () = tasks.shutdown().begun() => return,
+            () = systemd::start_until(self.rejoin()) => {}
+        }
         let took = self.clock.now() - begun;
         metrics::START_SECONDS.set(took.as_secs_f64());
         systemd::notify_started("ready");
@@ -347,6 +360,22 @@ impl Node {
             auth.offer_bootstrap_token().await;
         };
         tasks.spawn_until_shutdown("bootstrap token", TaskKind::Contained, offering);
+    }
+
+    /// Waits while the node serves without being ready.
+    async fn rejoin(&self) {
+        let standing = self.core.naming.standing();
+        if standing.awaits_majority() {
+            while standing.awaits_majority() {
+                tokio::time::sleep(LOOK_EVERY).await;
+            }
+            self.core.membership.set_ready(true);
+        }
+        self.last_stop.note_ready().await;
+    }
+
+    async fn record_stop(&self) {
+        self.last_stop.note_stopping(&self.core.membership.view()).await;
     }
 
     fn link_parts(&self, eureka: Arc<LazyEureka>) -> muster_link::Parts {
@@ -442,6 +471,8 @@ impl Parts for Node {
         self.listeners.http.drain();
         self.core.membership.set_ready(false);
         self.core.ephemeral.begin_drain();
+        // Already now, because the process may be killed before its last step.
+        self.record_stop().await;
     }
 
     async fn move_grpc_clients(&self) {
@@ -495,7 +526,8 @@ impl Parts for Node {
     }
 
     async fn close_log(&self) {
-        self.core.consensus.stop().await;
+        // If all nodes stop together, this one knows it by now.
+        tokio::join!(self.core.consensus.stop(), self.record_stop());
     }
 
     async fn end_tasks(&self) {

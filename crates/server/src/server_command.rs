@@ -68,7 +68,7 @@ pub struct ServerFlags {
     /// The prefix of all Nacos paths [default: /nacos]
     #[arg(long)]
     pub prefix: Option<String>,
-    /// Answer clients even if no other member can provide the ephemeral instances
+    /// Answer clients without waiting for a majority, and become ready without one
     #[arg(long)]
     pub force_open: bool,
     /// The log levels in the format of RUST_LOG [default: info]

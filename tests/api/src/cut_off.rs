@@ -19,6 +19,7 @@ async fn load_balancers_learn_of_a_lost_majority_before_clients_are_asked() {
     assert_eq!(rig.get_root("/health/ready").await.status, 200);
 }
 
+const NODE: &str = "Nacos-Java-Client:v1.0.0";
 const BEAT: &str = "/v1/ns/instance/beat?serviceName=orders&ip=10.0.0.1&port=80";
 const SUBSCRIBE: &str = "/v1/ns/instance/list?serviceName=orders&udpPort=9&clientIP=127.0.0.1";
 
@@ -31,7 +32,7 @@ async fn a_refused_beat_takes_effect_and_closes_its_connection() {
     let rig = cut_off().await;
     let full = "/v1/ns/instance/beat?serviceName=orders&beat=%7B%22ip%22:%2210.0.0.1%22,%22port%22:80%7D";
     let refused = rig.call_as(JAVA, "PUT", full).await;
-    assert_eq!((refused.status, refused.header("connection")), (503, Some("close")));
+    assert_eq!((refused.status, refused.header("connection")), (421, Some("close")));
     assert_eq!(rig.listed("orders").await.len(), 1);
 }
 
@@ -48,8 +49,9 @@ async fn no_call_that_an_application_waits_for_is_refused() {
     rig.register("orders", "10.0.0.1:80", Kind::Ephemeral).await;
     for (agent, method, path) in [
         (JAVA, "POST", "/v1/ns/instance?serviceName=orders&ip=10.0.0.2&port=80"),
-        (JAVA, "GET", "/v1/ns/instance/list?serviceName=orders&udpPort=0"),
-        (JAVA, "GET", SUBSCRIBE),
+        (NODE, "GET", SUBSCRIBE),
+        (NODE, "GET", SUBSCRIBE),
+        ("curl/8.5.0", "GET", SUBSCRIBE),
         (JAVA, "DELETE", "/v1/ns/instance?serviceName=orders&ip=10.0.0.2&port=80"),
         ("curl/8.5.0", "PUT", BEAT),
         ("Nacos-Python-Client:v1.0.0", "PUT", BEAT),
@@ -66,25 +68,53 @@ async fn no_call_that_an_application_waits_for_is_refused() {
 }
 
 #[tokio::test]
-async fn a_subscriber_gets_each_list_of_a_node_that_is_cut_off_once() {
-    let rig = cut_off().await;
-    for address in ["10.0.0.1:80", "10.0.0.2:80"] {
-        rig.register("orders", address, Kind::Ephemeral).await;
-        for status in [200, 304] {
-            assert_eq!(rig.call_as(JAVA, "GET", SUBSCRIBE).await.status, status);
-            tokio::time::pause();
-            tokio::time::advance(Duration::from_secs(3)).await;
-            tokio::time::resume();
+async fn a_read_goes_through_the_balancer_again_and_is_answered_in_the_end() {
+    for (agent, first, status) in [
+        (JAVA, SUBSCRIBE, 200),
+        ("Java/17.0.15", "/v1/cs/configs?dataId=a&group=G", 404),
+    ] {
+        let rig = Rig::without_majority(Duration::ZERO).await;
+        let (folder, _) = first.rsplit_once('/').unwrap();
+        let mut answer = rig.call_as(agent, "GET", first).await;
+        assert_eq!(answer.status, 307, "{first}");
+        while answer.status == 307 {
+            let next = format!("{folder}{}", answer.header("location").unwrap().trim_start_matches('.'));
+            answer = rig.call_as(agent, "GET", &next).await;
         }
+        assert_eq!(answer.status, status, "{first}");
     }
 }
 
 #[tokio::test]
-async fn a_long_poll_without_a_change_is_sent_on() {
+async fn a_node_that_has_started_alone_wipes_no_list_of_a_service_that_it_does_not_know() {
     let rig = cut_off().await;
-    let poll = b"POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01 HTTP/1.1\r\nHost: h\r\n\
-        User-Agent: Java/17.0.15\r\nLong-Pulling-Timeout: 30000\r\nContent-Length: 0\r\n\r\n";
-    assert_eq!(rig.raw(poll).await.status, 503);
+    rig.bed.naming.standing().note_started_alone();
+    assert_eq!(rig.call_as(NODE, "GET", SUBSCRIBE).await.status, 304);
+    rig.register("orders", "10.0.0.1:80", Kind::Ephemeral).await;
+    assert_eq!(rig.call_as(NODE, "GET", SUBSCRIBE).await.status, 200);
+    rig.call("DELETE", "/v1/ns/instance?serviceName=orders&ip=10.0.0.1&port=80")
+        .await;
+    assert_eq!(
+        rig.call_as(NODE, "GET", SUBSCRIBE).await.json()["hosts"],
+        serde_json::json!([])
+    );
+}
+
+#[tokio::test]
+async fn a_long_poll_without_a_change_is_sent_on_and_no_proxy_gets_a_server_error() {
+    for (version_and_headers, status) in [
+        ("1.1\r\nHost: h:8848", 503),
+        ("1.0\r\nHost: h:8848", 421),
+        ("1.1\r\nHost: upstream", 421),
+        ("1.1\r\nHost: h:8848\r\nX-Real-IP: 10.0.0.1", 421),
+    ] {
+        let poll = format!(
+            "POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01 HTTP/{version_and_headers}\r\n\
+             User-Agent: Java/17.0.15\r\nLong-Pulling-Timeout: 30000\r\nContent-Length: 0\r\n\r\n"
+        );
+        let answer = cut_off().await.raw(poll.as_bytes()).await;
+        assert_eq!(answer.status, status, "{version_and_headers}");
+    }
 }
 
 #[tokio::test]
@@ -96,7 +126,7 @@ async fn libraries_of_eureka_are_sent_on_and_scripts_are_not() {
     assert_eq!(eureka(&rig, "PUT", "ORDERS/one", "").await, 200);
     assert_eq!(eureka(&rig, "PUT", "ORDERS/one?lastDirtyTimestamp=1", "").await, 503);
     assert_eq!(eureka(&rig, "GET", "delta", "").await, 200);
-    let of_node = b"PUT /eureka/apps/ORDERS/one HTTP/1.1\r\nHost: h\r\naccept-encoding: gzip, deflate\r\ncontent-length: 0\r\n\r\n";
+    let of_node = b"PUT /eureka/apps/ORDERS/one HTTP/1.1\r\nHost: h:8848\r\naccept-encoding: gzip, deflate\r\ncontent-length: 0\r\n\r\n";
     assert_eq!(rig.raw(of_node).await.status, 503);
 }
 
@@ -109,13 +139,13 @@ async fn a_drain_waits_one_fetch_longer_after_a_refused_delta() {
     assert_eq!(eureka(&rig, "GET", "delta", "").await, 200);
     let usual = lag();
     let of_java = b"GET /eureka/apps/delta HTTP/1.1\r\nHost: h\r\nUser-Agent: Java/17.0.15\r\n\r\n";
-    assert_eq!(rig.raw(of_java).await.status, 503);
+    assert_eq!(rig.raw(of_java).await.status, 421);
     assert_eq!(lag(), usual + Duration::from_secs(30));
 }
 
 async fn eureka(rig: &Rig, method: &str, path: &str, body: &str) -> u16 {
     let headers = format!(
-        "Host: h\r\nContent-Type: application/json\r\nContent-Length: {}",
+        "Host: h:8848\r\nContent-Type: application/json\r\nContent-Length: {}",
         body.len()
     );
     let request = format!("{method} /eureka/apps/{path} HTTP/1.1\r\n{headers}\r\n\r\n{body}");

@@ -105,10 +105,18 @@ async fn cut_off(cluster: &Cluster, hosts: &Hosts, minority: u64) -> anyhow::Res
         .filter(|(_, node)| *node != minority)
         .map(|(spec, _)| spec.address())
         .collect();
-    // Longer than the leases. A minority marks and removes nothing.
+    let heard_here: Vec<_> = old.iter().filter(|it| !heard.contains(it)).cloned().collect();
+    // Longer than the leases. A minority marks and removes nothing, but offers only the instances that it hears.
     always(Duration::from_secs(9), "nothing that lives leaves a list", || async {
         lists(cluster, minority, "new", &small_side).await?;
-        lists(cluster, minority, "old", &old).await?;
+        lists(cluster, minority, "old", &heard_here).await?;
+        let kept = http.get(&here[0], "/nacos/v3/admin/ns/instance/list", &[("serviceName", "old")]);
+        let kept = kept.await?.ok()?.json()?;
+        let healthy = kept["data"].as_array().into_iter().flatten();
+        ensure!(
+            healthy.filter(|it| it["healthy"] == true).count() == old.len(),
+            "{kept}"
+        );
         for node in &majority {
             lists(cluster, *node, "old", &heard).await?;
             eventually(SOON, "copied", || lists(cluster, *node, "new", &large_side)).await?;

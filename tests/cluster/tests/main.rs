@@ -31,6 +31,7 @@ mod sites;
 mod slow_disks;
 #[cfg(feature = "strangers")]
 mod strangers;
+mod survivors;
 mod takeovers;
 mod traces;
 mod whole;

@@ -70,13 +70,13 @@ async fn instances_that_fall_silent_together_are_held_until_an_operator_releases
     explains(&cluster, &["it left at "]).await;
 }
 
-/// Waits until a push shows exactly the instances with these ports as healthy, and all three as listed.
+/// Waits until a push shows exactly the instances with these ports, and as healthy.
 async fn told(caller: &mut GrpcClient, healthy: &[u16]) {
     let begun = Instant::now();
     let shows = |heard: &muster_testkit::Heard| {
         let listed = list_of(&heard.json).unwrap_or_default();
         let wanted: BTreeSet<_> = healthy.iter().map(|port| format!("10.7.0.1:{port}")).collect();
-        listed.all.len() == 3 && listed.healthy == wanted
+        listed.all == wanted && listed.healthy == wanted
     };
     caller.until(SOON * 2, shows).await.unwrap();
     eprintln!("{healthy:?} are healthy after {:?}", begun.elapsed());

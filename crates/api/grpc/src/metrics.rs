@@ -30,7 +30,7 @@ metric!(pub(crate) GRPC_ENDED: IntCounterVec = register_int_counter_vec!(
 ));
 metric!(pub(crate) GRPC_UNANSWERED: IntCounter = register_int_counter!(
     "muster_grpc_unanswered_total",
-    "Times the instances of a gRPC client were marked unhealthy because it did not answer."
+    "Times the instances of a gRPC client were suspected because it did not answer."
 ));
 metric!(pub(crate) GRPC_REFUSED: IntCounterVec = register_int_counter_vec!(
     "muster_grpc_connections_refused_total",

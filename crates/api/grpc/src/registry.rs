@@ -403,7 +403,7 @@ async fn set_answering(backend: &Backend, connection: &Connection, answers: bool
         tracing::info!(client_id = %connection.name, instances, "a client answers again");
     } else if instances > 0 {
         GRPC_UNANSWERED.inc();
-        tracing::info!(client_id = %connection.name, instances, "a client does not answer: its instances are unhealthy");
+        tracing::info!(client_id = %connection.name, instances, "a client does not answer: calls go to other instances, if there are any");
     }
 }
 

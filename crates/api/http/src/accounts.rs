@@ -4,7 +4,7 @@ use crate::call::CheckedRequest;
 use crate::extract::Caller;
 use crate::failure::Failure;
 use crate::sender::sent_token;
-use hyper::header::{self, HeaderName};
+use hyper::header;
 use muster_auth::{Auth, Credentials, Request};
 use muster_model::AuditAction;
 use muster_naming::Context;
@@ -14,12 +14,6 @@ use std::time::Duration;
 
 /// The time for requests that hash a password. They may have to wait for others.
 pub const HASHING: Duration = Duration::from_secs(30);
-
-/// Headers that a proxy adds. The sender of such a request is somebody else than the connection says.
-const OF_PROXIES: [&str; 3] = ["forwarded", "via", "x-real-ip"];
-/// Istio before 1.10 and Linkerd before 2.11 connect from 127.0.0.1, and add no `X-Forwarded-For`. Istio's Envoy adds
-/// `X-Forwarded-Proto`, and Linkerd adds `l5d-client-id`.
-const PREFIXES_OF_PROXIES: [&str; 3] = ["x-forwarded-", "x-envoy-", "l5d-"];
 
 /// Identifies the sender by its token, whatever the mode of access control is. A user name and a password in these requests belong to
 /// the account that is changed.
@@ -72,19 +66,11 @@ pub fn is_local(call: &CheckedRequest<'_>) -> bool {
         return false;
     }
     // A proxy on this machine can have the address of a local program, so the request itself must not show one either.
-    let has_header_of_proxy = call.headers.keys().any(is_added_by_proxies);
-    // With its defaults, nginx adds no header, but it uses this version.
-    let is_of_nginx = call.version == hyper::Version::HTTP_10;
     let is_of_web_page = call.headers.contains_key(header::ORIGIN);
     let host = call.headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let names_this_machine = host.is_some_and(|host| {
         let name = host.rsplit_once(':').map_or(host, |(name, _)| name);
         ["localhost", "127.0.0.1", "[::1]"].contains(&name)
     });
-    names_this_machine && !has_header_of_proxy && !is_of_nginx && !is_of_web_page
-}
-
-fn is_added_by_proxies(header: &HeaderName) -> bool {
-    let name = header.as_str();
-    OF_PROXIES.contains(&name) || PREFIXES_OF_PROXIES.iter().any(|prefix| name.starts_with(prefix))
+    names_this_machine && !call.shows_proxy() && !is_of_web_page
 }

@@ -1,10 +1,11 @@
 //! Asks HTTP clients to try another node while this one is cut off. [`muster_net::cut_off`] has the rounds.
 //!
-//! The only way to ask is to withhold an answer. The other nodes may be down, or unknown to the client, so two invariants hold:
+//! The only way to ask is to withhold an answer. The other nodes may be down, or unknown to the client, so three invariants hold:
 //!
 //! 1. **No application waits for the answer.** A library sends the request in the background, and sends it again by itself.
 //! 2. **A client that stays loses nothing.** The node has carried out the request, and the answer has no news for the client. The
 //!    exception is Eureka's delta, whose news are also in the next delta.
+//! 3. **No proxy takes it for a failure of the node.** A proxy would stop using the node, which may be the last one.
 //!
 //! Handlers know when these hold, and then call [`send_on`](crate::call::CheckedRequest::send_on).
 
@@ -26,9 +27,6 @@ const REFUSED_ATTEMPTS: u32 = 2;
 /// The time in which a client of Nacos makes all attempts of a call. It is shorter than the intervals of beats and polls.
 const NACOS_CALL: Duration = Duration::from_secs(3);
 
-/// A subscriber gets an unchanged list again in one of so many rounds, because the pushes and the first answer may all be lost.
-const LIST_IS_REPEATED_EVERY: u32 = 8;
-
 /// The time in which a client of Eureka makes all attempts of a call. It tries the same node again before it takes the next one.
 const EUREKA_CALL: Duration = Duration::from_secs(5);
 
@@ -40,8 +38,6 @@ pub const EUREKA_INTERVAL: Duration = Duration::from_secs(30);
 pub enum Dispensable {
     /// Nacos's beat has renewed a lease.
     Beat,
-    /// A subscriber's list. The description of the client must include the list's timestamp, so that each new list has a first round.
-    SubscribedList,
     /// A long poll has found no changed configuration.
     LongPoll,
     /// Eureka's heartbeat has renewed a lease.
@@ -51,13 +47,7 @@ pub enum Dispensable {
 
 impl Dispensable {
     /// In the order of the declaration.
-    const ALL: [Self; 5] = [
-        Self::Beat,
-        Self::SubscribedList,
-        Self::LongPoll,
-        Self::EurekaRenewal,
-        Self::EurekaDelta,
-    ];
+    const ALL: [Self; 4] = [Self::Beat, Self::LongPoll, Self::EurekaRenewal, Self::EurekaDelta];
 
     /// How often a round begins, and which requests of a round get no answer.
     fn rule(self) -> (Pace, Withheld) {
@@ -68,11 +58,10 @@ impl Dispensable {
             // Longer than every pause, and shorter than the 10 minutes after which Eureka's client can choose this node again.
             forgotten_after: Duration::from_secs(300),
         };
-        // Nacos's libraries choose a node at random for each beat and list. So each call is a round, with its repetitions.
+        // Nacos's libraries choose a node at random for each beat. So each call is a round, with its repetitions.
         let each_call = pauses(NACOS_CALL, NACOS_CALL);
         match self {
             Self::Beat => (each_call, Withheld::FirstAttempts),
-            Self::SubscribedList => (each_call, Withheld::Repeats),
             Self::LongPoll => (Pace::QUICK, Withheld::FirstAttempts),
             // Three heartbeats in a row are refused before the pause exceeds the interval. The majority keeps the lease that long.
             Self::EurekaRenewal => (
@@ -81,24 +70,28 @@ impl Dispensable {
             ),
             // The clients at one address send equal requests, so a round must last until each of them has fetched once.
             Self::EurekaDelta => (
-                pauses(2 * EUREKA_INTERVAL, 8 * EUREKA_INTERVAL),
-                Withheld::AllFor(EUREKA_INTERVAL),
+                Pace {
+                    // A client that fetches rarely must not be in its first round each time.
+                    forgotten_after: Duration::from_secs(3_600),
+                    ..pauses(EUREKA_INTERVAL, 4 * EUREKA_INTERVAL)
+                },
+                Withheld::EveryOtherRound(EUREKA_INTERVAL),
             ),
         }
     }
 
     /// What the client gets in place of the answer.
-    pub fn substitute(self) -> Reply {
-        let reply = match self {
-            // Java and Node keep their list, which may be the majority's, and Go tries another node. After an error, Java would poll so
-            // rarely that its subscription ends.
-            Self::SubscribedList => Reply::empty(StatusCode::NOT_MODIFIED),
-            Self::Beat | Self::LongPoll | Self::EurekaRenewal | Self::EurekaDelta => {
-                let text =
-                    "this node reaches no majority of its cluster: try another node, and come back if none answers";
-                Reply::text(StatusCode::SERVICE_UNAVAILABLE, text).retry_after(Duration::ZERO)
-            }
+    pub(crate) fn substitute(self, is_behind_proxy: bool) -> Reply {
+        // Java's long poll and Node's renewal take the next address only after a server error. Behind a proxy, any repetition can reach
+        // another node.
+        let needs_server_error = matches!(self, Self::LongPoll | Self::EurekaRenewal) && !is_behind_proxy;
+        let status = match needs_server_error {
+            true => StatusCode::SERVICE_UNAVAILABLE,
+            // nginx, HAProxy and Envoy do not count this status against a server.
+            false => StatusCode::MISDIRECTED_REQUEST,
         };
+        let text = "this node reaches no majority of its cluster: try another node, and come back if none answers";
+        let reply = Reply::text(status, text).retry_after(Duration::ZERO);
         // A balancer of TCP connections chooses another node only for a new connection.
         reply.with_header(CONNECTION, HeaderValue::from_static("close"))
     }
@@ -110,8 +103,8 @@ enum Withheld {
     FirstAttempts,
     /// All within this time from the beginning of the round.
     AllFor(Duration),
-    /// Those whose answer the client has got in an earlier round.
-    Repeats,
+    /// As `AllFor`, but only in every other round. So a client with this interval or a longer one never misses two answers in a row.
+    EveryOtherRound(Duration),
 }
 
 impl Withheld {
@@ -119,12 +112,7 @@ impl Withheld {
         match self {
             Self::FirstAttempts => round.visits <= REFUSED_ATTEMPTS,
             Self::AllFor(time) => now < round.began + time,
-            Self::Repeats => {
-                let is_list_due = round.number % LIST_IS_REPEATED_EVERY == 1;
-                // Go asks again at once if it has no other node.
-                let insists = round.visits > 1;
-                !is_list_due && !insists
-            }
+            Self::EveryOtherRound(time) => round.number % 2 == 1 && now < round.began + time,
         }
     }
 }
@@ -155,11 +143,11 @@ impl CutOff {
         invites
     }
 
-    /// Notes the visit of a client. Returns the reply that sends it on, or `None` if it gets its answer.
-    pub fn ask(&self, answer: Dispensable, source: IpAddr, description: impl Hash, now: Instant) -> Option<Reply> {
-        let round = self.rounds[answer as usize].visit(source, description, now)?;
+    /// Notes the visit of a client. Returns whether it is sent on instead of getting its answer.
+    pub fn withholds(&self, answer: Dispensable, source: IpAddr, description: impl Hash, now: Instant) -> bool {
         let (_, withheld) = answer.rule();
-        withheld.includes(round, now).then(|| answer.substitute())
+        let round = self.rounds[answer as usize].visit(source, description, now);
+        round.is_some_and(|round| withheld.includes(round, now))
     }
 }
 
@@ -174,7 +162,7 @@ mod tests {
         let (node, start) = (CutOff::new(&SourceShare::default()), clock.now());
         let is_withheld = |second: &u64| {
             let now = start + Duration::from_secs(*second);
-            node.ask(answer, [127, 0, 0, 1].into(), (), now).is_some()
+            node.withholds(answer, [127, 0, 0, 1].into(), (), now)
         };
         seconds.into_iter().filter(is_withheld).collect()
     }
@@ -193,17 +181,22 @@ mod tests {
     }
 
     #[test]
-    fn a_subscriber_gets_a_list_once_and_again_if_it_insists() {
-        assert_eq!(withheld(Dispensable::SubscribedList, [0, 10, 12, 40]), [10, 40]);
+    fn no_proxy_gets_a_server_error() {
+        for answer in Dispensable::ALL {
+            assert_eq!(answer.substitute(true).status, 421, "{answer:?}");
+        }
     }
 
     #[test]
-    fn a_subscriber_that_has_lost_its_list_gets_it_again() {
-        let polls = (0..100).step_by(10);
-        assert_eq!(
-            withheld(Dispensable::SubscribedList, polls),
-            [10, 20, 30, 40, 50, 60, 70, 90]
-        );
+    fn a_client_of_eureka_never_misses_two_deltas_in_a_row() {
+        for interval in [30, 45, 60, 120, 300, 600] {
+            let refused = withheld(Dispensable::EurekaDelta, (0..100).map(|nth| nth * interval));
+            assert!(refused.len() > 1, "{interval}");
+            assert!(
+                refused.windows(2).all(|pair| pair[1] - pair[0] > interval),
+                "{interval}"
+            );
+        }
     }
 
     #[test]
@@ -214,12 +207,12 @@ mod tests {
     }
 
     #[test]
-    fn a_client_of_eureka_that_stays_is_asked_less_and_less_and_never_misses_two_deltas_in_a_row() {
+    fn a_client_of_eureka_that_stays_is_asked_less_and_less() {
         let calls = || (0..700).step_by(30);
         assert_eq!(
             withheld(Dispensable::EurekaRenewal, calls()),
             [0, 30, 60, 120, 210, 390, 630]
         );
-        assert_eq!(withheld(Dispensable::EurekaDelta, calls()), [0, 60, 180, 420, 660]);
+        assert_eq!(withheld(Dispensable::EurekaDelta, calls()), [0, 90, 330, 570]);
     }
 }

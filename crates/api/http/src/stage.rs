@@ -6,6 +6,7 @@ use crate::cut_off::CutOff;
 use crate::document::Document;
 use crate::failure::Failure;
 use crate::listings::Listings;
+use crate::redirects::Redirects;
 use muster_auth::Auth;
 use muster_naming::{Naming, Readiness};
 use muster_runtime::{Clock, Shutdown};
@@ -24,6 +25,7 @@ pub struct ServerState {
     pub listings: Listings,
     pub budget: Budget,
     pub(crate) cut_off: CutOff,
+    pub(crate) redirects: Redirects,
     /// Begins when the node is about to stop, and ends the requests that wait for changes.
     pub stopping: Shutdown,
 }
@@ -34,6 +36,7 @@ impl ServerState {
             budget: Budget::new(&config.source_share),
             listings: Listings::new(&config.source_share),
             cut_off: CutOff::new(&config.source_share),
+            redirects: Redirects::default(),
             config,
             started: clock.now(),
             clock,

@@ -13,11 +13,8 @@ pub trait ChangeSink: Send + Sync + 'static {
     /// What has happened to an instance. Called after `changed`, on every member.
     fn instance_changed(&self, _change: &InstanceChange) {}
 
-    /// Whether the protection threshold of the service sends clients to unhealthy instances although others are healthy. The store
-    /// asks before it keeps instances for longer than their leases.
-    fn masks_some(&self, _service: &ServiceKey) -> bool {
-        false
-    }
+    /// Leases of the service have lapsed, or are renewed again, although no instance was written.
+    fn leases_changed(&self, _service: &ServiceKey) {}
 
     /// The store has replaced its whole state. It does not report what has happened to each instance.
     fn state_replaced(&self) {}

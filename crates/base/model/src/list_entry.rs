@@ -40,6 +40,12 @@ impl Withheld {
         }
     }
 
+    /// Adds entries that are not withheld yet.
+    #[must_use]
+    pub fn and(self, more: impl IntoIterator<Item = (InstanceKey, Kind, String)>) -> Self {
+        self.0.into_iter().chain(more).collect()
+    }
+
     pub(crate) fn reason(&self, instance: &Instance) -> Option<&str> {
         let place = (&instance.key, instance.kind);
         let at = self.0.binary_search_by(|(key, kind, _)| (key, *kind).cmp(&place));

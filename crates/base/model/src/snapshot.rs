@@ -143,7 +143,8 @@ impl ServiceSnapshot {
         self.instances.iter().filter(|instance| self.offers(instance))
     }
 
-    fn offers(&self, instance: &Instance) -> bool {
+    /// Whether clients get an instance of this list.
+    pub fn offers(&self, instance: &Instance) -> bool {
         instance.enabled && self.withheld.reason(instance).is_none()
     }
 

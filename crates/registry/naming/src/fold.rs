@@ -93,17 +93,6 @@ pub(crate) fn masks(instances: &[Arc<Instance>], settings: &ServiceSettings) -> 
     instances.iter().any(|one| !one.healthy) && settings.protects_list(instances.iter().map(|one| &**one))
 }
 
-/// Whether the protection threshold shows unhealthy instances as healthy although others are healthy, by the rule of Nacos 1.4 or
-/// by that of Nacos 2.x.
-pub(crate) fn masks_some(list: &ServiceSnapshot) -> bool {
-    masks_some_of(list.instances.iter(), &list.settings) || masks_some_of(list.offered(), &list.settings)
-}
-
-fn masks_some_of<'a>(counted: impl Iterator<Item = &'a Arc<Instance>> + Clone, settings: &ServiceSettings) -> bool {
-    let is_mixed = counted.clone().any(|one| one.healthy) && counted.clone().any(|one| !one.healthy);
-    is_mixed && settings.protects_list(counted.map(|one| &**one))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -160,37 +149,6 @@ mod tests {
             change(&mut other);
             assert!(!same(other), "change {nth} was not detected");
         }
-    }
-
-    #[test]
-    fn unhealthy_instances_are_masked_beside_healthy_ones_only_up_to_the_threshold() {
-        let settings = ServiceSettings {
-            protect_threshold: 0.5,
-            ..ServiceSettings::default()
-        };
-        let masked = |healthy: usize, disabled: usize| {
-            let one = |nth: usize| {
-                let mut one = instance("10.0.0.1:80", Kind::Ephemeral);
-                one.healthy = nth < healthy;
-                one.enabled = nth >= disabled;
-                Arc::new(one)
-            };
-            let instances: Vec<_> = (0..10).map(one).collect();
-            let plain = ServiceSnapshot::new(service("s"), 1, instances.clone());
-            let protected = ServiceSnapshot {
-                settings: Arc::new(settings.clone()),
-                ..ServiceSnapshot::new(service("s"), 1, instances)
-            };
-            (masks_some(&protected), masks_some(&plain))
-        };
-        assert_eq!(masked(5, 0), (true, false));
-        assert_eq!(masked(6, 0), (false, false));
-        assert_eq!(
-            masked(6, 2),
-            (true, false),
-            "of those that are enabled, half are healthy"
-        );
-        assert_eq!(masked(0, 0), (false, false), "no other is healthy");
     }
 
     #[test]

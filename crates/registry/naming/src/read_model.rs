@@ -9,15 +9,18 @@ use crate::empty_services::EmptyServices;
 use crate::events::ServiceEvents;
 use crate::failover::Failover;
 use crate::fold::{self, Content};
+use crate::isolation::Isolation;
 use crate::listing::Listing;
 use crate::metrics;
 use crate::persistent_changes::PersistentChanges;
 use crate::pod_gate::{self, PodGate};
 use crate::polls::Polls;
 use crate::slot::{FoldGuard, MarkOutcome, Slot};
+use crate::steering;
 use crate::summaries::Summaries;
 use crate::withdrawals::Withdrawals;
 use crate::{Components, Config, Error};
+use muster_ephemeral::Ephemeral;
 use muster_model::{
     ChangeId, ChangeSink, InstanceChange, InstanceEvent, Renders, ServiceKey, ServiceSnapshot, Stamp, Trace, Withheld,
 };
@@ -28,6 +31,7 @@ use std::collections::HashSet;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Instant;
 
 /// Receives the changes of both stores.
 ///
@@ -57,6 +61,7 @@ impl Changes {
             },
             summaries: Summaries::default(),
             drains: DrainFacts::default(),
+            isolation: Isolation::default(),
             pods: OnceLock::new(),
             hybrid,
         }))
@@ -83,8 +88,8 @@ impl ChangeSink for Changes {
         }
     }
 
-    fn masks_some(&self, service: &ServiceKey) -> bool {
-        self.0.masks_some(service)
+    fn leases_changed(&self, service: &ServiceKey) {
+        self.0.mark(service, None);
     }
 
     fn state_replaced(&self) {
@@ -95,6 +100,10 @@ impl ChangeSink for Changes {
 impl Snapshots for Changes {
     fn newest(&self, service: &ServiceKey) -> Arc<ServiceSnapshot> {
         self.0.snapshot(service)
+    }
+
+    fn may_mislead(&self, list: &ServiceSnapshot, polled: Option<Instant>) -> bool {
+        self.0.isolation.may_mislead(list, polled)
     }
 
     fn can_change_sides(&self, list: &ServiceSnapshot, host: IpAddr) -> bool {
@@ -146,6 +155,7 @@ pub(crate) struct ReadModel {
     pub(crate) feeds: ChangeFeeds,
     pub(crate) summaries: Summaries,
     pub(crate) drains: DrainFacts,
+    pub(crate) isolation: Isolation,
     /// Empty unless the lists follow pods.
     /// The follower of pods starts later, because it reports to this model.
     pub(crate) pods: OnceLock<PodGate>,
@@ -236,10 +246,6 @@ impl ReadModel {
     /// Number of services whose protection threshold shows unhealthy instances as healthy, as of the last fold.
     pub(crate) fn masked_services(&self) -> i64 {
         self.totals.masked_services.load(Ordering::Relaxed)
-    }
-
-    pub(crate) fn masks_some(&self, service: &ServiceKey) -> bool {
-        fold::masks_some(&self.snapshot(service))
     }
 
     /// Records that a store has changed a service. Must not call a store: the stores call it while they apply a change.
@@ -496,7 +502,9 @@ impl ReadModel {
             .join(&slot.key, components.ephemeral.instances(&slot.key));
         let mut content = Content::join(ephemeral, record.as_deref());
         let last = slot.published();
-        self.add_pods_and_sites(&mut content, &last);
+        self.add_pods_and_sites(&mut content, &last, &components.ephemeral);
+        let doubts = components.ephemeral.doubts(&slot.key, &content.instances);
+        steering::steer(&mut content, &doubts);
         self.keep_if_empty(&slot.key, &mut content, last.exists, folding.trace.is_some());
         let keeps_time = || !self.has_wrong_time(&last, self.hybrid.now_ms());
         if last.revision > 0 && content.is_shown_by(&last) && keeps_time() {
@@ -511,11 +519,12 @@ impl ReadModel {
 
     /// Withholds instances because of their pods, and adds those of other sites. Each depends on the other: withheld instances can make
     /// a site necessary, and a site can replace a terminating pod.
-    fn add_pods_and_sites(&self, content: &mut Content, last: &ServiceSnapshot) {
+    fn add_pods_and_sites(&self, content: &mut Content, last: &ServiceSnapshot, ephemeral: &Ephemeral) {
         let service = &last.key;
         let local = &content.instances;
         let gate = self.pods.get();
-        let mut verdicts = gate.map(|gate| gate.judge(service, local)).unwrap_or_default();
+        let unsuspected = || steering::without_suspicions(local, &ephemeral.doubts(service, local));
+        let mut verdicts = gate.map(|gate| gate.judge(service, &unsuspected())).unwrap_or_default();
 
         let usable = || local.iter().filter(|it| pod_gate::covers(&verdicts, it)).count();
         let was_local = || last.instances.iter().any(|it| it.site().is_none());

@@ -6,6 +6,7 @@ use crate::switches::SwitchCache;
 use muster_consensus::Status;
 use muster_ephemeral::Loading;
 use muster_membership::Contact;
+use muster_model::ServiceSnapshot;
 use muster_standing::{Cache, Conduct, Defect, Facts, Progress, Standing, Warning};
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -24,6 +25,7 @@ pub struct StandingTracker {
     switches: Arc<SwitchCache>,
     has_started: AtomicBool,
     is_stopping: AtomicBool,
+    has_left_majority: AtomicBool,
     cache: Cache,
     published: Mutex<Option<Standing>>,
 }
@@ -37,6 +39,7 @@ impl StandingTracker {
             switches,
             has_started: AtomicBool::new(false),
             is_stopping: AtomicBool::new(false),
+            has_left_majority: AtomicBool::new(false),
             published: Mutex::new(None),
         }
     }
@@ -45,6 +48,26 @@ impl StandingTracker {
     pub fn note_started(&self) {
         self.has_started.store(true, Ordering::Release);
         self.publish();
+    }
+
+    /// Notes that the node has loaded only the data on its disk, because it reaches no majority.
+    pub fn note_started_alone(&self) {
+        self.model.isolation.note_started_alone(self.now());
+    }
+
+    /// Notes that a majority may have gone on after the last stop of this node. See [`Facts::awaits_majority`].
+    pub fn note_left_majority(&self) {
+        self.has_left_majority.store(true, Ordering::Release);
+    }
+
+    /// See [`Facts::awaits_majority`].
+    pub fn awaits_majority(&self) -> bool {
+        self.has_left_majority.load(Ordering::Acquire) && self.model.isolation.is_alone_since_start()
+    }
+
+    /// Whether `list` may be empty only because this node has started without a majority.
+    pub fn may_be_unknown(&self, list: &ServiceSnapshot) -> bool {
+        self.model.isolation.may_be_unknown(list)
     }
 
     /// Notes that the shutdown has begun.
@@ -57,6 +80,12 @@ impl StandingTracker {
     pub fn publish(&self) {
         // The lock is held to the end, so that an older standing never replaces a newer one.
         let mut published = self.published.lock();
+        let has_quorum = self.components.membership.view().quorum;
+        if self.model.isolation.note(has_quorum, self.now()) {
+            for service in self.model.services_kept() {
+                self.components.push.changed(&service);
+            }
+        }
         let standing = self.current();
         if published.replace(standing) == Some(standing) {
             return;
@@ -109,6 +138,7 @@ impl StandingTracker {
         Facts {
             has_started: self.has_started.load(Ordering::Acquire),
             is_stopping: self.is_stopping.load(Ordering::Acquire),
+            awaits_majority: self.awaits_majority(),
             contact: self.components.membership.view().contact(self.now()),
             progress: self.progress(&status),
             defects: self.defects(&status),

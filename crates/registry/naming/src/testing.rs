@@ -70,8 +70,10 @@ impl ChangeSink for WeakChanges {
         }
     }
 
-    fn masks_some(&self, service: &ServiceKey) -> bool {
-        self.0.upgrade().is_some_and(|model| model.masks_some(service))
+    fn leases_changed(&self, service: &ServiceKey) {
+        if let Some(model) = self.0.upgrade() {
+            model.mark(service, None);
+        }
     }
 }
 
@@ -91,6 +93,11 @@ impl Snapshots for WeakChanges {
             })
         };
         self.0.upgrade().map_or_else(unknown, |model| model.snapshot(service))
+    }
+
+    fn may_mislead(&self, list: &ServiceSnapshot, polled: Option<Instant>) -> bool {
+        let model = self.0.upgrade();
+        model.is_some_and(|model| model.isolation.may_mislead(list, polled))
     }
 }
 

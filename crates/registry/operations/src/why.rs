@@ -147,6 +147,10 @@ fn apart_from_pod(
             .filter(|it| it.instance.site().is_none() && it.is_usable())
             .count();
     }
+    let is_withheld_for_silence = !snapshot.offers(instance) && naming.pod_verdict(&snapshot.key, instance).is_none();
+    if is_withheld_for_silence {
+        return Why::Unhealthy(basis);
+    }
     if instance.healthy {
         return Why::Healthy(basis);
     }

@@ -4,6 +4,7 @@ use crate::{SubscriptionInfo, SubscriptionKey};
 use muster_model::{ServiceKey, ServiceSnapshot};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
+use std::time::Instant;
 
 /// One delivery to one subscriber.
 #[derive(Clone, Debug)]
@@ -71,6 +72,12 @@ pub trait Sink: Send + Sync + 'static {
 /// Returns the newest list of a service. Called right before each delivery.
 pub trait Snapshots: Send + Sync + 'static {
     fn newest(&self, service: &ServiceKey) -> Arc<ServiceSnapshot>;
+
+    /// Whether a subscriber may have a newer list than `list` from another node. `polled` is its last poll here, and `None` on a
+    /// connection. The push then waits for the next poll or change. Must not block.
+    fn may_mislead(&self, _list: &ServiceSnapshot, _polled: Option<Instant>) -> bool {
+        false
+    }
 
     /// Whether `list` has an instance at a subscriber's host that can move to or from another registry unnoticed. Must not block.
     fn can_change_sides(&self, _list: &ServiceSnapshot, _host: IpAddr) -> bool {

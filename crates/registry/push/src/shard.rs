@@ -190,7 +190,9 @@ impl Shard {
             let begun = due.attempts.iter().zip(&newest);
             begun
                 .filter_map(|((id, _), snapshot)| {
-                    if engine.leave_to_poll(*id, |host| shared.snapshots.can_change_sides(snapshot, host)) {
+                    if engine.leave_to_poll(*id, |host| shared.snapshots.can_change_sides(snapshot, host))
+                        || engine.hold_back(*id, |polled| shared.snapshots.may_mislead(snapshot, polled))
+                    {
                         return None;
                     }
                     engine.begin(*id, snapshot, token, now)

@@ -9,6 +9,8 @@ pub struct Facts {
     /// Whether the node has loaded its data and opened its APIs.
     pub has_started: bool,
     pub is_stopping: bool,
+    /// The node was stopped while a majority went on, as in a rolling restart, and has caught up with no majority since it started.
+    pub awaits_majority: bool,
     /// The answer of the failure detector of `membership`.
     pub contact: Contact,
     /// The answer of Raft's failure detector.
@@ -73,6 +75,7 @@ impl Facts {
         Self {
             has_started: false,
             is_stopping: false,
+            awaits_majority: false,
             contact: Contact::Lost,
             progress: Progress::OutOfStep,
             defects: Vec::new(),
@@ -87,9 +90,14 @@ impl Facts {
             Progress::Behind => Some("this node is behind: other members have gone on without it"),
             Progress::Returning => Some("this node has caught up, and waits for up to 15 s to see whether that lasts"),
         };
+        let rejoining = (self.has_started && self.awaits_majority).then_some(
+            "this node was stopped while a majority ran, and has not reached it again: it serves the data on its disk. \
+             Start the other members or repair the connection to them; if they cannot come back, start this node once with --force-open",
+        );
+        let own = progress.into_iter().chain(rejoining).map(str::to_owned);
         let defects = self.defects.iter().map(ToString::to_string);
         let warnings = self.warnings.iter().map(ToString::to_string);
-        defects.chain(progress.map(str::to_owned)).chain(warnings).collect()
+        defects.chain(own).chain(warnings).collect()
     }
 
     /// What a probe is told: that the node stops or starts, and then the [problems](Self::problems).

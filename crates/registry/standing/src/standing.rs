@@ -20,6 +20,8 @@ pub enum Standing {
     Unconfirmed,
     /// The node has reached no majority for about 10 s.
     CutOff,
+    /// As `CutOff`, after a planned restart. The node is not ready, because a rolling restart would stop the next member.
+    Rejoining,
     /// A majority has gone on without the node, so its persistent data and its permissions can be old.
     Behind,
     /// The node knows of a majority that it cannot reach, as over a link that works in one direction.
@@ -33,11 +35,12 @@ pub enum Standing {
 
 impl Standing {
     /// In the order of the declaration.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Starting,
         Self::Serving,
         Self::Unconfirmed,
         Self::CutOff,
+        Self::Rejoining,
         Self::Behind,
         Self::BehindAndCutOff,
         Self::Unfit,
@@ -56,6 +59,7 @@ impl Standing {
             Contact::CutOff if is_behind => Self::BehindAndCutOff,
             _ if is_behind => Self::Behind,
             _ if facts.is_stopping => Self::Leaving,
+            _ if facts.awaits_majority => Self::Rejoining,
             Contact::CutOff => Self::CutOff,
             Contact::Lost => Self::Unconfirmed,
             // After a partition, the members answer before the missed writes arrive.
@@ -77,6 +81,7 @@ impl Standing {
             Self::Serving         => (Preferred, All,      true,       true,   true,    Kept,         false),
             Self::Unconfirmed     => (Ready,     All,      true,       true,   true,    Kept,         false),
             Self::CutOff          => (Ready,     All,      true,       true,   false,   Invited,      true),
+            Self::Rejoining       => (Live,      All,      true,       true,   false,   Invited,      true),
             Self::Behind          => (Live,      Beats,    false,      false,  true,    SentAway,     false),
             Self::BehindAndCutOff => (Live,      Beats,    false,      false,  false,   SentAway,     true),
             Self::Unfit           => (Live,      Refused,  true,       true,   true,    Evicted,      true),
@@ -93,6 +98,7 @@ impl Standing {
             Self::Serving => "serving",
             Self::Unconfirmed => "unconfirmed",
             Self::CutOff => "cut_off",
+            Self::Rejoining => "rejoining",
             Self::Behind | Self::BehindAndCutOff => "behind",
             Self::Unfit | Self::UnfitAndBehind => "unfit",
             Self::Leaving => "leaving",
@@ -131,6 +137,11 @@ impl Conduct {
     /// Whether the node answers all reads and writes.
     pub fn serves(self) -> bool {
         self.requests == Requests::All
+    }
+
+    /// Whether the node serves although another node may have newer data. It then redirects reads through their load balancer.
+    pub fn serves_as_last_resort(self) -> bool {
+        self.serves() && self.probes != Probes::Preferred
     }
 }
 

@@ -76,11 +76,11 @@ section! {
         /// stops for good, run `muster cluster remove`, or create an empty file `leave` in its data folder. Otherwise it still
         /// counts for the majority.
         join: bool = false,
-        /// Answer clients even if no other member can provide the ephemeral instances. Only for disasters: lists may be
+        /// Answer clients without waiting for a majority, and become ready without one. Only for disasters: lists may be
         /// incomplete until clients have sent their heartbeats.
         force_open: bool = false,
         /// The time that a starting node waits for a Raft leader, if it reaches a majority. After that it answers clients with the persistent
-        /// instances on its disk. With a log in doubt, it waits 50 % longer.
+        /// data on its disk. With a log in doubt, it waits 50 % longer.
         leader_wait_ms: u64 = 10_000,
         sources: SourceSettings = SourceSettings::default(),
         egress: EgressSettings = EgressSettings::default(),

@@ -2,6 +2,7 @@
 
 use crate::brake::HOLD_MS;
 use crate::config::{Config, Rules};
+use crate::doubt::Doubt;
 use crate::error::Error;
 use crate::expiry;
 use crate::metrics;
@@ -20,6 +21,7 @@ use muster_model::{ChangeId, ChangeSink, Instance, InstanceEdit, InstanceKey, Ki
 use muster_runtime::{HybridClock, TaskKind, Tasks};
 use muster_storage::{Disk, RealDisk};
 use muster_transport::Transport;
+use std::cell::LazyCell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -233,6 +235,21 @@ impl Ephemeral {
     /// Returns all instances of a service, including disabled and unhealthy ones, sorted by key.
     pub fn instances(&self, service: &ServiceKey) -> Vec<Arc<Instance>> {
         self.node.store.instances(service)
+    }
+
+    /// Returns the positions in `list` of this store's instances whose clients may be dead, in ascending order.
+    pub fn doubts(&self, service: &ServiceKey, list: &[Arc<Instance>]) -> Vec<(usize, Doubt)> {
+        let has_lapses = self.node.lapses.includes(service);
+        // Every change of a list comes here, and nearly all instances are healthy.
+        let may_be_in_doubt = |it: &Instance| it.kind == Kind::Ephemeral && (has_lapses || !it.healthy);
+        let observer = LazyCell::new(|| self.node.observer(self.node.clock.now()));
+        let doubt_of = |(at, instance): (usize, &Arc<Instance>)| {
+            let record = self.node.store.record(key_hash(service, &instance.key))?;
+            let is_own = record.is(service, &instance.key) && record.is_listed();
+            Some((at, observer.doubt(&record).filter(|_| is_own)?))
+        };
+        let candidates = list.iter().enumerate().filter(|(_, it)| may_be_in_doubt(it));
+        candidates.filter_map(doubt_of).collect()
     }
 
     /// Returns the services that have an instance, in no particular order.

@@ -69,6 +69,7 @@
 mod brake;
 mod config;
 mod connections;
+mod doubt;
 mod error;
 mod expiry;
 #[cfg(feature = "fuzzing")]
@@ -84,6 +85,7 @@ mod time;
 
 pub use config::{Config, Rules};
 pub use connections::Ending;
+pub use doubt::Doubt;
 pub use error::Error;
 pub use handle::{Counts, Ephemeral, LeaseStatus};
 pub use replication::differences::Difference;

@@ -8,7 +8,7 @@ use std::mem;
 use std::path::Path;
 
 /// What a node creates in its data folder.
-const OWN_NAMES: [&str; 11] = [
+const OWN_NAMES: [&str; 12] = [
     "lock",
     "raft",
     "state",
@@ -20,6 +20,7 @@ const OWN_NAMES: [&str; 11] = [
     "bootstrap-token",
     "recovery-token",
     "leave",
+    "running",
 ];
 
 /// Creates the data folder if it does not exist, and locks it until the process ends. Only the user that runs the process

@@ -9,7 +9,8 @@
 //!   at random, and for as long after the link to the subscriber was bad: a try that was lost on it is followed by another 3 s
 //!   later, and after three of them the node waits for the poll; and what a connection has not carried is sent again after as
 //!   long a wait as the link was bad. So it is, too, where the node was restarted since the subscriber asked it: it has
-//!   forgotten its subscribers, and they ask again within 10 s.
+//!   forgotten its subscribers, and they ask again within 10 s. The same holds for a node that has lost its majority lately, which
+//!   sends datagrams only to those that have polled it since.
 //!
 //! From 15 s after the calm began it holds that very list, whatever its stamp. The exception is a list whose time was still in the
 //! future at the subscription. No node knows that time after all have restarted with their clocks set back.
@@ -90,7 +91,10 @@ impl Invariant for SubscribersConverge {
             let restarted = running.opened_ms.is_none_or(|opened_ms| held.since_ms < opened_ms);
             let was_bad = sound_ms > 0 && now_ms < sound_ms + REPAIRED_MS + if by_datagram { LAST_ACK_MS } else { 0 };
             let lossy = by_datagram && world.plan().datagrams_lost_per_mille > 0;
-            let limit_ms = match lossy || was_bad || restarted {
+            let was_alone = !world
+                .field
+                .with_a_majority_since(node, now_ms.saturating_sub(REPAIRED_MS));
+            let limit_ms = match lossy || was_bad || restarted || by_datagram && was_alone {
                 true => REPAIRED_MS,
                 false => PROMPT_MS,
             };

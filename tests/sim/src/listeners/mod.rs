@@ -15,7 +15,7 @@ use muster_config::{Expect, Store};
 use muster_consensus::{MemberChangeError, ProposeError, Role};
 use muster_http::cut_off::{CutOff, Dispensable};
 use muster_model::{
-    ClusterName, ClusterSettings, ConfigDraft, ConnectionId, HealthChecker, InstanceEdit, Kind, MetadataEdit,
+    ClusterName, ClusterSettings, ConfigDraft, ConnectionId, HealthChecker, Instance, InstanceEdit, Kind, MetadataEdit,
     Principal, ServiceSettings, ServiceSnapshot,
 };
 use muster_naming::{Beat, BeatAnswer, Context, Ending, Error, Naming};
@@ -287,7 +287,7 @@ impl Listeners {
                     Ok(BeatAnswer::Renewed { .. }) => {
                         self.note_renewed(naming, key);
                         let is_sent_on = self.conduct().invites_http_clients
-                            && self.beaters.ask(Dispensable::Beat, CLIENTS, key.port, now).is_some();
+                            && self.beaters.withholds(Dispensable::Beat, CLIENTS, key.port, now);
                         if is_sent_on { Reply::TryOthers } else { Reply::Done }
                     }
                     Ok(BeatAnswer::Unknown { .. }) => Reply::Unknown,
@@ -479,13 +479,14 @@ pub fn listed_by(naming: &Naming, service: Service) -> List {
 
 pub fn list_of(service: Service, snapshot: &ServiceSnapshot) -> List {
     let instances = snapshot.instances.iter();
+    let is_called = |instance: &Arc<Instance>| instance.healthy && snapshot.entry(instance).withheld.is_none();
     List {
         service,
         revision: snapshot.revision,
         stamp_ms: snapshot.stamp_ms,
         instances: instances
             .filter(|instance| instance.kind == service.kind())
-            .map(|instance| (instance.key.port, instance.healthy, value_of(instance)))
+            .map(|instance| (instance.key.port, is_called(instance), value_of(instance)))
             .collect(),
     }
 }

@@ -72,12 +72,15 @@ async fn the_instances_of_a_client_that_does_not_answer_are_unhealthy_until_it_d
     let rig = Rig::open().await;
     let (_client, mut stream, info) = rig.java().await;
     rig.publish(info.id, "s", &["10.0.0.1:80"]);
-    let healthy = |rig: &Rig| rig.bed.snapshot(&service("s")).instances.iter().all(|it| it.healthy);
+    let healthy = |rig: &Rig| rig.bed.ephemeral.instances(&service("s")).iter().all(|it| it.healthy);
     tokio::time::pause();
     let asked = stream.next().await.unwrap();
     assert!(healthy(&rig), "it has time to answer");
     rig.until("its instance is unhealthy", |rig| !healthy(rig)).await;
-    assert_eq!(rig.listed("s"), 1);
+    assert!(
+        rig.bed.snapshot(&service("s")).instances[0].healthy,
+        "callers have no other one"
+    );
     stream.ack(&asked).await;
     rig.until("its instance is healthy again", healthy).await;
 }

@@ -69,6 +69,9 @@ fn described(reply: Reply, entry: &Entry) -> Reply {
 }
 
 pub(super) fn v1_get(call: &Call<'_>) -> Result<Reply, Failure> {
+    if let Some(redirect) = call.redirect_read() {
+        return Ok(redirect);
+    }
     // A copy, because shared bytes would not count against the limit of unread responses.
     version_of_client(call, V1, |entry| Reply::plain(entry.content.as_str().to_owned()))
 }

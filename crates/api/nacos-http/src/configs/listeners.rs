@@ -62,7 +62,7 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             () = call.naming.standing().until_cut_off(), if call.library().repeats_long_polls => {
                 if !was_cut_off {
                     // Replicas behind one address share their rounds. This reaches each of them.
-                    return Ok(Dispensable::LongPoll.substitute());
+                    return Ok(call.substitute(Dispensable::LongPoll));
                 }
                 // The client's next poll can begin its next round.
                 Default::default()

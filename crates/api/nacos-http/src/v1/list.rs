@@ -3,7 +3,7 @@
 use super::poll_only::PollOnly;
 use crate::state::Call;
 use bytes::Bytes;
-use muster_http::cut_off::Dispensable;
+use hyper::StatusCode;
 use muster_http::failure::Failure;
 use muster_http::reply::{Reply, start_of};
 use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
@@ -41,6 +41,9 @@ pub(crate) struct ListQuery<'a> {
 /// Lists the instances of a service. A client that names a port for pushes is also subscribed. An unknown service has
 /// an empty list, and a client can subscribe to it.
 pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
+    if let Some(redirect) = call.redirect_read() {
+        return Ok(redirect);
+    }
     let service = v1::service(&call.form, v1::ServiceParam::Required)?;
     let clusters = call.form.optional("clusters").unwrap_or("");
     check_cluster_filter(clusters)?;
@@ -55,21 +58,13 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     };
     let is_subscription = query.push_port.is_some();
     let (snapshot, list) = snapshot_and_answer(call, query)?;
-    if is_subscription && let Some(reply) = send_on(call, &snapshot) {
-        return Ok(reply);
+    if is_subscription && call.naming.standing().may_be_unknown(&snapshot) && call.library().retries_in_background {
+        // The subscriber keeps the list that it has. If it has none, this is as good as an empty list.
+        return Ok(Reply::empty(StatusCode::NOT_MODIFIED));
     }
     Ok(Reply::rendered_json(
         call.server.listings.count_cached(call.peer.ip(), list)?,
     ))
-}
-
-/// Returns the reply that lets a subscriber keep the majority's list, if this node is cut off and has already sent it `list`.
-fn send_on(call: &Call<'_>, list: &ServiceSnapshot) -> Option<Reply> {
-    if !call.is_cut_off() || !call.library().retries_in_background {
-        return None;
-    }
-    let subscriber = ["clientIP", "udpPort", "clusters"].map(|name| call.form.verbatim(name));
-    call.send_on(Dispensable::SubscribedList, (subscriber, &list.key, list.stamp_ms))
 }
 
 /// The list as JSON. Subscribes the client if it asks for that.

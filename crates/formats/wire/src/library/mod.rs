@@ -30,6 +30,8 @@ pub struct Library {
     pub retries_in_background: bool,
     /// Repeats a failed long poll for configurations, and does not report the failure.
     pub repeats_long_polls: bool,
+    /// Follows at least eight redirects of a `GET`.
+    pub follows_redirects: bool,
     /// Lets its caller choose any timeout for a long poll, and gives up soon after it.
     pub needs_exact_timeout: bool,
     /// Never writes `null` or `PUBLIC` for the default namespace.
@@ -80,6 +82,7 @@ const UNKNOWN: Library = Library {
     needs_strict_put: false,
     retries_in_background: false,
     repeats_long_polls: false,
+    follows_redirects: false,
     needs_exact_timeout: false,
     names_namespaces_literally: false,
     announces_subscriptions: false,
@@ -106,8 +109,8 @@ const NACOS: Library = Library {
     ..UNKNOWN
 };
 
-/// Node's library for naming uses Java's agent, too.
 const JAVA: Library = Library {
+    follows_redirects: true,
     renews_on_time: true,
     may_cache_lists: true,
     needs_grouped_names: true,
@@ -121,13 +124,20 @@ const JAVA: Library = Library {
     ..NACOS
 };
 
-const JAVA_BEFORE_1: Library = Library {
-    needs_grouped_names: false,
-    needs_strict_put: false,
+/// Node's library for naming uses the agent of Java 1.0.0.
+const NODE: Library = Library {
+    follows_redirects: false,
     ..JAVA
 };
 
+const JAVA_BEFORE_1: Library = Library {
+    needs_grouped_names: false,
+    needs_strict_put: false,
+    ..NODE
+};
+
 const GO: Library = Library {
+    follows_redirects: true,
     renews_on_time: true,
     retries_in_background: true,
     datagram_bytes_max: 4_024,
@@ -196,6 +206,7 @@ const EUREKA_JAVA: Library = Library {
 
 /// Java 1.x leaves the agent of its requests for configurations to the JDK. Spring Cloud can do that for Eureka.
 const JDK: Library = Library {
+    follows_redirects: true,
     repeats_long_polls: true,
     ..EUREKA_JAVA
 };
@@ -211,6 +222,7 @@ impl Library {
     pub fn of(agent: &str) -> &'static Self {
         let begins = |prefix: &str| agent.starts_with(prefix);
         match agent {
+            "Nacos-Java-Client:v1.0.0" => &NODE,
             _ if begins("Nacos-Java-Client") && is_version_1_or_later(agent) => &JAVA,
             _ if begins("Nacos-Java-Client") => &JAVA_BEFORE_1,
             _ if begins("muster-sdk") => &MUSTER,

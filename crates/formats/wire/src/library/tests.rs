@@ -10,14 +10,18 @@ fn abilities(library: &Library) -> String {
 
 const AGENTS: &[(&[&str], &str)] = &[
     (
+        &["Nacos-Java-Client:v1.0.0"],
+        "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls \
+         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
+    ),
+    (
         &[
-            "Nacos-Java-Client:v1.0.0",
             "Nacos-Java-Client:v1.4.2-SNAPSHOT",
             "Nacos-Java-Client:v1.4.6",
             "Nacos-Java-Client:v2.4.3",
             "Nacos-Java-Client:v3.2.1",
         ],
-        "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls \
+        "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls follows_redirects \
          renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
     ),
     (
@@ -27,7 +31,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     ),
     (
         &["Nacos-Go-Client:v1.1.4", "Nacos-Go-Client:v2.3.5"],
-        "retries_in_background repeats_long_polls renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck \
+        "retries_in_background repeats_long_polls follows_redirects renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck \
          ignores_same_time",
     ),
     (
@@ -48,7 +52,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     ),
     (
         &["Nacos-go-Client:v1.0.1"],
-        "repeats_long_polls renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck ignores_same_time",
+        "repeats_long_polls follows_redirects renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck ignores_same_time",
     ),
     (&["Nacos-Hyperf-Client:v3.1"], "repeats_long_polls needs_nacos_2_lists"),
     (&["Nacos-SDK-Java:v2.0.0"], "may_cache_lists repeats_long_polls"),
@@ -63,7 +67,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     ),
     (
         &["Java/17.0.15"],
-        "may_cache_lists repeats_long_polls fetches_deltas_apart",
+        "may_cache_lists repeats_long_polls follows_redirects fetches_deltas_apart",
     ),
     (
         &[
@@ -104,8 +108,8 @@ fn nothing_is_expected_of_an_unknown_client() {
 #[test]
 fn the_client_version_header_counts_only_without_a_user_agent_or_for_node() {
     for (user_agent, client_version, expected) in [
-        (None, "Nacos-Java-Client:v1.0.0", JAVA),
-        (Some("  "), "Nacos-Java-Client:v1.0.0", JAVA),
+        (None, "Nacos-Java-Client:v1.0.0", NODE),
+        (Some("  "), "Nacos-Java-Client:v1.0.0", NODE),
         (Some("curl/8.5.0"), "Nacos-Java-Client:v1.0.0", UNKNOWN),
         (Some("node-urllib/2.44.0"), "nodejs-diamond-client/2.6.0", NACOS),
     ] {

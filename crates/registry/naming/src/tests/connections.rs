@@ -128,3 +128,25 @@ async fn publishing_an_empty_list_creates_no_service() {
     publish("a").unwrap();
     assert!(matches!(publish("b"), Err(Error::Full(_))));
 }
+
+#[tokio::test]
+async fn a_client_that_does_not_answer_gets_calls_only_while_no_other_one_does() {
+    let bed = Testbed::start();
+    let (s, context) = (service("s"), bed.context());
+    let offered = || {
+        let snapshot = bed.snapshot(&s);
+        snapshot
+            .offered()
+            .map(|it| (it.key.port, it.healthy))
+            .collect::<Vec<_>>()
+    };
+    bed.naming.publish(&context, ONE, &s, list(&["h:1"])).unwrap();
+    assert_eq!(bed.naming.set_answering(ONE, false).await, 1);
+    assert_eq!(offered(), [(1, true)]);
+    bed.naming.publish(&context, TWO, &s, list(&["h:2"])).unwrap();
+    assert_eq!(offered(), [(2, true)]);
+    bed.naming.set_answering(TWO, false).await;
+    assert_eq!(offered(), [(1, true), (2, true)]);
+    bed.naming.set_answering(ONE, true).await;
+    assert_eq!(offered(), [(1, true)]);
+}

@@ -181,6 +181,16 @@ impl Engine {
         only_polls
     }
 
+    /// Drops a due push that [may mislead](crate::Snapshots::may_mislead) its subscriber. Returns whether it has.
+    pub(crate) fn hold_back(&mut self, id: SubscriptionId, may_mislead: impl FnOnce(Option<Instant>) -> bool) -> bool {
+        let subscription = self.subscriptions.get(&id);
+        let is_held = subscription.is_some_and(|it| may_mislead((!it.is_connected()).then_some(it.asked)));
+        if is_held {
+            self.abandon(id);
+        }
+        is_held
+    }
+
     /// Starts an attempt with the newest list. Returns `None` if the subscriber has that list or cannot be sent to now.
     /// `token` makes the token for a connection from the list and the subscribed clusters.
     ///

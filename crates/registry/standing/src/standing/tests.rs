@@ -5,6 +5,7 @@ type Change = fn(&mut Facts);
 
 const LOADS: Change = |facts| facts.has_started = false;
 const STOPS: Change = |facts| facts.is_stopping = true;
+const AWAITS: Change = |facts| facts.awaits_majority = true;
 const DEFECT: Change = |facts| facts.defects.push(Defect::Removed);
 const WARNING: Change = |facts| facts.warnings.push(Warning::NoLeader);
 const FADING: Change = |facts| facts.contact = Contact::Fading;
@@ -37,6 +38,9 @@ fn the_gravest_fact_decides_the_standing() {
         (&[OUT_OF_STEP], Standing::Unconfirmed),
         (&[CUT_OFF], Standing::CutOff),
         (&[CUT_OFF, OUT_OF_STEP], Standing::CutOff),
+        (&[AWAITS, LOST], Standing::Rejoining),
+        (&[AWAITS, CUT_OFF], Standing::Rejoining),
+        (&[AWAITS, CUT_OFF, STOPS], Standing::Leaving),
         (&[STOPS], Standing::Leaving),
         (&[STOPS, CUT_OFF], Standing::Leaving),
         (&[BEHIND], Standing::Behind),
@@ -60,18 +64,27 @@ fn the_gravest_fact_decides_the_standing() {
 
 #[test]
 fn each_thing_is_done_in_exactly_these_standings() {
-    use Standing::{Behind, BehindAndCutOff, CutOff, Leaving, Serving, Starting, Unconfirmed, Unfit, UnfitAndBehind};
+    use Standing::{
+        Behind, BehindAndCutOff, CutOff, Leaving, Rejoining, Serving, Starting, Unconfirmed, Unfit, UnfitAndBehind,
+    };
     let all =
         |does: fn(Conduct) -> bool| -> Vec<_> { Standing::ALL.into_iter().filter(|it| does(it.conduct())).collect() };
     assert_eq!(all(|it| it.probes == Probes::Preferred), [Serving]);
     assert_eq!(all(Conduct::is_ready), [Serving, Unconfirmed, CutOff]);
-    assert_eq!(all(Conduct::serves), [Serving, Unconfirmed, CutOff, Leaving]);
+    assert_eq!(all(Conduct::serves), [Serving, Unconfirmed, CutOff, Rejoining, Leaving]);
+    assert_eq!(
+        all(Conduct::serves_as_last_resort),
+        [Unconfirmed, CutOff, Rejoining, Leaving]
+    );
     assert_eq!(all(|it| it.requests == Requests::Beats), [Behind, BehindAndCutOff]);
     let with_old_data = [Starting, Behind, BehindAndCutOff, UnfitAndBehind];
     assert_eq!(all(|it| !it.authorizes), with_old_data);
     assert_eq!(all(|it| !it.pushes), with_old_data);
-    assert_eq!(all(|it| !it.expires), [Starting, CutOff, BehindAndCutOff, Leaving]);
-    assert_eq!(all(|it| it.grpc_clients == Clients::Invited), [CutOff]);
+    assert_eq!(
+        all(|it| !it.expires),
+        [Starting, CutOff, Rejoining, BehindAndCutOff, Leaving]
+    );
+    assert_eq!(all(|it| it.grpc_clients == Clients::Invited), [CutOff, Rejoining]);
     assert_eq!(
         all(|it| it.grpc_clients == Clients::SentAway),
         [Behind, BehindAndCutOff]
@@ -80,13 +93,13 @@ fn each_thing_is_done_in_exactly_these_standings() {
     assert_eq!(all(|it| it.grpc_clients == Clients::Drained), [Leaving]);
     assert_eq!(
         all(|it| it.invites_http_clients),
-        [CutOff, BehindAndCutOff, Unfit, UnfitAndBehind]
+        [CutOff, Rejoining, BehindAndCutOff, Unfit, UnfitAndBehind]
     );
 }
 
 #[test]
 fn a_node_that_is_not_ready_says_why_before_it_warns() {
-    for change in [LOADS, STOPS, DEFECT, BEHIND, RETURNING] {
+    for change in [LOADS, STOPS, AWAITS, DEFECT, BEHIND, RETURNING] {
         let facts = healthy_but(&[WARNING, change]);
         assert!(!Standing::of(&facts).conduct().is_ready());
         assert_eq!(facts.reasons()[1..], [Warning::NoLeader.to_string()], "{facts:?}");

@@ -11,6 +11,7 @@
 mod responsibility_history;
 
 use crate::brake::{BEAT_MS, HOLD_MS, MassSilence, Silence};
+use crate::doubt::{LapseDigests, Observer};
 use crate::metrics;
 use crate::replication::beats::{self, ReceivedBeat, Responses};
 use crate::replication::messages::HASHES_MAX;
@@ -69,6 +70,7 @@ struct Findings {
     /// The instances that this node is responsible for, in the leaves that had their turn.
     responsible: usize,
     silence: Silence,
+    lapsed: LapseDigests,
     /// Number of instances whose removal is held.
     held: usize,
 }
@@ -114,13 +116,14 @@ pub(crate) async fn run(node: Arc<Node>) {
         node.responsible.store(responsible.iter().sum(), Ordering::Relaxed);
         let listed = node.store.capacity.instances();
         let listed_of = |service: &ServiceKey| node.store.listings.count(service);
-        let mut held = findings.silence.judge(node.brake.percent(), listed, listed_of);
-        // Clients must not be sent to held instances if there are healthy ones.
-        held.retain(|service| !node.changes.masks_some(service));
+        let held = findings.silence.judge(node.brake.percent(), listed, listed_of);
         node.brake.update_silence(held, now);
         let has_lost_member = history.has_lost_member(now.minus_ms(CONNECTION_SILENT_MS), now);
         node.brake.set_has_lost_member(has_lost_member);
         node.brake.set_held(findings.held, listed);
+        for service in node.lapses.replace(findings.lapsed) {
+            node.changes.leases_changed(&service);
+        }
         end_leases(&node, &history, findings.due, &mut last).await;
         update_metrics(&node, now);
     }
@@ -157,6 +160,7 @@ async fn check(
         node,
         history,
         may_end: may_end_leases(node),
+        observer: node.observer(now),
         silence: &node.brake.silence(),
         extras,
         now,
@@ -193,6 +197,7 @@ struct Check<'a> {
     history: &'a ResponsibilityHistory,
     /// See [`may_end_leases`].
     may_end: bool,
+    observer: Observer,
     /// The verdict of the brake after the previous check.
     silence: &'a MassSilence,
     extras: Extras,
@@ -221,13 +226,18 @@ impl Check<'_> {
             findings.beats.extend(ReceivedBeat::take(record, self.now));
         }
         // Read once, because a beat can arrive at any moment.
-        let has_ended = record.lease.due(self.now) == Some(Due::Remove);
+        let due = record.lease.due(self.now);
+        let has_ended = due == Some(Due::Remove);
         if counts_as_silent(record, has_ended, self.now) {
             findings.silence.add(&record.service, &record.key.host);
         }
         let removal = self.removal_state(record, has_ended);
         record.lease.set_removal_held(removal == RemovalState::Held);
         findings.held += usize::from(removal == RemovalState::Held);
+        if due.is_some() && self.observer.is_lapsed(record) {
+            *findings.lapsed.entry(record.service.clone()).or_default() ^=
+                record.hash.rotate_left(u32::from(removal == RemovalState::Held));
+        }
         if self.must_ask_members(record, removal) {
             findings.due.push(record.clone());
         }

@@ -4,7 +4,8 @@
 //! it, and again after it was removed and added.
 //!
 //! This node becomes ready when it has heard from a majority of the members (including itself) and from every member
-//! that it can reach. It copies the whole store of a member that is ready and compares itself with the others.
+//! that it can reach. It copies the whole store of a member that is ready and compares itself with the others. If no
+//! majority answers for 10 s, it serves what it has, because it may be the last node that runs.
 //!
 //! If no member is ready, the whole cluster is starting. Then members that are still loading count as heard. Each one
 //! reads its snapshot file, copies what the others have read, and becomes ready. No lease ends before that, and every
@@ -32,8 +33,8 @@ const ROUND_EVERY: Duration = Duration::from_millis(200);
 const UNREACHABLE_WAIT_MS: u64 = 3_000;
 /// After reading its snapshot file, a node waits this long until the others have read theirs.
 const FILES_WAIT_MS: u64 = 3_000;
-/// Nodes that start together miss each other for a moment, and their operator needs no advice.
-const ADVICE_AFTER_MS: u64 = 10_000;
+/// How long a node waits for a majority. A running node counts as cut off after the same time.
+const MAJORITY_WAIT_MS: u64 = 10_000;
 
 pub(crate) fn serve(node: &Arc<Node>) {
     node.serve(Route::EphemeralSnapshot, send_batch);
@@ -71,8 +72,10 @@ struct Progress {
     round: Round,
     /// The size of the group, including this node.
     members: usize,
-    /// The operator lets this node serve without a majority.
+    /// The operator lets this node serve without waiting for a majority.
     force_open: bool,
+    /// Whether a majority answers pings. It can still fail a round, for example under overload.
+    has_quorum: bool,
     since_start_ms: u64,
     /// `None` until this node has read its snapshot file.
     since_file_ms: Option<u64>,
@@ -100,12 +103,13 @@ impl Progress {
     }
 
     /// Invariants:
-    /// - Without `force_open`, a node serves only after it has heard a majority (G8).
+    /// - Without `force_open`, a node serves only after it has heard a majority, or has waited for one in vain (G8).
     /// - Instances are read from the file only if no member is ready. The file is older than the state of such a member, and would
     ///   bring removed instances back.
     fn next_step(&self) -> Step {
         let has_ready_member = self.round.ready > 0;
-        match (has_ready_member, self.has_majority(), self.force_open) {
+        let has_waited = !self.has_majority() && !self.has_quorum && self.since_start_ms >= MAJORITY_WAIT_MS;
+        match (has_ready_member, self.has_majority(), self.force_open || has_waited) {
             (true, true, _) => Step::JoinRunning,
             (true, false, true) => Step::Serve,
             (false, _, true) => Step::ReadFileAndServe,
@@ -140,9 +144,6 @@ impl Progress {
         if !self.round.unreachable.is_empty() {
             let silent: Vec<_> = self.round.unreachable.iter().map(MemberId::to_string).collect();
             reason += &format!("; no answer from {}", silent.join(", "));
-        }
-        if !self.has_majority() && self.since_start_ms >= ADVICE_AFTER_MS {
-            reason += ": start a majority, or, only if it cannot come back, start this node once with --force-open";
         }
         reason
     }
@@ -186,6 +187,7 @@ async fn load(node: &Arc<Node>) {
             round,
             members: node.membership.view().members.len(),
             force_open: node.config.force_open,
+            has_quorum: node.membership.view().quorum,
             since_start_ms: now.since_ms(started),
             since_file_ms: file_read_at.map(|at| now.since_ms(at)),
         };
@@ -231,7 +233,7 @@ fn become_ready(node: &Node, progress: &Progress) {
         tracing::warn!(
             heard = progress.heard(),
             members = progress.members,
-            "force_open: serving clients although only a minority of the members was reached"
+            "serving clients although only a minority of the members was reached"
         );
     }
     node.set_stage(Stage::Ready);
@@ -315,13 +317,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_serves_after_it_has_heard_a_majority_and_reads_its_file_only_if_nobody_is_ready() {
-        // The other members: (r)eady, (e)mpty, with their (f)ile read, or unreachable (-).
+    fn a_node_serves_after_it_has_heard_or_awaited_a_majority_and_reads_its_file_only_if_nobody_is_ready() {
+        // The other members: (r)eady, (e)mpty, with their (f)ile read, unreachable (-), or answering only (p)ings.
         for (others, force_open, since_start_ms, since_file_ms, expected) in [
             ("r-", false, 0, None, Step::JoinRunning),
             ("r---", false, 9_000, None, Step::Wait),
             ("r---", true, 0, None, Step::Serve),
             ("--", false, 9_000, None, Step::Wait),
+            ("r---", false, 10_000, None, Step::Serve),
+            ("--", false, 10_000, None, Step::ReadFileAndServe),
+            ("pp", false, 60_000, None, Step::Wait),
+            ("ee", false, 10_000, None, Step::ReadFile),
             ("--", true, 0, None, Step::ReadFileAndServe),
             ("", false, 0, None, Step::ReadFileAndServe),
             ("", false, 0, Some(0), Step::Serve),
@@ -337,12 +343,13 @@ mod tests {
                 ready: count('r'),
                 loading: count('e') + count('f'),
                 from_file: count('f'),
-                unreachable: vec![MemberId(2); count('-')],
+                unreachable: vec![MemberId(2); count('-') + count('p')],
             };
             let progress = Progress {
                 round,
                 members: others.len() + 1,
                 force_open,
+                has_quorum: others.contains('p'),
                 since_start_ms,
                 since_file_ms,
             };

@@ -5,6 +5,7 @@ use super::messages::{Batch, DecodeError};
 use super::peers::{Peers, TRACES_MAX, TracedChange};
 use crate::brake::Brake;
 use crate::config::{Config, Rules};
+use crate::doubt::{Lapses, Observer};
 use crate::metrics;
 use crate::store::merge::{Incoming, MergeOutcome};
 use crate::store::record::Record;
@@ -70,6 +71,7 @@ pub(crate) struct Node {
     pub(crate) expiry: AtomicBool,
     pub(crate) draining: AtomicBool,
     pub(crate) brake: Brake,
+    pub(crate) lapses: Lapses,
     /// When the oldest report of beats was due that no acknowledgement has followed. 0 if there is none.
     pub(crate) beats_unreported_since: AtomicU64,
     /// Leases count missing beats from this time on at the earliest.
@@ -137,6 +139,7 @@ impl Node {
             expiry: AtomicBool::new(true),
             draining: AtomicBool::new(false),
             brake: Brake::new(Rules::default().hold_percent),
+            lapses: Lapses::default(),
             beats_unreported_since: AtomicU64::new(0),
             leases_restarted: AtomicU64::new(now.0),
             pauses,
@@ -172,6 +175,15 @@ impl Node {
 
     pub(crate) fn leases_restarted(&self) -> MonotonicMs {
         MonotonicMs(self.leases_restarted.load(Ordering::Acquire))
+    }
+
+    pub(crate) fn observer(&self, now: MonotonicMs) -> Observer {
+        let leases_end = self.is_ready() && self.expiry.load(Ordering::Acquire);
+        Observer {
+            now,
+            listens_since: leases_end.then(|| self.leases_restarted()),
+            has_quorum: self.membership.view().quorum,
+        }
     }
 
     /// Registers a synchronous handler for calls of other members.

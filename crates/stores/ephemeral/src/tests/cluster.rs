@@ -10,7 +10,7 @@ use muster_transport::Transport;
 use muster_transport::memory::Network;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub(crate) struct Notified {
     node: OnceLock<Weak<Node>>,
     guarded: Mutex<BTreeSet<u16>>,
     missed: Mutex<BTreeSet<u16>>,
-    masks_some: AtomicBool,
+    lease_changes: AtomicUsize,
 }
 
 impl ChangeSink for Notified {
@@ -34,8 +34,8 @@ impl ChangeSink for Notified {
         }
     }
 
-    fn masks_some(&self, _service: &ServiceKey) -> bool {
-        self.masks_some.load(Ordering::Relaxed)
+    fn leases_changed(&self, _service: &ServiceKey) {
+        self.lease_changes.fetch_add(1, Ordering::Relaxed);
     }
 }
 
@@ -49,9 +49,9 @@ impl Notified {
         self.changes.lock().iter().map(|(_, trace)| trace.stamp).max().unwrap()
     }
 
-    /// Reports from now on that clients get unhealthy instances although others are healthy.
-    pub(crate) fn mask_some(&self) {
-        self.masks_some.store(true, Ordering::Relaxed);
+    /// Returns how often lapsed leases were reported since the last call.
+    pub(crate) fn take_lease_changes(&self) -> usize {
+        self.lease_changes.swap(0, Ordering::Relaxed)
     }
 
     /// Checks from now on that each changed list contains these ports.

@@ -1,7 +1,7 @@
 //! Many instances stop sending beats at the same time, while all members are alive.
 
 use super::cluster::*;
-use crate::{Config, Ending, Rules};
+use crate::{Config, Doubt, Ending, Rules};
 use muster_model::{ConnectionId, Host, Instance, InstanceKey, Kind, ServiceKey};
 use muster_transport::memory::Network;
 use std::time::Duration;
@@ -288,13 +288,50 @@ async fn held_instances_are_removed_when_an_operator_releases_them() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn instances_that_clients_would_be_sent_to_although_others_are_healthy_are_not_held() {
+async fn every_node_reports_held_instances_as_lapsed_until_their_next_beat() {
     let nodes = holding().await;
-    nodes.iter().for_each(|node| node.notified.mask_some());
-    seconds(8).await;
-    assert_eq!(listed(&nodes), [(40, 0, 40); 3], "the next beats may be on the way");
-    seconds(6).await;
+    for node in &nodes {
+        assert_eq!(lapsed(node, Doubt::Held), Vec::from_iter(1..=40));
+        assert_ne!(node.notified.take_lease_changes(), 0);
+    }
+    seconds(5).await;
+    assert!(nodes.iter().all(|node| node.notified.take_lease_changes() == 0));
+    nodes[0].register_all(&service("a"), 1..=1);
+    seconds(2).await;
+    for node in &nodes {
+        assert_eq!(lapsed(node, Doubt::Held), Vec::from_iter(2..=40));
+    }
+}
+
+fn lapsed(node: &TestNode, wanted: Doubt) -> Vec<u16> {
+    let list = node.store.instances(&service("a"));
+    let doubts = node.store.doubts(&service("a"), &list).into_iter();
+    let lapsed = doubts.filter(|(_, doubt)| *doubt == wanted);
+    lapsed.map(|(at, _)| list[at].key.port).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_without_a_quorum_reports_the_instances_without_beats_as_lapsed_and_keeps_them() {
+    let node = start(&Network::new(), 1, 3, Config::default());
+    eventually("it serves alone", Duration::from_secs(20), || node.is_ready()).await;
+    node.register_all(&service("a"), 1..=2);
+    let living = beats(node.store.clone(), service("a"), vec![2], 5_000);
+    assert!(tokio::time::timeout(Duration::from_secs(16), living).await.is_err());
+    assert_eq!(
+        (lapsed(&node, Doubt::Overdue), node.notified.take_lease_changes()),
+        (vec![1], 1)
+    );
+    assert_eq!(listed(&[node]), [(2, 2, 0)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_lease_is_reported_as_lapsed_before_an_ordinary_removal() {
+    let nodes = ready_cluster(&Network::new(), 3).await;
+    seconds(10).await;
+    nodes[0].register_all(&service("a"), 1..=3);
+    seconds(35).await;
     assert_eq!(listed(&nodes), [(0, 0, 0); 3]);
+    assert!(nodes.iter().all(|node| node.notified.take_lease_changes() == 0));
 }
 
 #[tokio::test(start_paused = true)]

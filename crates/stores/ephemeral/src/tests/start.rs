@@ -29,7 +29,7 @@ async fn three_nodes_that_start_together_become_ready_together() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn two_of_three_nodes_become_ready_without_the_third_and_one_alone_does_not() {
+async fn two_of_three_nodes_become_ready_without_the_third_and_one_alone_after_a_wait() {
     let network = Network::new();
     let one = start(&network, 1, 3, Config::default());
     seconds(8).await;
@@ -38,12 +38,7 @@ async fn two_of_three_nodes_become_ready_without_the_third_and_one_alone_does_no
         matches!(&loading, Loading::Waiting { reason } if reason == "heard 1 of 3 members, 0 of them ready; no answer from 2, 3"),
         "{loading:?}"
     );
-    seconds(22).await;
-    let loading = one.store.loading().borrow().clone();
-    assert!(
-        matches!(&loading, Loading::Waiting { reason } if reason.ends_with("--force-open")),
-        "{loading:?}"
-    );
+    eventually("it serves alone", Duration::from_secs(5), || one.is_ready()).await;
     let two = start(&network, 2, 3, Config::default());
     eventually("both are ready", Duration::from_secs(8), || {
         one.is_ready() && two.is_ready()

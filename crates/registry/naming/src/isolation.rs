@@ -1,0 +1,101 @@
+//! What a node without a majority keeps from its subscribers, because they may know more than the node (G7).
+
+use muster_model::ServiceSnapshot;
+use parking_lot::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+/// After a node has found a majority again, it lacks instances until it has compared its store with theirs. It does so every 2 s.
+const CAUGHT_UP_AFTER: Duration = Duration::from_secs(5);
+
+/// The history of this node's contact with a majority.
+#[derive(Default)]
+pub(crate) struct Isolation {
+    /// The node has started without a majority, and has not caught up with one since.
+    is_alone_since_start: AtomicBool,
+    period: Mutex<Option<Period>>,
+}
+
+/// A time without a majority, until the node has caught up.
+#[derive(Clone, Copy)]
+struct Period {
+    began: Instant,
+    last_alone: Instant,
+}
+
+impl Isolation {
+    pub(crate) fn note_started_alone(&self, now: Instant) {
+        self.is_alone_since_start.store(true, Ordering::Release);
+        self.note(false, now);
+    }
+
+    /// Notes whether the node reaches a majority. Returns whether that ends an isolation, so that pushes may be waiting.
+    pub(crate) fn note(&self, has_quorum: bool, now: Instant) -> bool {
+        let mut period = self.period.lock();
+        if !has_quorum {
+            let began = period.map_or(now, |period| period.began);
+            *period = Some(Period { began, last_alone: now });
+            return false;
+        }
+        let has_ended = period.take_if(|it| now >= it.last_alone + CAUGHT_UP_AFTER).is_some();
+        if has_ended {
+            self.is_alone_since_start.store(false, Ordering::Release);
+        }
+        has_ended
+    }
+
+    pub(crate) fn is_alone_since_start(&self) -> bool {
+        self.is_alone_since_start.load(Ordering::Acquire)
+    }
+
+    /// Whether a list may be empty only because this node has started alone, and has never heard of the service's instances.
+    pub(crate) fn may_be_unknown(&self, list: &ServiceSnapshot) -> bool {
+        list.instances.is_empty() && list.trace.is_none() && self.is_alone_since_start()
+    }
+
+    /// See [`muster_push::Snapshots::may_mislead`].
+    pub(crate) fn may_mislead(&self, list: &ServiceSnapshot, polled: Option<Instant>) -> bool {
+        // If this node is the last one, each subscriber soon polls it. The others get their lists from the majority.
+        let polls_elsewhere = |polled| self.period.lock().is_some_and(|period| polled < period.began);
+        self.may_be_unknown(list) || polled.is_some_and(polls_elsewhere)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{instance, service, trace};
+    use muster_model::Kind;
+    use muster_runtime::Clock;
+    use std::sync::Arc;
+
+    #[test]
+    fn a_node_that_has_started_alone_pushes_an_empty_list_only_if_it_has_seen_the_change() {
+        let (isolation, now) = (Isolation::default(), Clock::system().now());
+        let mut empty = ServiceSnapshot::new(service("s"), 1, []);
+        assert!(!isolation.may_mislead(&empty, None));
+        isolation.note_started_alone(now);
+        assert!(isolation.may_mislead(&empty, None));
+        empty.trace = Some(trace(1));
+        assert!(!isolation.may_mislead(&empty, None));
+        empty.trace = None;
+        assert!(!isolation.note(true, now + Duration::from_secs(1)));
+        assert!(isolation.may_mislead(&empty, None), "it has not caught up yet");
+        assert!(isolation.note(true, now + CAUGHT_UP_AFTER));
+        isolation.note(false, now + CAUGHT_UP_AFTER);
+        assert!(!isolation.may_mislead(&empty, None));
+    }
+
+    #[test]
+    fn a_node_without_a_majority_sends_datagrams_only_to_those_that_have_polled_it_since() {
+        let (isolation, before) = (Isolation::default(), Clock::system().now());
+        let lost = before + Duration::from_secs(1);
+        let list = ServiceSnapshot::new(service("s"), 1, [Arc::new(instance("h:1", Kind::Ephemeral))]);
+        let misleads = || [Some(before), Some(lost), None].map(|polled| isolation.may_mislead(&list, polled));
+        isolation.note(false, lost);
+        isolation.note(false, lost + Duration::from_secs(1));
+        assert_eq!(misleads(), [true, false, false]);
+        isolation.note(true, lost + 2 * CAUGHT_UP_AFTER);
+        assert_eq!(misleads(), [false; 3]);
+    }
+}
