@@ -205,6 +205,14 @@ part_rehearsal() {
   step rehearsal tests/compat/migration/rehearsal.py "$muster"
 }
 
+part_bad-days() {
+  build
+  step languages install_java_and_go
+  step servers apt_install mariadb-server-core mariadb-client-core nginx libnginx-mod-stream
+  step counting tests/compat/bad-days/test_counting.py
+  step bad-days tests/compat/bad-days/run.py "$muster"
+}
+
 part_manual() {
   step mkdocs install_mkdocs
   step manual target/tools/bin/python deploy/manual.py
