@@ -6,6 +6,7 @@ import subprocess
 import zipfile
 from abc import ABC, abstractmethod
 from collections.abc import Callable
+from http.client import BadStatusLine
 from pathlib import Path
 
 from network import Machine, Network, Process
@@ -60,10 +61,6 @@ class Cluster(ABC):
     @abstractmethod
     def rotate_password(self, user: str, password: str) -> None: ...
 
-    @abstractmethod
-    def has_judged(self, silent: int) -> bool:
-        """Tells whether the leases of this number of silent instances have expired."""
-
     def api(self, node: Machine) -> Side:
         """Returns a node's HTTP API, for the administrator."""
         side = Side(PORT, ip=node.ip)
@@ -80,7 +77,9 @@ class Cluster(ABC):
     def kill(self, *nodes: Machine) -> None:
         for node in nodes:
             assert self.processes[node].poll() is None, f"the server in {node.folder} has ended by itself"
-            kill(self.processes.pop(node))
+            self.processes[node].kill()
+        for node in nodes:
+            self.processes.pop(node).wait()
 
     def stop(self, node: Machine) -> None:
         self.processes[node].terminate()
@@ -114,7 +113,11 @@ class Cluster(ABC):
             self.create_user(USER)
 
     def can_log_in(self, node: Machine, user: str, password: str) -> bool:
-        return Side(PORT, ip=node.ip).send("POST", "/v1/auth/login", username=user, password=password).status == 200
+        try:
+            return Side(PORT, ip=node.ip).send("POST", "/v1/auth/login", username=user, password=password).status == 200
+        except BadStatusLine:
+            # Nacos 2.2.4 refuses a wrong password with the status 0.
+            return False
 
     def create_user(self, user: str) -> None:
         """Creates a user for applications, and waits until all nodes know its permission. Nacos reads its accounts every 15 s."""
@@ -166,8 +169,8 @@ class Muster(Cluster):
         flag = ["--keep-logins"] if "--keep-logins" in self.run("user", "password", "--help") else []
         self.run("user", "password", user, *flag, f"--server={self.nodes[0].ip}:{PORT}", f"--token={self.token}", password=password)
 
-    def has_judged(self, silent: int) -> bool:
-        return max(self.metric(node, "muster_ephemeral_instances_held") for node in self.nodes) >= silent
+    def held_instances(self) -> float:
+        return max(self.metric(node, "muster_ephemeral_instances_held") for node in self.nodes)
 
 
 class Nacos(Cluster):
@@ -226,6 +229,3 @@ class Nacos(Cluster):
 
     def rotate_password(self, user: str, password: str) -> None:
         self.api(self.nodes[0]).call("PUT", "/v1/auth/users", username=user, newPassword=password)
-
-    def has_judged(self, silent: int) -> bool:
-        return json.loads(self.api(self.nodes[0]).call("GET", "/v1/ns/operator/metrics", onlyStatus=False))["instanceCount"] < silent

@@ -28,7 +28,7 @@ class Measure(Enum):
             case Measure.STALE_LISTS | Measure.STALE_CONFIGS:
                 return 3 + at_nacos / 4
             case _:
-                return 2 + 3 * math.sqrt(at_nacos)
+                return 2 + 4 * math.sqrt(at_nacos)
 
 
 class Period(NamedTuple):

@@ -2,6 +2,7 @@
 
 import fcntl
 import json
+import math
 import re
 from collections import Counter
 from collections.abc import Iterator
@@ -47,7 +48,7 @@ class Row:
 
     def worse(self) -> list[Measure]:
         def allowed(measure: Measure) -> float:
-            return 0 if measure in self.scene.never else self.nacos[measure] + measure.noise(self.nacos[measure])
+            return min(self.nacos[measure] + measure.noise(self.nacos[measure]), self.scene.limits.get(measure, math.inf))
 
         compared = [measure for measure in Measure if self.scene.has_majority or measure != Measure.FAILED_WRITES]
         return [measure for measure in compared if self.muster[measure] > allowed(measure)]

@@ -13,6 +13,7 @@ import sys
 import time
 import traceback
 from contextlib import ExitStack
+from http.client import HTTPException
 from pathlib import Path
 
 sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("testkit", "compat/migration")]
@@ -65,7 +66,7 @@ def play_side(side: str, program: Path, scenes: list[Scene], results: Path) -> b
             begun = time.monotonic()
             try:
                 recording = play(site, scene)
-            except (AssertionError, OSError, subprocess.CalledProcessError):
+            except (AssertionError, OSError, HTTPException, subprocess.CalledProcessError):
                 print(f"FAILED {side} {scene.name} could not be played:\n{traceback.format_exc()}", flush=True)
                 is_complete = False
                 continue

@@ -3,16 +3,16 @@
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from clusters import PASSWORD, USER, until
+from clusters import PASSWORD, USER, Muster, until
 from jvms import Jvm
 from network import ROUTER, Process
-from recording import Measure
+from recording import GRACE_S, Measure
 from stage import PLACES, WAYS, Stage
 from testkit import kill
 
@@ -24,8 +24,8 @@ class Scene:
     # False if a majority is missing at some time, for some clients. Failed writes are then not compared.
     has_majority: bool
     has_logins: bool
-    # What must not happen at muster, whatever Nacos does.
-    never: Sequence[Measure]
+    # The most that muster may have in a period, however much Nacos has.
+    limits: dict[Measure, float]
 
     @property
     def description(self) -> str:
@@ -36,10 +36,10 @@ SCENES: dict[str, Scene] = {}
 Play = Callable[[Stage], None]
 
 
-def scene(has_majority: bool = True, has_logins: bool = True, never: Sequence[Measure] = ()) -> Callable[[Play], Play]:
+def scene(has_majority: bool = True, has_logins: bool = True, limits: dict[Measure, float] | None = None) -> Callable[[Play], Play]:
     def add(play: Play) -> Play:
         name = play.__name__.replace("_", "-")
-        SCENES[name] = Scene(name, play, has_majority, has_logins, never)
+        SCENES[name] = Scene(name, play, has_majority, has_logins, limits or {})
         return play
 
     return add
@@ -83,7 +83,8 @@ def paused_provider(stage: Stage) -> None:
             time.sleep(7)
 
 
-@scene()
+# Nacos 2.2.4 never closes a silent gRPC connection. Later versions do so after about 25 s.
+@scene(limits={Measure.STALE_LISTS: 25 - GRACE_S})
 def dead_machine(stage: Stage) -> None:
     """A machine with one of two providers of each service dies."""
     stage.open_applications()
@@ -146,7 +147,7 @@ def slow_health_url(stage: Stage) -> None:
         assert servers[HealthUrl.SLOW].checks >= 3
 
 
-@scene()
+@scene(limits={Measure.FAILED_CALLS: 0})
 def silent_dubbo_providers(stage: Stage) -> None:
     """Ten of eleven Dubbo providers fall silent, so that muster holds their removal. A call to one of them counts as failed."""
     site, silent_count = stage.site, 10
@@ -166,7 +167,8 @@ def silent_dubbo_providers(stage: Stage) -> None:
         # The consumers still reach them. Otherwise Dubbo would avoid them by itself, and nobody would see what the registry offers.
         stage.network.cut(silent.machine, stage.cluster.nodes)
         time.sleep(40)
-        until("their leases have expired", lambda: stage.cluster.has_judged(silent_count), 30)
+        if isinstance(stage.cluster, Muster):
+            until("muster holds them", lambda: stage.cluster.held_instances() >= silent_count, 30)
         stage.watch("silent", 15)
         consumers.tell("rest")
         assert stage.network.heal() > 0
@@ -201,10 +203,13 @@ def paused_node(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-@scene(has_majority=False, never=[Measure.STEPS_BACK])
+@scene(has_majority=False, limits={Measure.STEPS_BACK: 0})
 def partition(stage: Stage) -> None:
     """A node is cut off from the other two for 45 s, behind the manual's nginx. A configuration is created meanwhile."""
     stage.site.nginx.start(stage.site.nginx.of_manual())
+    # It changes only once, because a client 1.x ignores the answer to a poll if it has had a push since the poll before.
+    quiet = f"{stage.name}.quiet"
+    stage.versioned_services.append(quiet)
     stage.open_applications()
     node = stage.cluster.leader()
     stage.reachable.remove(node)
@@ -212,7 +217,9 @@ def partition(stage: Stage) -> None:
         stage.network.cut(node, stage.reachable)
         time.sleep(10)
         stage.changed_configs = [stage.changing, stage.late]
-        time.sleep(35)
+        ends_at = time.monotonic() + 35
+        until("the majority takes a change of a list", lambda: stage.change(quiet, 2), 30)
+        time.sleep(max(ends_at - time.monotonic(), 0))
         assert stage.recording.facts_about(stage.late), "the majority has taken no change"
         assert stage.network.heal() > 0
         time.sleep(15)
@@ -308,7 +315,7 @@ def last_node_restarts(stage: Stage) -> None:
     until("each start has ended", lambda: sum(call.kind == "start" for call in list(stage.recording.calls)) == len(stage.site.groups) * len(PLACES))
 
 
-@scene(has_majority=False, has_logins=False, never=[Measure.STEPS_BACK])
+@scene(has_majority=False, has_logins=False, limits={Measure.STEPS_BACK: 0})
 def lost_volumes(stage: Stage) -> None:
     """All nodes start again with empty disks, and Nacos with an empty database. Access control is off, because the users are lost too."""
     cluster = stage.cluster

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from itertools import count
+from itertools import count, product
 
 from clusters import GRPC_PORT, PASSWORD, PORT, USER, Cluster, until
 from jvms import Jvm
@@ -68,7 +68,7 @@ class Stage:
         self.login = [USER, PASSWORD] if self.cluster.has_logins else []
         # A service whose only instance gets new versions, a configuration that does too, one that stays, and one that does not exist yet.
         self.release, self.changing, self.constant, self.late = (f"{name}.{it}" for it in ("release", "changing", "constant", "late"))
-        self.changed_configs = [self.changing]
+        self.versioned_services, self.changed_configs = [self.release], [self.changing]
         # The nodes to which changes are sent.
         self.reachable = list(self.cluster.nodes)
         self.has_ended = threading.Event()
@@ -100,7 +100,7 @@ class Stage:
         return False
 
     def write(self, api: Side, subject: str, version: int) -> int:
-        if subject == self.release:
+        if subject in self.versioned_services:
             metadata = LONG_LEASE | {"version": str(version)}
             return api.send("POST", "/v1/ns/instance", serviceName=subject, ip="10.0.2.1", port=80, metadata=metadata).status
         return api.send("POST", "/v1/cs/configs", dataId=subject, group="G", content=version).status
@@ -119,7 +119,7 @@ class Stage:
 
     def open_applications(self) -> None:
         """Starts the providers and the callers, and waits until all callers have the right lists and configurations."""
-        self.publish(self.release, self.changing, self.constant)
+        self.publish(*self.versioned_services, self.changing, self.constant)
         for place in PLACES:
             self.steer_to(self.cluster.nodes[place])
             for group in self.site.groups:
@@ -147,7 +147,7 @@ class Stage:
 
     def open_caller(self, group: Group, app: str) -> None:
         group.callers.tell("open", app, group.servers, *self.login)
-        for service in (self.release, *(self.service(group, place) for place in PLACES)):
+        for service in (*self.versioned_services, *(self.service(group, place) for place in PLACES)):
             group.callers.tell("watch", app, service)
         for config in (self.changing, self.constant, self.late):
             group.callers.tell("listen", app, config)
@@ -187,6 +187,6 @@ class Stage:
                 list(threads.map(lambda jvm, command=command: jvm.tell(command), self.site.jvms))
         for changer in self.changers:
             changer.join()
-        for node in self.cluster.processes:
+        for node, service in product(self.cluster.processes, self.versioned_services):
             with contextlib.suppress(OSError):
-                self.cluster.api(node).send("DELETE", "/v1/ns/instance", serviceName=self.release, ip="10.0.2.1", port=80)
+                self.cluster.api(node).send("DELETE", "/v1/ns/instance", serviceName=service, ip="10.0.2.1", port=80)
