@@ -48,7 +48,13 @@ class Row:
 
     def worse(self) -> list[Measure]:
         def allowed(measure: Measure) -> float:
-            return min(self.nacos[measure] + measure.noise(self.nacos[measure]), self.scene.limits.get(measure, math.inf))
+            by_chance = self.scene.chances.get((self.group, measure))
+            # Chance excuses only the mishap itself, and not the time afterwards.
+            if by_chance is not None and self.period != "afterwards":
+                return by_chance
+            # A short list is worse than a stale one, and an empty list cannot be stale.
+            at_nacos = self.nacos[measure] + (self.nacos[Measure.SHORT_LISTS] if measure == Measure.STALE_LISTS else 0)
+            return min(at_nacos + measure.noise(at_nacos), self.scene.limits.get(measure, math.inf))
 
         compared = [measure for measure in Measure if self.scene.has_majority or measure != Measure.FAILED_WRITES]
         return [measure for measure in compared if self.muster[measure] > allowed(measure)]

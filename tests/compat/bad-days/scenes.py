@@ -26,6 +26,8 @@ class Scene:
     has_logins: bool
     # The most that muster may have in a period, however much Nacos has.
     limits: dict[Measure, float]
+    # By group and measure: the most that chance can give on either side. It replaces the comparison and the limit.
+    chances: dict[tuple[str, Measure], float]
 
     @property
     def description(self) -> str:
@@ -36,10 +38,15 @@ SCENES: dict[str, Scene] = {}
 Play = Callable[[Stage], None]
 
 
-def scene(has_majority: bool = True, has_logins: bool = True, limits: dict[Measure, float] | None = None) -> Callable[[Play], Play]:
+def scene(
+    has_majority: bool = True,
+    has_logins: bool = True,
+    limits: dict[Measure, float] | None = None,
+    chances: dict[tuple[str, Measure], float] | None = None,
+) -> Callable[[Play], Play]:
     def add(play: Play) -> Play:
         name = play.__name__.replace("_", "-")
-        SCENES[name] = Scene(name, play, has_majority, has_logins, limits or {})
+        SCENES[name] = Scene(name, play, has_majority, has_logins, limits or {}, chances or {})
         return play
 
     return add
@@ -203,7 +210,12 @@ def paused_node(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-@scene(has_majority=False, limits={Measure.STEPS_BACK: 0})
+# A client 1.x that knows all nodes polls a random one every 10 s. In the 35 s from the change of a list to the end of the partition, each
+# of the three callers can go back at every second poll. The first poll after the partition ends that.
+POLLS_AT_RANDOM = {("1.4.8-direct", Measure.STEPS_BACK): 3 * 2, ("1.4.8-direct", Measure.STALE_LISTS): 35 + 10 - GRACE_S}
+
+
+@scene(has_majority=False, limits={Measure.STEPS_BACK: 0}, chances=POLLS_AT_RANDOM)
 def partition(stage: Stage) -> None:
     """A node is cut off from the other two for 45 s, behind the manual's nginx. A configuration is created meanwhile."""
     stage.site.nginx.start(stage.site.nginx.of_manual())
