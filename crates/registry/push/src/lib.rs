@@ -25,8 +25,8 @@
 //! # Subscribers on a connection
 //! - A connection has one subscription per service. It is pushed once when it is new, 10 ms after the answer to the
 //!   request, and lives as long as the connection.
-//! - An unacknowledged list is sent three times, 5 s apart. After that the client gets one attempt per change, with pauses
-//!   that grow from 1 to 30 s, until it acknowledges one.
+//! - An unacknowledged list is sent three times, 5 s apart. After that the attempts go on with pauses that grow from 1 to 30 s,
+//!   until the client acknowledges one or disconnects.
 //! - A client that supports deltas gets only the difference to the list that it has acknowledged. A repeated attempt contains the whole
 //!   list, and so does the attempt after the client has refused a delta.
 //! - If the connection's send queue is full, the attempt is repeated after 20 ms; the pause doubles up to 1 s.

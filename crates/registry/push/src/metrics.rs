@@ -50,7 +50,7 @@ metric!(pub(crate) PROBES: IntCounter = register_int_counter!(
 ));
 metric!(pub(crate) GIVEN_UP: IntCounter = register_int_counter!(
     "muster_push_given_up_total",
-    "Deliveries without an ack after the last attempt; the subscriber gets the list by polling or with the next change."
+    "Deliveries without an ack after all retries. A UDP subscriber then gets the list by polling. A gRPC subscriber is sent it again, at last every 30 s."
 ));
 metric!(pub(crate) REFUSED: IntCounterVec = register_int_counter_vec!(
     "muster_push_subscriptions_refused_total",

@@ -1,7 +1,6 @@
 //! Starts attempts, records their outcome and handles missing acks.
 
 use super::Engine;
-use super::subscribers::raise;
 use super::subscription::{InFlight, Repeat, Subscription};
 use crate::address::FAILURES_MAX;
 use crate::delivery::SnapshotId;
@@ -128,7 +127,7 @@ impl Engine {
     }
 
     /// Handles a delivery without an ack after the last attempt. A client with an address gets the list with its next
-    /// poll. A client on a connection never polls: it gets the next change.
+    /// poll. A client on a connection never polls, so its next delivery begins. Its wait for the ack grows.
     fn exhausted(&mut self, id: SubscriptionId) {
         let Some(subscription) = self.subscriptions.get_mut(&id) else {
             return;
@@ -136,16 +135,12 @@ impl Engine {
         if !subscription.is_connected() {
             return self.abandon(id);
         }
-        // Not `shown`: the answer to a renewal may have contained a newer list than the last push.
-        if let Some((_, newest)) = subscription.sent.last() {
-            raise(&mut subscription.told, *newest);
-        }
-        let changed_meanwhile = subscription.dirty;
-        self.tally.failed += 1;
+        subscription.dirty = true;
+        // Only the first delivery counts. Otherwise one client that hangs would look like a steady loss of pushes.
+        let attempts = subscription.in_flight.map_or(0, |in_flight| in_flight.attempts);
+        self.tally.failed += u64::from(subscription.unacked_in_a_row as usize <= attempts);
         self.finish(id);
-        if changed_meanwhile {
-            self.queue(id);
-        }
+        self.queue(id);
     }
 
     /// Ends the delivery without success. The subscription stays dirty: a change, a poll or an ack starts a new one.

@@ -19,9 +19,8 @@ pub(super) struct Subscription {
     pub(super) last_seen: Instant,
     /// See [`SubscriptionStatus::asked`](crate::SubscriptionStatus::asked).
     pub(super) asked: Instant,
-    /// The newest list that need not be sent again: the subscriber acknowledged it, got it as the answer to a poll, or, on
-    /// a connection, left every attempt unacknowledged. `None` before the first push on a connection, and when an older list may
-    /// have arrived after a newer one.
+    /// The newest list that need not be sent again: the subscriber acknowledged it, or got it as the answer to a poll. `None`
+    /// before the first ack on a connection, and when an older list may have arrived after a newer one.
     pub(super) told: Option<SnapshotId>,
     /// The newest list that the subscriber certainly has: it acknowledged the push, or has polled again after the answer.
     pub(super) acked: Option<SnapshotId>,

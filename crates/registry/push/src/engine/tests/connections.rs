@@ -334,43 +334,26 @@ fn an_ack_ends_only_the_delivery_of_its_own_connection_although_others_share_the
 }
 
 #[test]
-fn an_unacknowledged_message_is_sent_three_times_five_seconds_apart_with_the_newest_list() {
+fn an_unacknowledged_list_is_sent_again_ever_more_slowly_until_the_client_acknowledges_it() {
     let (mut world, a) = (World::new(), service("a"));
     world.welcomed(&connected(&a, 1, ""));
     world.change(&a);
-    let mut attempts = world.schedule(7, 1_000);
-    world.change(&a);
-    attempts.extend(
-        world
-            .schedule(200, 1_000)
-            .into_iter()
-            .map(|(at, revision)| (at + 7, revision)),
-    );
-    assert_eq!(attempts, [(0, 2), (5, 2), (10, 3)]);
+    let seconds: Vec<_> = world.schedule(136, 1_000).iter().map(|(second, _)| *second).collect();
+    assert_eq!(seconds, [0, 5, 10, 15, 16, 18, 22, 30, 46, 76, 106]);
     assert_eq!(world.engine.tally().failed, 1);
-    assert_eq!(world.engine.in_flight(), 0);
+    let last = world.sent();
+    assert_eq!(revisions(&last), [2]);
+    assert!(world.ack(&last[0]));
+    assert_eq!(world.schedule(100, 1_000), []);
 }
 
 #[test]
-fn an_unacknowledged_list_is_not_sent_again_after_a_change_without_effect() {
-    let (mut world, a) = (World::new(), service("a"));
-    world.welcomed(&connected(&a, 1, ""));
-    world.change(&a);
-    world.schedule(60, 1_000);
-    for _ in 0..10 {
-        world.engine.changed(&a, 1, world.now);
-        world.poll(&connected(&a, 1, ""));
-        assert_eq!(world.schedule(60, 1_000), []);
-    }
-}
-
-#[test]
-fn a_client_that_never_acknowledges_gets_one_attempt_per_change_with_pauses_up_to_thirty_seconds() {
+fn a_client_that_never_acknowledges_gets_the_newest_list_every_thirty_seconds_however_often_it_changes() {
     let (mut world, a) = (World::new(), service("a"));
     world.poll(&connected(&a, 1, ""));
     world.schedule(60, 1_000);
     let mut attempts = Vec::new();
-    for second in 0..200 {
+    for second in 60..200 {
         for _ in 0..10 {
             world.change(&a);
             let newest = world.list(&a).revision;
@@ -381,16 +364,9 @@ fn a_client_that_never_acknowledges_gets_one_attempt_per_change_with_pauses_up_t
             world.pass(100);
         }
     }
-    assert_eq!(attempts, [0, 1, 3, 7, 15, 31, 61, 91, 121, 151, 181]);
-    let last = world.list(&a).revision;
-    assert_eq!(
-        world.schedule(100, 1_000).last().map(|(_, revision)| *revision),
-        Some(last),
-        "the last change is sent, too"
-    );
-    // After a quiet period a change is sent at once.
-    world.change(&a);
-    assert_eq!(world.sent().len(), 1);
+    assert_eq!(attempts, [77, 107, 137, 167, 197]);
+    world.engine.end(connection(1));
+    assert_eq!(world.schedule(100, 1_000), []);
 }
 
 #[test]
@@ -400,11 +376,11 @@ fn a_late_ack_restores_a_client_that_had_stopped_acknowledging() {
     world.change(&a);
     let unanswered = world.sent();
     world.schedule(120, 1_000);
-    assert_eq!(world.engine.listed(&|_| true)[0].failures_in_a_row, 3);
+    assert_eq!(world.engine.listed(&|_| true)[0].failures_in_a_row, 10);
     assert!(world.ack(&unanswered[0]));
     assert_eq!(world.engine.listed(&|_| true)[0].failures_in_a_row, 0);
     world.change(&a);
-    assert_eq!(world.schedule(20, 1_000), [(0, 3), (5, 3), (10, 3)]);
+    assert_eq!(world.schedule(15, 1_000), [(0, 3), (5, 3), (10, 3)]);
 }
 
 #[test]
@@ -452,14 +428,14 @@ fn a_full_queue_is_retried_after_20_ms_doubling_to_a_second_and_is_no_failure() 
 fn a_full_queue_does_not_use_up_the_only_attempt_of_an_unresponsive_client() {
     let (mut world, a) = (World::new(), service("a"));
     world.poll(&connected(&a, 1, ""));
-    world.schedule(60, 1_000);
-    world.change(&a);
+    // Until the next slow attempt is due.
+    world.schedule(77, 1_000);
     for _ in 0..10 {
         assert_eq!(world.sent_as(SendOutcome::Busy).len(), 1);
         world.pass(1_000);
     }
     assert_eq!(world.sent().len(), 1);
-    assert_eq!(world.schedule(60, 1_000), []);
+    assert_eq!(world.schedule(31, 1_000), [(30, 1)]);
 }
 
 #[test]
@@ -581,12 +557,7 @@ fn a_list_known_only_from_a_renewal_is_pushed_after_older_ones_were_not_acknowle
     assert_eq!(world.schedule(11, 1_000), [(0, 2), (5, 2), (10, 2)]);
     world.change(&a);
     world.poll(&connected(&a, 1, ""));
-    let revisions: Vec<_> = world
-        .schedule(60, 1_000)
-        .iter()
-        .map(|(_, revision)| *revision)
-        .collect();
-    assert_eq!(revisions, [3]);
+    assert_eq!(world.schedule(5, 1_000), [(4, 3)]);
 }
 
 #[test]
