@@ -116,6 +116,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has {{ humanizePercentage $value }} of the gRPC connections that it accepts"
+      - alert: MusterLimitNear
+        expr: muster_limit_used_ratio >= 0.8
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ if eq $labels.scope \"source\" }}one address has {{ humanizePercentage $value }} of its share{{ else }}clients have {{ humanizePercentage $value }}{{ end }} of the limit {{ $labels.limit }} at {{ $labels.instance }}"
+      - alert: MusterLoginsEnded
+        expr: muster_auth_clients{login="ended"} > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "the logins of {{ $value }} running clients of {{ $labels.instance }} have ended; muster user logins names them"
+      - alert: MusterOldLoginsEnd
+        expr: muster_auth_old_logins_end_timestamp_seconds > 0 and muster_auth_old_logins_end_timestamp_seconds - time() < 86400
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "clients of {{ $labels.instance }} use an old password that ends within a day; muster user logins names them"
       - alert: MusterCertificateEnds
         expr: muster_tls_certificate_end_seconds > 0 and muster_tls_certificate_end_seconds - time() < 14 * 86400
         labels: { severity: warning }

@@ -30,6 +30,9 @@ tests:
       - { series: 'muster_ephemeral_instances_held', values: 40x30 }
       - { series: 'muster_grpc_connections', values: 950x30 }
       - { series: 'muster_connections_max{listener="grpc"}', values: 1000x30 }
+      - { series: 'muster_limit_used_ratio', values: 0.8x30 }
+      - { series: 'muster_auth_clients{login="ended"}', values: 1x30 }
+      - { series: 'muster_auth_old_logins_end_timestamp_seconds', values: 50000x30 }
       - { series: 'muster_tls_certificate_end_seconds', values: 100000x30 }
       - { series: 'muster_link_differences', values: 1x30 }
       - { series: 'muster_auth_unsafe_key_accepted', values: 1x30 }
@@ -61,6 +64,9 @@ tests:
           - { labels: '{alertname="MusterPushesLost"}', value: 1 }
           - { labels: '{alertname="MusterRemovalsHeld"}', value: 1 }
           - { labels: '{alertname="MusterConnectionsMax"}', value: 1 }
+          - { labels: '{alertname="MusterLimitNear"}', value: 1 }
+          - { labels: '{alertname="MusterLoginsEnded"}', value: 1 }
+          - { labels: '{alertname="MusterOldLoginsEnd"}', value: 1 }
           - { labels: '{alertname="MusterCertificateEnds"}', value: 1 }
           - { labels: '{alertname="MusterLinkFails"}', value: 1 }
           - { labels: '{alertname="MusterUnsafeTokenKey"}', value: 1 }

@@ -78,6 +78,53 @@ tests:
             exp_annotations:
               summary: "a has 95% of the gRPC connections that it accepts"
 
+  - name: a limit or the share of an address fires from 80 % on
+    interval: 15s
+    input_series:
+      - series: muster_limit_used_ratio{instance="a", limit="push.subscriptions_max", scope="source"}
+        values: 0.8x40
+      - series: muster_limit_used_ratio{instance="a", limit="push.subscriptions_max", scope="total"}
+        values: 0.79x40
+      - series: muster_limit_used_ratio{instance="b", limit="long_polls", scope="total"}
+        values: 1x40
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: MusterLimitNear
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, limit: push.subscriptions_max, scope: source }
+            exp_annotations:
+              summary: one address has 80% of its share of the limit push.subscriptions_max at a
+          - exp_labels: { severity: warning, instance: b, limit: long_polls, scope: total }
+            exp_annotations:
+              summary: clients have 100% of the limit long_polls at b
+
+  - name: ended logins fire, and old ones only on their last day
+    interval: 15s
+    input_series:
+      - series: muster_auth_clients{instance="a", login="ended"}
+        values: 3x40
+      - series: muster_auth_clients{instance="a", login="old"}
+        values: 5x40
+      - series: muster_auth_old_logins_end_timestamp_seconds{instance="a"}
+        values: 600000x40
+      - series: muster_auth_old_logins_end_timestamp_seconds{instance="b"}
+        values: 80000x40
+      - series: muster_auth_old_logins_end_timestamp_seconds{instance="c"}
+        values: 0x40
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: MusterLoginsEnded
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, login: ended }
+            exp_annotations:
+              summary: the logins of 3 running clients of a have ended; muster user logins names them
+      - eval_time: 3m
+        alertname: MusterOldLoginsEnd
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b }
+            exp_annotations:
+              summary: clients of b use an old password that ends within a day; muster user logins names them
+
   - name: a disk that is almost full fires
     interval: 15s
     input_series:

@@ -90,6 +90,11 @@ impl States {
             parts.sites.clone(),
         ));
         muster_admin::serve_members(&admin);
+        let asking = admin.clone();
+        let logins_of: muster_console::LoginsOf = Box::new(move |user| {
+            let admin = asking.clone();
+            Box::pin(async move { admin.logins(Some(&user)).await })
+        });
         let share = &server.config.source_share;
         Self {
             nacos: Arc::new(Nacos::new(
@@ -114,6 +119,7 @@ impl States {
                 sites: parts.sites,
                 traces: traces.clone(),
                 registered_by: muster_eureka::registered_by,
+                logins_of,
                 label: parts.console_label,
                 lists: muster_console::ServiceLists::default(),
             }),

@@ -38,3 +38,4 @@ mod signals;
 mod sink_router;
 pub mod snapshot_command;
 mod systemd;
+mod utilization;

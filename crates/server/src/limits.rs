@@ -1,4 +1,4 @@
-//! The limit of open files, and how many connections it allows.
+//! The limit of open files, and how many connections and health checks it allows.
 
 use crate::metrics;
 
@@ -46,6 +46,12 @@ pub(crate) fn raise_open_files(configured: ConnectionLimits) -> ConnectionLimits
         series.iter().for_each(|gauge| gauge.set(max));
     }
     limits
+}
+
+/// Reduces the health checks that run at the same time. Each is an open file, so instances that do not answer could use them all up.
+pub(crate) fn probes_max(configured: usize) -> usize {
+    let allowed = usize::try_from(muster_runtime::system::raise_open_files() / 4).unwrap_or(usize::MAX);
+    configured.min(allowed.max(1))
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 use muster_membership::BackupReport;
 use muster_runtime::metric;
 use prometheus::{
-    Gauge, IntCounter, IntGauge, IntGaugeVec, Opts, register_gauge, register_int_counter, register_int_gauge,
-    register_int_gauge_vec,
+    Gauge, GaugeVec, IntCounter, IntGauge, IntGaugeVec, Opts, register_gauge, register_gauge_vec, register_int_counter,
+    register_int_gauge, register_int_gauge_vec,
 };
 use std::sync::LazyLock;
 
@@ -24,6 +24,11 @@ metric!(pub(crate) PANICS: IntCounter = register_int_counter!(
 metric!(pub(crate) OPEN_FILES_MAX: IntGauge = register_int_gauge!(
     "muster_open_files_max",
     "The limit of open files and sockets of the process"
+));
+metric!(pub(crate) LIMIT_USED: GaugeVec = register_gauge_vec!(
+    "muster_limit_used_ratio",
+    "The used part of a limit, by limit (its setting, if it has one) and scope: total, or source for the address that uses most of its share. At 1, requests are refused",
+    &["limit", "scope"]
 ));
 metric!(pub(crate) HIDDEN_FROM_MEMBERS: IntGauge = register_int_gauge!(
     "muster_peer_port_on_loopback",

@@ -202,7 +202,9 @@ impl Node {
         // node (G8).
         let deadlines = deadlines(settings);
         let listeners = Listeners::open(settings, limits, &clock, deadlines.http, &tasks).await?;
-        let settings = &settings.listening_at(listeners.http_address);
+        let settings = &mut settings.listening_at(listeners.http_address);
+        settings.naming.probes_max = limits::probes_max(settings.naming.probes_max);
+        let settings = &*settings;
         let udp_settings = settings.udp();
         let udp_listen = udp_settings.listen;
         let udp = UdpPush::bind(udp_settings).with_context(|| format!("udp.listen {udp_listen}"))?;
@@ -318,6 +320,7 @@ impl Node {
             collector: self.listeners.collector.clone(),
         };
         let states = States::new(http.state(), parts);
+        crate::utilization::report(core.clone(), self.clock.clone(), tasks);
         http.open(naming.clone(), auth.clone(), states.apis());
         loaded.open();
         let operations = states.operations;

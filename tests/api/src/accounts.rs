@@ -1,6 +1,6 @@
 //! Logins, users, roles and permissions, as consoles and scripts manage them.
 
-use super::pages::{OWN, post, signed_in};
+use super::pages::{OWN, get, post, signed_in};
 use super::rig::{Answer, Rig};
 use serde_json::{Value, json};
 
@@ -351,4 +351,80 @@ async fn events_name_who_has_registered_or_deregistered_an_instance_by_hand_and_
             "register instance 10.0.0.1:1 of public:DEFAULT_GROUP:naming/orders",
         ]
     );
+}
+
+const LIST: &str = "/v1/ns/instance/list?serviceName=orders&app=shop&clientIP=10.0.0.7";
+
+#[tokio::test]
+async fn the_same_password_through_the_routes_of_nacos_ends_no_login_unless_that_is_asked_for() {
+    let rig = Rig::enforced().await;
+    let ann = rig.token_with("ann", "a", &[("*:*:*", "r")]).await;
+    let admin = rig.admin_token().await;
+    for (sender, path) in [
+        (admin, "/v1/auth/users?username=ann&newPassword=a"),
+        (admin, "/v3/auth/user?username=ann&newPassword=a"),
+        (&ann, "/v1/auth/users/password?oldPassword=a&newPassword=a"),
+    ] {
+        done(&rig, sender, "PUT", path).await;
+        done(&rig, &ann, "GET", LIST).await;
+    }
+    done(
+        &rig,
+        admin,
+        "PUT",
+        "/v3/auth/user?username=ann&newPassword=a&endLogins=true",
+    )
+    .await;
+    assert_eq!(rig.call_by(&ann, "GET", LIST, "").await.status, 403);
+}
+
+#[tokio::test]
+async fn the_console_names_the_running_clients_and_asks_what_a_new_password_does_to_them() {
+    let rig = Rig::enforced().await;
+    let ann = rig.token_with("ann", "a", &[("*:*:*", "r")]).await;
+    let admin = signed_in(rig.admin_token().await);
+    done(&rig, &ann, "GET", LIST).await;
+    let form = get(&rig, "/nacos/ui/account?kind=user&name=ann", &admin).await.body;
+    assert!(
+        form.contains("shop 10.0.0.7") && !form.contains("end-old-logins"),
+        "{form}"
+    );
+
+    let change = "kind=user&name=ann&roles=ann&password=b";
+    let asked = post(&rig, "account", &admin, change).await;
+    assert!(
+        asked.status == 400 && asked.body.contains("choose whether"),
+        "{}",
+        asked.body
+    );
+    assert_eq!(
+        post(&rig, "account", &admin, &format!("{change}&logins=keep"))
+            .await
+            .status,
+        303
+    );
+    login(&rig, "ann", "a").await;
+    let question = get(&rig, "/nacos/ui/end-old-logins?name=ann", &admin).await.body;
+    assert!(question.contains("shop 10.0.0.7"), "{question}");
+
+    assert_eq!(post(&rig, "end-old-logins", &admin, "name=ann").await.status, 303);
+    assert_eq!(rig.call_by(&ann, "GET", LIST, "").await.status, 403);
+    login(&rig, "ann", "b").await;
+}
+
+#[tokio::test]
+async fn only_a_user_and_administrators_see_and_change_its_logins() {
+    let rig = Rig::enforced().await;
+    let (ann, ben) = (rig.token_of("ann", &[]).await, rig.token_of("ben", &[]).await);
+    for (method, path) in [
+        ("GET", "logins?username=ann"),
+        ("POST", "end-old-logins?username=ann"),
+        ("POST", "rotate-password?username=ann&password=new"),
+    ] {
+        let path = format!("/v3/admin/muster/access/{path}");
+        assert_eq!(rig.call_by(&ben, method, &path, "").await.status, 403, "{path}");
+        done(&rig, &ann, method, &path).await;
+    }
+    let of_all = rig.call_by(&ben, "GET", "/v3/admin/muster/access/logins", "").await;
+    assert_eq!(of_all.status, 403);
 }

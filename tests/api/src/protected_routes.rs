@@ -103,6 +103,7 @@ const OF_ADMINISTRATORS: &[&str] = &[
     "/ui/add-node",
     "/ui/client-secret",
     "/ui/delete-account",
+    "/ui/end-old-logins",
     "/ui/end-tokens",
     "/ui/leader",
     "/ui/remove-node",

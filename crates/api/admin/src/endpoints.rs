@@ -3,8 +3,8 @@
 use crate::failure::{DIALECT, ErrorBody};
 use crate::state::Admin;
 use crate::{
-    access, changes, cluster, configs, drains, edits, events, instance, migration, node, pods, relay, services, sites,
-    snapshot, subscribers,
+    access, changes, cluster, configs, drains, edits, events, instance, logins, migration, node, pods, relay, services,
+    sites, snapshot, subscribers,
 };
 use muster_admin_model::answers::Readiness;
 use muster_http::api::{Api, Login};
@@ -33,6 +33,7 @@ pub fn apis(state: Option<&Arc<Admin>>) -> Vec<Api> {
         .merge(events::routes())
         .merge(snapshot::routes())
         .merge(access::routes())
+        .merge(logins::routes())
         .merge(configs::routes())
         .merge(migration::routes())
         .merge(sites::routes());

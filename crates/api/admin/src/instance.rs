@@ -76,14 +76,20 @@ async fn explain(
         return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
     };
     let lease = admin.naming.lease(&caller, &service, &key)?;
-    let checks = failed_checks::of_instance(&admin.operations, &admin.naming, &snapshot, instance).await?;
+    let checks = failed_checks::last_of_instance(&admin.operations, &admin.naming, &snapshot, instance).await?;
     let why = why(&admin.naming, &snapshot, instance, lease.as_ref(), &checks);
-    let check = failed_checks::newest(&checks);
+    let mut check = failed_checks::newest(&checks);
+    let mut explanation = why.to_string();
+    // Scripts take `failed_check` for a present fault. A past one explains why the health has changed back and forth.
+    if let Some((member, past)) = check.take_if(|_| instance.healthy) {
+        let (seconds, error) = (past.ago_ms / 1_000, &past.error);
+        explanation += &format!("; the last failed check was {seconds} s ago, by member {member}: {error}");
+    }
     Ok(Json(Explanation {
         instance: instance_row(snapshot.entry(instance)),
         used: why.is_used(),
         reason: why.as_str().to_owned(),
-        explanation: why.to_string(),
+        explanation,
         lease: lease.map(|lease| Lease {
             idle_ms: lease.idle_ms,
             timeout_ms: lease.timeout_ms,

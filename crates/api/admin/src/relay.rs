@@ -37,6 +37,8 @@ use tokio::time::Instant;
 const WRITE_WAIT: Duration = Duration::from_secs(5);
 /// Longer than that, and shorter than the 8 s that the command line waits.
 const MEMBER_WAIT: Duration = Duration::from_secs(7);
+/// For a query that all members get and answer from memory. A person waits for it.
+const QUICK_WAIT: Duration = Duration::from_secs(2);
 /// Leaves the time to say that the member has not answered.
 const WITHIN: Duration = Duration::from_millis(7_500);
 
@@ -83,11 +85,13 @@ pub(crate) fn routes() -> Routes<Admin> {
 /// What one member asks another. Both directions are JSON, and the answers are those of the admin API.
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
-enum Query {
+pub(crate) enum Query {
     Report,
     Events(Filter),
     Ldap,
     Pods,
+    /// With the name of a user.
+    Logins(Option<String>),
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -154,6 +158,27 @@ async fn ask<T: DeserializeOwned>(admin: &Admin, target: MemberParams, query: Qu
     })
 }
 
+/// Asks another member. `None` if its version does not know the query.
+pub(crate) async fn ask_member<T: DeserializeOwned>(
+    admin: &Admin,
+    id: MemberId,
+    query: &Query,
+) -> Result<Option<T>, String> {
+    let (transport, rpc) = (&*admin.operations.parts.transport, json_rpc(Route::Relay));
+    match rpc.call(transport, id, query, QUICK_WAIT).await {
+        Ok(body) => serde_json::from_slice(&body)
+            .map(Some)
+            .map_err(|error| error.to_string()),
+        // The words with which the releases refuse an unknown query or route.
+        Err(RpcError::Transport(Error::Failed { text, .. }))
+            if text.starts_with("unknown variant") || text.ends_with("is not known") =>
+        {
+            Ok(None)
+        }
+        Err(error) => Err(error.to_string()),
+    }
+}
+
 async fn call(admin: &Admin, id: MemberId, query: &Query) -> Result<Bytes, String> {
     let transport = &*admin.operations.parts.transport;
     let rpc = json_rpc(Route::Relay);
@@ -192,6 +217,7 @@ async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
             let servers = checked.map(|(url, problem)| LdapServer::new(url, problem)).collect();
             to_json(&LdapServers::new(servers, admin.auth.unknown_group_roles()))
         }
+        Query::Logins(user) => to_json(&crate::running_clients::own_logins(admin, user.as_deref())),
         Query::Pods => to_json(&crate::pods::own_status(admin, |_| true)),
         Query::Report => {
             let now = admin.server.clock.now();

@@ -56,7 +56,7 @@ impl Admin {
             opened: server.clock.now(),
             event_streams: Quota::new(EVENT_STREAMS_MAX, &server.config.source_share),
             feeds: Quota::new(FEEDS_MAX, &server.config.source_share),
-            drains: Quota::new(DRAINS_MAX, &server.config.source_share),
+            drains: Quota::new(DRAINS_MAX, &server.config.source_share).watched_as("open_drains"),
             drain_readers: Quota::new(DRAINS_MAX / 8, &server.config.source_share),
             snapshot_turn: Arc::new(Semaphore::new(1)),
             server,

@@ -76,6 +76,8 @@ struct LastLogin {
     caller: Option<Arc<Caller>>,
     /// When it replaced another one.
     since: Option<Instant>,
+    /// The login of a refused request. It is all that is known of a client that has connected after its login ended.
+    ended: Option<Arc<muster_model::Login>>,
 }
 
 /// What one connection may use of the limits for all connections.
@@ -393,6 +395,20 @@ impl Connection {
         }
         last.caller = Some(Arc::clone(caller));
         is_new
+    }
+
+    pub(crate) fn note_ended_login(&self, login: Arc<muster_model::Login>) {
+        self.last_login.lock().ended = Some(login);
+    }
+
+    /// Returns the login of a user that the client has, valid or not.
+    pub(crate) fn login_of_user(&self) -> Option<Arc<muster_model::Login>> {
+        let last = self.last_login.lock();
+        match last.caller.as_ref().map(|caller| &caller.principal) {
+            Some(Principal::Login(login)) => Some(Arc::clone(login)),
+            Some(_) => None,
+            None => last.ended.clone(),
+        }
     }
 
     /// Returns the login that the subscriptions belong to.

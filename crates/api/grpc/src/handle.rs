@@ -6,8 +6,8 @@ use crate::lifecycle::EndReason;
 use crate::outbox::QueueError;
 use crate::registry::{Backend, ConnectionRegistry};
 use bytes::Bytes;
-use muster_auth::Auth;
-use muster_model::ConnectionId;
+use muster_auth::{Auth, ClientInfo, ConnectedClients};
+use muster_model::{ConnectionId, Login};
 use muster_naming::Naming;
 use muster_net::connections::{ConnectionInfo, ConnectionList};
 use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriptionKey, Target};
@@ -34,6 +34,7 @@ pub struct Connections(pub(crate) Arc<ConnectionRegistry>);
 impl Connections {
     /// Starts to answer requests. Call it when the node has loaded its state.
     pub fn open(&self, naming: Naming, push: Push, configs: muster_config::Store, auth: Auth) {
+        auth.watch_connections(Arc::<ConnectionRegistry>::downgrade(&self.0));
         self.0.open(Backend {
             naming,
             push,
@@ -179,6 +180,25 @@ impl ConnectionList for Connections {
     fn close(&self, id: ConnectionId) {
         let close = |connection: &Arc<Connection>| connection.close(EndReason::Closed, CLOSE_TIMEOUT);
         self.0.get(id).inspect(close);
+    }
+}
+
+impl ConnectedClients for ConnectionRegistry {
+    fn with_login(&self, is_wanted: &dyn Fn(&Login) -> bool) -> Vec<(Arc<Login>, ClientInfo)> {
+        let listed = |connection: &Arc<Connection>| {
+            let login = connection.login_of_user().filter(|login| is_wanted(login))?;
+            let info = connection.info()?;
+            // Behind a proxy, the peer says nothing about the client.
+            let reported = Some(info.client_ip).filter(|address| !address.is_empty());
+            let address = reported.unwrap_or_else(|| info.peer.ip().to_string());
+            let client = ClientInfo {
+                id: info.name,
+                is_connected: true,
+                ..ClientInfo::new(&address, &info.app, &info.version)
+            };
+            Some((login, client))
+        };
+        self.all().iter().filter_map(listed).collect()
     }
 }
 

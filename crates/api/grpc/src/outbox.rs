@@ -28,7 +28,7 @@ const EMPTY_CAPACITY_MAX: usize = 8;
 
 /// Creates the limit on the bytes in the queues of all streams.
 pub(crate) fn queued_bytes(share: &SourceShare) -> Arc<Quota> {
-    Quota::new(NODE_BYTES_MAX, share)
+    Quota::new(NODE_BYTES_MAX, share).watched_as("queued_push_bytes")
 }
 
 /// Why a message was not queued.

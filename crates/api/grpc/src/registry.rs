@@ -90,8 +90,8 @@ impl ConnectionRegistry {
     /// Fuzzy watches and listeners to configurations run as `tasks`.
     pub(crate) fn new(config: Config, clock: Clock, tasks: &Tasks) -> Self {
         Self {
-            admitted: Quota::new(config.connections_max, &config.source_share),
-            incomplete_bytes: Quota::new(INCOMPLETE_BYTES_MAX, &config.source_share),
+            admitted: Quota::new(config.connections_max, &config.source_share).watched_as("grpc.connections_max"),
+            incomplete_bytes: Quota::new(INCOMPLETE_BYTES_MAX, &config.source_share).watched_as("grpc_request_bytes"),
             unread_responses: UnreadResponses::total(&config.source_share),
             queued_bytes: queued_bytes(&config.source_share),
             request_rate: RequestRate::new(&config.source_share, clock.clone()),

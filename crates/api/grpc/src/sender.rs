@@ -23,7 +23,11 @@ pub(crate) async fn caller(
         return Ok(caller);
     }
     // Boxed, because it is rare and large.
-    Box::pin(auth.client_caller(credentials, connection.peer.ip(), deadline)).await
+    let identified = Box::pin(auth.client_caller(credentials, connection.peer.ip(), deadline)).await;
+    if let Some(login) = identified.is_err().then(|| auth.ended_login(credentials)).flatten() {
+        connection.note_ended_login(login);
+    }
+    identified
 }
 
 /// Finds the credentials in `metadata.headers`, where Nacos's clients send them.

@@ -48,7 +48,7 @@ impl Own {
 impl UnreadResponses {
     /// Creates the limit of all connections.
     pub(crate) fn total(share: &SourceShare) -> Arc<Quota> {
-        Quota::new(BYTES_MAX, share)
+        Quota::new(BYTES_MAX, share).watched_as("unread_grpc_bytes")
     }
 
     /// Creates the counter of one connection.

@@ -70,8 +70,10 @@ pub(crate) enum NotAdmitted {
 impl Limits {
     pub(crate) fn new(config: &Config, clock: &Clock) -> Self {
         Self {
-            connections: ConnectionLimiter::new(config.connections_max, &config.source_share, clock.clone()),
-            request_bytes: Quota::new(config.request_bytes_max, &config.source_share),
+            connections: ConnectionLimiter::new(config.connections_max, &config.source_share, clock.clone())
+                .watched_as("http.connections_max"),
+            request_bytes: Quota::new(config.request_bytes_max, &config.source_share)
+                .watched_as("http.request_bytes_max"),
             snapshot_turn: Arc::new(Semaphore::new(1)),
             request_rate: Arc::new(RequestRate::new(&config.source_share, clock.clone())),
         }

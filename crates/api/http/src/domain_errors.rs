@@ -33,6 +33,8 @@ impl From<AccountError> for Failure {
             | AccountError::BadPassword
             | AccountError::SharedPassword
             | AccountError::BadHash
+            | AccountError::BadKeepTime
+            | AccountError::TooManyKept(_)
             | AccountError::OtherSpelling(_)
             | AccountError::UserExists(_)
             | AccountError::UserNotFound(_)

@@ -33,7 +33,7 @@ impl Listings {
         Self {
             fair_queue: FairQueue::new(share),
             asking: FairQueue::new(share),
-            unread_bytes: Quota::new(UNREAD_BYTES_MAX, share),
+            unread_bytes: Quota::new(UNREAD_BYTES_MAX, share).watched_as("unread_http_bytes"),
             unread_cached_bytes: Quota::new(UNREAD_CACHED_BYTES_MAX, share),
         }
     }

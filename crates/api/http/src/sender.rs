@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use cookie::Cookie;
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
-use muster_auth::{Credentials, LastToken, LoginError, Mode};
+use muster_auth::{Auth, ClientInfo, Credentials, HttpRequest, LastToken, LoginError, Mode};
 use muster_model::{Access, Action, Caller, HasKind};
 use muster_naming::Context;
 use muster_wire::Form;
@@ -138,14 +138,18 @@ async fn caller(
         Some((user, password)) => Credentials::Password { user, password },
         None => credentials(login, endpoint, headers, sender.form),
     };
-    if let Some(caller) = auth.known_caller(sender.last_token, credentials) {
-        return Ok(caller);
-    }
-    // Boxed, because it is rare and large.
-    let identified = match is_of_application(endpoint.path, access, headers, sender.form) {
-        true => Box::pin(auth.client_caller(credentials, sender.peer.ip(), deadline)).await,
-        false => Box::pin(auth.caller(credentials, sender.peer.ip(), deadline)).await,
+    let identified = match auth.known_caller(sender.last_token, credentials) {
+        Some(caller) => Ok(caller),
+        // Boxed, because it is rare and large.
+        None if is_of_application(endpoint.path, access, headers, sender.form) => {
+            Box::pin(auth.client_caller(credentials, sender.peer.ip(), deadline)).await
+        }
+        None => Box::pin(auth.caller(credentials, sender.peer.ip(), deadline)).await,
     };
+    let has_login = !matches!(credentials, Credentials::None);
+    if has_login && (basic.is_some() || CLIENT_PATHS.contains(&endpoint.path)) {
+        note_client(auth, sender, credentials, identified.as_deref().ok());
+    }
     identified.map_err(|error| match error {
         LoginError::Refused
         | LoginError::NoRole(_)
@@ -154,6 +158,28 @@ async fn caller(
         | LoginError::ExternalToken { .. } => Failure::Denied(error.to_message()),
         _ => error.into(),
     })
+}
+
+/// Lets operators see that a running client uses these credentials. `caller` is `None` if they were refused.
+fn note_client(auth: &Auth, sender: &Sender<'_>, credentials: Credentials<'_>, caller: Option<&Caller>) {
+    let describe = || {
+        let (form, source) = (sender.form, sender.peer.ip().to_string());
+        let header = |name| text(sender.headers.get(name));
+        // Behind a proxy, the source says nothing about the client.
+        let address = form.optional("clientIP").or_else(|| form.optional("ip"));
+        let app = form.optional("app").or_else(|| header("client-appname"));
+        let agent = muster_wire::agent_text(header("user-agent"), header("client-version"));
+        ClientInfo::new(address.unwrap_or(&source), app.unwrap_or_default(), agent)
+    };
+    let request = HttpRequest {
+        source: sender.peer.ip(),
+        received: sender.received,
+        describe: &describe,
+    };
+    match caller {
+        Some(caller) => auth.note_client(&caller.principal, request),
+        None => auth.note_refused_client(credentials, request),
+    }
 }
 
 /// Finds the credentials that `login` accepts, except those of `Authorization: Basic`.

@@ -23,7 +23,7 @@ mod v3;
 use muster_http::api::Api;
 use std::sync::Arc;
 
-pub use state::Nacos;
+pub use state::{CONFIG_POLLS_MAX, Nacos};
 
 /// All versions of the API. `state` is `None` while the node starts.
 pub fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {

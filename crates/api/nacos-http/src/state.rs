@@ -7,8 +7,8 @@ use muster_operations::Operations;
 use muster_runtime::{Quota, SourceShare};
 use std::sync::Arc;
 
-/// The most requests that wait until a configuration changes. Each has a connection of its own.
-const CONFIG_POLLS_MAX: usize = 20_000;
+/// The most requests that wait until a configuration changes. Each has a connection of its own, and a pod with Dubbo has two.
+pub const CONFIG_POLLS_MAX: usize = 40_000;
 
 pub(crate) type Call<'a> = muster_http::call::Call<'a, Nacos>;
 pub(crate) type Endpoint = muster_http::endpoint::Endpoint<Handler<Nacos>>;
@@ -34,7 +34,7 @@ impl Nacos {
             configs,
             operations,
             connections,
-            config_polls: Quota::new(CONFIG_POLLS_MAX, share),
+            config_polls: Quota::new(CONFIG_POLLS_MAX, share).watched_as("long_polls"),
         }
     }
 

@@ -96,6 +96,12 @@ impl ConnectionLimiter {
         })
     }
 
+    /// See [`Quota::watched_as`].
+    pub fn watched_as(self: Arc<Self>, name: &'static str) -> Arc<Self> {
+        Arc::clone(&self.quota).watched_as(name);
+        self
+    }
+
     /// Returns the next connection for [`Self::open`]. At the limit, it first waits until a replaced one has ended. Cancel safe.
     pub async fn accept(&self, arrivals: &mut Arrivals, log: impl Fn(io::Error)) -> (TcpStream, SocketAddr) {
         self.until_fewer_than(self.open_max).await;

@@ -37,7 +37,7 @@ pub use clock::Clock;
 pub use hybrid::HybridClock;
 pub use locality::Locality;
 pub use pauses::Pauses;
-pub use quota::{Full, Permit, Quota, Source, SourceShare};
+pub use quota::{Full, Permit, Quota, Source, SourceShare, Utilization};
 pub use tasks::{Shutdown, TaskKind, Tasks};
 pub use threads::Threads;
 pub use trusted_time::CLOCK_ERROR_MS_MAX;

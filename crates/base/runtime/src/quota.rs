@@ -6,7 +6,10 @@ use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
+
+/// The quotas that operators are warned about, by name. As the metrics, they belong to the process.
+static WATCHED: Mutex<Vec<(&'static str, Weak<Quota>)>> = Mutex::new(Vec::new());
 
 /// The share that the clients of one address may use.
 #[derive(Clone, Debug)]
@@ -99,14 +102,26 @@ pub struct Quota {
 #[derive(Debug, Default)]
 struct Usage {
     total: usize,
-    /// Only sources that use something.
-    by_source: HashMap<Source, usize>,
+    /// Only sources that use something, each with one of its addresses.
+    by_source: HashMap<Source, (IpAddr, usize)>,
+}
+
+/// The used part of a quota. At 1, further requests are refused.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub struct Utilization {
+    pub total: f64,
+    /// The source that uses most of its share, and that part. Exempt sources have no share.
+    pub busiest: Option<(Source, f64)>,
 }
 
 impl Usage {
     fn add(&mut self, source: IpAddr, amount: usize) {
         self.total += amount;
-        *self.by_source.entry(source.into()).or_default() += amount;
+        self.by_source.entry(source.into()).or_insert((source, 0)).1 += amount;
+    }
+
+    fn of(&self, source: IpAddr) -> usize {
+        self.by_source.get(&source.into()).map_or(0, |(_, amount)| *amount)
     }
 }
 
@@ -118,6 +133,34 @@ impl Quota {
             exempt: share.exempt.clone(),
             used: Mutex::default(),
         })
+    }
+
+    /// Lets [`Quota::all_watched`] report this quota for as long as it exists.
+    pub fn watched_as(self: Arc<Self>, name: &'static str) -> Arc<Self> {
+        let mut watched = WATCHED.lock();
+        watched.retain(|(_, quota)| quota.strong_count() > 0);
+        watched.push((name, Arc::downgrade(&self)));
+        self
+    }
+
+    /// Returns the names of the watched quotas, and how much of each is used.
+    pub fn all_watched() -> Vec<(&'static str, Utilization)> {
+        let watched = WATCHED.lock();
+        let existing = watched
+            .iter()
+            .filter_map(|(name, quota)| Some((*name, quota.upgrade()?)));
+        existing.map(|(name, quota)| (name, quota.utilization())).collect()
+    }
+
+    pub fn utilization(&self) -> Utilization {
+        let used = self.used.lock();
+        let sources = used.by_source.values();
+        let limited = sources.filter(|(address, _)| !self.exempt.contain(*address));
+        let busiest = limited.max_by_key(|(_, amount)| *amount);
+        Utilization {
+            total: used.total as f64 / self.max.max(1) as f64,
+            busiest: busiest.map(|(address, amount)| ((*address).into(), *amount as f64 / self.source_max as f64)),
+        }
     }
 
     /// Takes `amount` for a source until the permit is dropped.
@@ -147,8 +190,7 @@ impl Quota {
     /// Returns the limit that a source has reached.
     pub fn reached(&self, source: IpAddr) -> Option<Full> {
         let used = self.used.lock();
-        let of_source = used.by_source.get(&source.into()).copied().unwrap_or(0);
-        if of_source >= self.source_max && !self.exempt.contain(source) {
+        if used.of(source) >= self.source_max && !self.exempt.contain(source) {
             return Some(Full::Source);
         }
         (used.total >= self.max).then_some(Full::Total)
@@ -159,8 +201,7 @@ impl Quota {
         if used.total.saturating_add(amount) > self.max {
             return Err(Full::Total);
         }
-        let of_source = used.by_source.get(&source.into()).copied().unwrap_or(0) + amount;
-        if of_source > self.source_max && !self.exempt.contain(source) {
+        if used.of(source) + amount > self.source_max && !self.exempt.contain(source) {
             return Err(Full::Source);
         }
         used.add(source, amount);
@@ -170,7 +211,7 @@ impl Quota {
     fn remove(&self, source: IpAddr, amount: usize) {
         let mut used = self.used.lock();
         used.total -= amount;
-        if let Some(of_source) = used.by_source.get_mut(&source.into()) {
+        if let Some((_, of_source)) = used.by_source.get_mut(&source.into()) {
             *of_source -= amount;
             if *of_source == 0 {
                 used.by_source.remove(&source.into());
@@ -288,5 +329,24 @@ mod tests {
             ..SourceShare::default()
         };
         assert!(Quota::new(10, &none).take(ip("10.0.0.1"), 10).is_ok());
+    }
+
+    #[test]
+    fn a_watched_quota_reports_its_total_and_its_busiest_source_that_is_not_exempt() {
+        let quota = Quota::new(20, &SourceShare::default()).watched_as("of this test");
+        let reported = || {
+            Quota::all_watched()
+                .into_iter()
+                .find(|(name, _)| *name == "of this test")
+        };
+        let amounts = [("10.0.0.1", 1), ("10.0.0.2", 4), ("::1", 10)];
+        let permits = amounts.map(|(source, amount)| quota.take(ip(source), amount).unwrap());
+        let expected = Utilization {
+            total: 0.75,
+            busiest: Some((ip("10.0.0.2").into(), 0.4)),
+        };
+        assert_eq!(reported(), Some(("of this test", expected)));
+        drop((permits, quota));
+        assert_eq!(reported(), None);
     }
 }

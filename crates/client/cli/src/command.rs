@@ -226,7 +226,7 @@ impl Command {
                 command,
                 SiteCommand::List | SiteCommand::Status { .. } | SiteCommand::Readers
             ),
-            Command::User { command, .. } => matches!(command, UserCommand::List),
+            Command::User { command, .. } => matches!(command, UserCommand::List | UserCommand::Logins { .. }),
             Command::Role { command, .. } => matches!(command, RoleCommand::List),
             Command::Permission { command, .. } => matches!(command, PermissionCommand::List),
             Command::Client { command, .. } => matches!(command, ClientCommand::List),

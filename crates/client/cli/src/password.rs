@@ -15,6 +15,11 @@ pub(crate) fn random_digits<const BYTES: usize>() -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
+/// Generates a new password, or asks for it.
+pub(crate) fn new(is_generated: bool) -> anyhow::Result<String> {
+    if is_generated { Ok(generate()) } else { read_new() }
+}
+
 /// Asks for a new password, on a terminal twice.
 pub(crate) fn read_new() -> anyhow::Result<String> {
     let password = read("New password")?;

@@ -9,6 +9,7 @@ use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
 use hyper::Method;
 use muster_admin_model::envelopes::AccessEvents;
+use muster_admin_model::logins::Logins;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
@@ -92,8 +93,36 @@ impl Client {
 
     /// Sets a new password, which revokes all tokens of the user.
     pub async fn set_password(&self, user: &str, password: &str) -> Result<(), Error> {
-        let secrets = [("username", user), ("newPassword", password)];
+        let secrets = [("username", user), ("newPassword", password), ("endLogins", "true")];
         self.send_secrets(Method::PUT, USER, &secrets).await.map(drop)
+    }
+
+    /// Sets a new password. The old one and its tokens stay valid until [`Client::end_old_logins`], and for `keep` at most. That is 7
+    /// days if it is `None`, and can be up to 30 days.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with status 404 from a server before version 0.6.0, and with 409 if another member has such a version.
+    pub async fn rotate_password(&self, user: &str, password: &str, keep: Option<Duration>) -> Result<(), Error> {
+        let seconds = keep.map(|time| time.as_secs().to_string());
+        let mut secrets = vec![("username", user), ("password", password)];
+        secrets.extend(seconds.as_deref().map(|seconds| ("keep_seconds", seconds)));
+        let path = format!("{ACCESS}/rotate-password");
+        self.post_secrets(&path, &secrets).await.map(drop)
+    }
+
+    /// Ends the old passwords of a user that [`Client::rotate_password`] has kept, and their tokens.
+    pub async fn end_old_logins(&self, user: &str) -> Result<(), Error> {
+        let path = format!("{ACCESS}/end-old-logins");
+        self.change(Method::POST, &path, &[("username", user)]).await
+    }
+
+    /// Returns the running clients of a user. Without a user, returns those of all users whose logins are old or have ended.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with status 404 from a server before version 0.6.0.
+    pub async fn logins(&self, user: Option<&str>) -> Result<Logins, Error> {
+        let parameters = Vec::from_iter(user.map(|user| ("username", user.to_owned())));
+        self.get(&format!("{ACCESS}/logins"), &parameters).await?.json()
     }
 
     /// Deletes a user. Does nothing if it does not exist.

@@ -10,6 +10,7 @@ pub mod configs;
 mod confirmations;
 pub mod drains;
 pub mod envelopes;
+pub mod logins;
 pub mod migration;
 pub mod pods;
 #[doc(hidden)]

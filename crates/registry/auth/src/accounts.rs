@@ -10,8 +10,9 @@ use crate::records::{
 use crate::table::{self, Draft};
 use muster_model::{Permission, Permissions};
 use muster_persistent::Persistent;
+use muster_runtime::Clock;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 pub(crate) const ROLES_PER_USER_MAX: usize = 100;
 
@@ -49,6 +50,9 @@ pub(crate) struct Accounts {
     pub(crate) external_roles: Arc<[String]>,
     /// Whether this member has an LDAP directory, and has checked its people recently enough.
     pub(crate) trusts_directory: Arc<AtomicBool>,
+    pub(crate) clock: Clock,
+    /// The earliest end of the kept passwords that this member has relied on. No write announces such an end.
+    pub(crate) next_end_ms: Arc<AtomicU64>,
 }
 
 impl Accounts {

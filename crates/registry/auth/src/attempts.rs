@@ -1,7 +1,8 @@
 //! Counts failed logins per user and per source address, and says who has to wait.
 //!
 //! The counts are in tables of a fixed size, so that an attacker cannot fill the memory. Two names can share a count; which ones is
-//! random. Successful logins do not count: many services can share an address and a user.
+//! random. Successful logins do not count: many services can share an address and a user. The same wrong password
+//! counts once in a window, because repeating it guesses nothing.
 
 use muster_model::Networks;
 use muster_runtime::{Locality, Source};
@@ -77,13 +78,43 @@ impl Counts {
     }
 }
 
+/// Hashes of the latest values. A new one can displace any other one.
+struct Recent {
+    hashes: Hashes,
+    latest: Box<[AtomicU64]>,
+}
+
+impl Recent {
+    fn new() -> Self {
+        Self {
+            hashes: Hashes::default(),
+            latest: (0..COUNTS).map(|_| AtomicU64::new(0)).collect(),
+        }
+    }
+
+    fn contains(&self, value: impl Hash) -> bool {
+        let hash = self.hashes.hash_one(value);
+        self.latest[hash as usize % COUNTS].load(Ordering::Relaxed) == hash
+    }
+
+    /// Returns whether the value is new.
+    fn insert(&self, value: impl Hash) -> bool {
+        let hash = self.hashes.hash_one(value);
+        self.latest[hash as usize % COUNTS].swap(hash, Ordering::Relaxed) != hash
+    }
+}
+
 pub(crate) struct Attempts {
     users: Counts,
     sources: Counts,
     addresses: Counts,
     guesses: Counts,
-    /// Hashes of the latest wrong passwords, each with its user, source and window.
-    guessed: Box<[AtomicU64]>,
+    /// The passwords in `guesses`, each with its user, source and window.
+    guessed: Recent,
+    /// The same for the other counts.
+    tried: Recent,
+    /// Wrong passwords, each with the hashes that it was compared with.
+    wrong: Recent,
     /// The addresses that many clients share.
     gateways: Networks,
 }
@@ -95,7 +126,9 @@ impl Attempts {
             sources: Counts::new(PER_SOURCE_MAX),
             addresses: Counts::new(PER_ADDRESS_MAX),
             guesses: Counts::new(GUESSES_MAX),
-            guessed: (0..COUNTS).map(|_| AtomicU64::new(0)).collect(),
+            guessed: Recent::new(),
+            tried: Recent::new(),
+            wrong: Recent::new(),
             gateways,
         }
     }
@@ -136,8 +169,7 @@ impl Attempts {
     /// Counts a password that is not known to be right, unless the source has just sent the same one. `proof` stands for the password.
     pub(crate) fn guessed(&self, user: &str, proof: [u8; 32], source: IpAddr, now_ms: u64) {
         let (key, window) = ((user, Source::from(source)), now_ms / WINDOW_MS);
-        let hash = self.guesses.hashes.hash_one((&key, proof, window));
-        if self.guessed[hash as usize % COUNTS].swap(hash, Ordering::Relaxed) != hash {
+        if self.guessed.insert((&key, proof, window)) {
             self.guesses.add(key, window);
         }
     }
@@ -145,6 +177,20 @@ impl Attempts {
     /// Whether the source has tried so many passwords of this user that it must not learn which one is right.
     pub(crate) fn is_guessing(&self, user: &str, source: IpAddr, now_ms: u64) -> bool {
         self.guesses.is_full((user, Source::from(source)), now_ms / WINDOW_MS)
+    }
+
+    /// Whether the source has not yet failed with this password in this window. `proof` stands for user and password.
+    pub(crate) fn is_first_try(&self, proof: [u8; 32], source: IpAddr, now_ms: u64) -> bool {
+        self.tried.insert((proof, Source::from(source), now_ms / WINDOW_MS))
+    }
+
+    /// Remembers the result of a slow comparison. Repetitions count for no limit, so they must not cost the time of a hash.
+    pub(crate) fn note_wrong(&self, comparison: impl Hash) {
+        self.wrong.insert(comparison);
+    }
+
+    pub(crate) fn is_known_wrong(&self, comparison: impl Hash) -> bool {
+        self.wrong.contains(comparison)
     }
 
     pub(crate) fn failed(&self, user: &str, source: IpAddr, now_ms: u64) {

@@ -11,6 +11,7 @@ use crate::ldap::{Ldap, LdapConfig};
 use crate::password::random;
 use crate::provider::Provider;
 use crate::records::{UserRecord, concerns_rights};
+use crate::running_clients::RunningClients;
 use crate::secret::{UnsafeTokenSecret, is_by_unsafe_key};
 use crate::signing_keys::SigningKeys;
 use crate::token::Claims;
@@ -132,6 +133,7 @@ pub(crate) struct Inner {
     pub(crate) ldap: Option<Ldap>,
     pub(crate) hashing: HashPool,
     pub(crate) attempts: Attempts,
+    pub(crate) running: RunningClients,
     pub(crate) assertions: UsedAssertions,
     pub(crate) audit: Arc<Audit>,
     anonymous: Arc<Caller>,
@@ -168,6 +170,8 @@ impl Auth {
                     .chain(config.dns_role.clone())
                     .collect(),
                 trusts_directory: Arc::new(config.ldap.is_some().into()),
+                clock: clock.clone(),
+                next_end_ms: Arc::new(u64::MAX.into()),
             },
             keyring: Keyring::new(persistent.clone(), config.token_secrets.clone(), config.token_ttl),
             oauth_keys: access_token::keys(persistent.clone()),
@@ -179,6 +183,7 @@ impl Auth {
             issuers,
             ldap: config.ldap.clone().map(Ldap::new),
             attempts: Attempts::new(config.gateways.clone()),
+            running: RunningClients::new(clock.now()),
             assertions: UsedAssertions::default(),
             hashing: HashPool::new(clock.clone()),
             config,
@@ -198,6 +203,7 @@ impl Auth {
         auth.follow_unsafe_key(tasks);
         auth.follow_issuers(tasks);
         auth.follow_directory();
+        auth.follow_logins();
         auth.revoke_shared_logins();
         Ok(auth)
     }
@@ -352,7 +358,8 @@ impl Auth {
         self.inner.clock.trusted_ms().saturating_sub(ttl_ms)
     }
 
-    /// Returns what a principal may do as of now. `None` if the user was deleted or has a new password, or if the token was revoked.
+    /// Returns what a principal may do as of now. `None` if the user was deleted, if the password of the login has ended, or if the token
+    /// was revoked.
     pub fn permissions(&self, principal: &Principal) -> Option<Arc<Permissions>> {
         match principal {
             Principal::User(name) => {
@@ -364,7 +371,7 @@ impl Auth {
                 let accounts = &self.inner.accounts;
                 let record = accounts.active_user(&login.user)?;
                 let has_ended =
-                    record.password_set_ms != login.password_set_ms || accounts.is_logged_out(&login.token_id);
+                    !accounts.accepts(&record, login.password_set_ms) || accounts.is_logged_out(&login.token_id);
                 (!has_ended).then(|| self.permissions_of(&record.roles))
             }
             Principal::Bearer(bearer) => self.rights_of(bearer).ok(),
@@ -532,23 +539,22 @@ impl Auth {
 
     /// Returns the user that a login token was issued for, if the token was not revoked.
     pub(crate) fn user_of(&self, claims: &Claims) -> Result<UserRecord, Unknown> {
-        let record = self.inner.accounts.active_user(&claims.sub).ok_or(Unknown::Newer)?;
-        match claims.password_set_ms {
-            Some(set_ms) if set_ms > record.password_set_ms => Err(Unknown::Newer),
-            Some(set_ms) if set_ms < record.password_set_ms => Err(Unknown::Refused),
-            Some(_) => Ok(record),
-            None => {
-                // A token of Nacos tells only when it ends, and so when it was issued.
-                let issued_ms = claims
-                    .exp
-                    .saturating_mul(1_000)
-                    .saturating_sub(self.inner.config.token_ttl.as_millis() as u64);
-                if issued_ms.saturating_add(1_000) < record.password_set_ms {
-                    return Err(Unknown::Refused);
-                }
-                Ok(record)
-            }
-        }
+        let accounts = &self.inner.accounts;
+        let record = accounts.active_user(&claims.sub).ok_or(Unknown::Newer)?;
+        let set_ms = claims.password_set_ms.or_else(|| {
+            // A token of Nacos tells only when it ends, and so when it was issued. It belongs to the password of that time.
+            let ttl_ms = self.inner.config.token_ttl.as_millis() as u64;
+            let issued_ms = claims.exp.saturating_mul(1_000).saturating_sub(ttl_ms);
+            let valid = accounts.kept(&record).map(|kept| kept.set_ms);
+            let valid = valid.chain([record.password_set_ms]);
+            valid.filter(|set_ms| *set_ms <= issued_ms.saturating_add(1_000)).max()
+        });
+        let set_ms = set_ms.ok_or(Unknown::Refused)?;
+        let unknown = match set_ms > record.password_set_ms {
+            true => Unknown::Newer,
+            false => Unknown::Refused,
+        };
+        accounts.for_login(record, set_ms).ok_or(unknown)
     }
 }
 

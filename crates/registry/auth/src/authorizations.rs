@@ -205,6 +205,14 @@ fn end(draft: &mut Draft<'_>, id: &str, now: u64) -> Result<(), AccountError> {
 }
 
 impl Accounts {
+    /// Whether the password still logs in with which the user has given this authorization. That of a client for itself has none.
+    fn has_valid_password(&self, record: &AuthorizationRecord) -> bool {
+        match self.user(&record.user) {
+            Some(user) => self.accepts(&user, record.password_set_ms),
+            None => record.password_set_ms == 0,
+        }
+    }
+
     pub(crate) fn authorization(&self, id: &str) -> Option<AuthorizationRecord> {
         table::read(&self.persistent, &key(id))
     }
@@ -220,10 +228,9 @@ impl Accounts {
         held.sort_by_key(|(_, record)| Reverse(record.began_ms));
         // Tokens of an older password or secret have ended.
         let is_valid = |record: &AuthorizationRecord| {
-            let password_set_ms = self.user(&record.user).map_or(0, |user| user.password_set_ms);
             let client = self.client(&record.client);
             record.expires() > now
-                && record.password_set_ms == password_set_ms
+                && self.has_valid_password(record)
                 && client.is_some_and(|client| client.epoch == record.epoch)
         };
         let wanted = held.into_iter().filter_map(|(id, record)| {
@@ -345,8 +352,7 @@ impl Accounts {
             return RefreshToken::Refused;
         }
 
-        let password_set_ms = self.user(&record.user).map_or(0, |user| user.password_set_ms);
-        let have_credentials_changed = record.epoch != client.epoch || record.password_set_ms != password_set_ms;
+        let have_credentials_changed = record.epoch != client.epoch || !self.has_valid_password(&record);
         if held.expires <= now || have_credentials_changed {
             return RefreshToken::Ended;
         }

@@ -126,6 +126,10 @@ pub enum AccountError {
     SharedPassword,
     #[error("the hash of the password or secret is neither bcrypt with a cost of at most {max} nor argon2id", max = crate::records::BCRYPT_COST_MAX)]
     BadHash,
+    #[error("old logins can be kept for one second to 30 days")]
+    BadKeepTime,
+    #[error("the user has {0} old passwords already; end its old logins first")]
+    TooManyKept(usize),
     #[error("user '{0}' already exists")]
     UserExists(String),
     #[error("user '{0}' not found")]
@@ -239,6 +243,7 @@ impl HasKind for AccountError {
             Self::BadName(_)
             | Self::SharedPassword
             | Self::BadHash
+            | Self::BadKeepTime
             | Self::OtherSpelling(_)
             | Self::AdminRole
             | Self::BadClientId
@@ -250,7 +255,7 @@ impl HasKind for AccountError {
             | Self::PublicClient
             | Self::BadKeys
             | Self::Permission(_) => ErrorKind::Invalid,
-            Self::Full { .. } | Self::TableFull => ErrorKind::LimitReached,
+            Self::Full { .. } | Self::TableFull | Self::TooManyKept(_) => ErrorKind::LimitReached,
             Self::Busy => ErrorKind::Busy,
             Self::Propose(error) => error.kind(),
             Self::Internal(_) => ErrorKind::Internal,

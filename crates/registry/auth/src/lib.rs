@@ -21,8 +21,9 @@
 //!   [`LoginError::TooManyAttempts`].
 //! - [`Auth::record`] adds changes and refused requests to the audit log.
 //!
-//! A token contains the time when the password of its user was set. A new password therefore revokes all tokens of that user.
-//! [`Auth::log_out`] revokes a single token.
+//! A token contains the time when the password of its user was set. A new password therefore revokes all tokens of that user, unless
+//! [`OldLogins::Keep`] keeps the old password for a while. [`Auth::running_clients`] says who still uses it. [`Auth::log_out`] revokes a
+//! single token.
 
 mod access_token;
 mod accounts;
@@ -66,6 +67,8 @@ mod provider_session;
 mod records;
 mod redirects;
 mod roles;
+mod rotation;
+mod running_clients;
 mod sealed;
 mod secret;
 mod signing_keys;
@@ -96,5 +99,7 @@ pub use nacos_tokens::{LINK_KEY, NacosKey};
 pub use oauth::{AccessToken, AuthenticatedClient, TokenRequest};
 pub use provider_login::{Callback, ProviderRedirect};
 pub use records::{ADMIN_ROLE, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
+pub use rotation::{KEEP_DEFAULT, OldLogins};
+pub use running_clients::{ClientInfo, ConnectedClients, HttpRequest, LoginState, RunningClient};
 pub use secret::{TokenSecret, TokenSecretError, UnsafeTokenSecret};
 pub use user_tokens::{AuthorizationRequest, CodeExchange};

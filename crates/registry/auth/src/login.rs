@@ -6,6 +6,7 @@ use crate::hashing::Busy;
 use crate::password::{self, hex, random};
 use crate::people::{is_shared_login, user_of};
 use crate::records::UserRecord;
+use crate::rotation::{self, ValidPassword};
 use crate::token::Claims;
 use crate::{AccountError, AuditEvent, LoginError, Mode, Outcome, PASSWORD_BYTES_MAX, logouts, metrics};
 use muster_model::{AuditAction, Principal};
@@ -163,41 +164,47 @@ impl Auth {
             self.count_guess(user, password, source);
             return Err(LoginError::TooManyAttempts { retry_after });
         }
-        // Read before the hash, so that it never belongs to a newer password.
-        let mut set_ms = self.password_set_ms(user);
-        let mut hash = inner.accounts.password_hash(user);
-        let mut is_right = self.compare(user, password, hash.clone(), source, deadline).await?;
+        let mut valid = inner.accounts.valid_passwords(user);
+        let mut set_ms = self.compare(user, password, &valid, source, deadline).await?;
         // A new password can have been set while the old one was compared, which takes seconds if many wait.
-        if !is_right || self.password_set_ms(user) != set_ms {
+        if set_ms.is_none() || self.password_set_ms(user) != valid.first().map(|current| current.set_ms) {
             let until = deadline.min(inner.clock.now() + CATCH_UP);
             // Without a leader the state stays as it is.
             let _ = inner.accounts.persistent.read_barrier(until).await;
-            set_ms = self.password_set_ms(user);
-            let newest = inner.accounts.password_hash(user);
-            if newest != hash {
-                hash = newest;
-                is_right = self.compare(user, password, hash.clone(), source, deadline).await?;
+            let newest = inner.accounts.valid_passwords(user);
+            if newest != valid {
+                valid = newest;
+                set_ms = self.compare(user, password, &valid, source, deadline).await?;
             }
         }
-        match inner.accounts.user(user) {
-            Some(record) if is_right && Some(record.password_set_ms) == set_ms => {
-                count("right");
-                // Those who have waited for the same password leave the new hash to the first one.
-                let is_first = self.known_password(user, password).is_none();
-                self.remember_password(user, password, record.password_set_ms);
-                if let Some(old) = hash.filter(|hash| is_first && password::is_bcrypt(hash)) {
-                    self.rehash(user, password, old);
-                }
-                Ok(record)
+        let Some(record) = set_ms.and_then(|set_ms| self.user_with_password(user, set_ms)) else {
+            count("wrong");
+            // A running client with an ended password tries it again and again. It must not lock out the others behind its proxy.
+            let now_ms = inner.clock.trusted_ms();
+            if inner.attempts.is_first_try(self.proof(user, password), source, now_ms) {
+                inner.attempts.failed(user, source, now_ms);
             }
-            _ => {
-                count("wrong");
-                inner.attempts.failed(user, source, inner.clock.trusted_ms());
-                self.count_guess(user, password, source);
-                tokio::time::sleep_until((start + REFUSAL_TAKES).into()).await;
-                Err(LoginError::Refused)
-            }
+            self.count_guess(user, password, source);
+            tokio::time::sleep_until((start + REFUSAL_TAKES).into()).await;
+            return Err(LoginError::Refused);
+        };
+        count("right");
+        // Those who have waited for the same password leave the new hash to the first one.
+        let is_first = self.known_password(user, password).is_none();
+        self.remember_password(user, password, record.password_set_ms);
+        if let Some(current) = valid.into_iter().next()
+            && is_first
+            && current.set_ms == record.password_set_ms
+            && password::is_bcrypt(&current.hash)
+        {
+            self.rehash(user, password, current.hash);
         }
+        Ok(record)
+    }
+
+    /// Returns the user if the password that was set at `set_ms` still logs in.
+    fn user_with_password(&self, user: &str, set_ms: u64) -> Option<UserRecord> {
+        self.inner.accounts.for_login(self.inner.accounts.user(user)?, set_ms)
     }
 
     fn password_set_ms(&self, user: &str) -> Option<u64> {
@@ -207,9 +214,8 @@ impl Auth {
     /// Whether this is the password of the user, and was generated. Nobody guesses such a password, so the failures of others do not
     /// keep out who has it.
     fn has_generated(&self, user: &str, password: &str) -> bool {
-        let hash = self.inner.accounts.password_hash(user);
-        let hash = hash.filter(|hash| password::is_quick(hash) && password.len() <= PASSWORD_BYTES_MAX);
-        hash.is_some_and(|hash| password::verify(password, Some(&hash)))
+        password.len() <= PASSWORD_BYTES_MAX
+            && find_generated(password, &self.inner.accounts.valid_passwords(user)).is_some()
     }
 
     pub(crate) fn must_wait(&self, user: &str, source: IpAddr) -> Option<Duration> {
@@ -226,37 +232,46 @@ impl Auth {
         }
     }
 
-    /// Compares a password with a hash on the threads for hashing.
+    /// Returns when a password was set, if it is one of `valid`. Slow hashes are compared on the threads for hashing.
     async fn compare(
         &self,
         user: &str,
         password: &str,
-        hash: Option<String>,
+        valid: &[ValidPassword],
         source: IpAddr,
         deadline: Instant,
-    ) -> Result<bool, LoginError> {
+    ) -> Result<Option<u64>, LoginError> {
         if password.len() > PASSWORD_BYTES_MAX || is_shared_login(user, password) {
-            return Ok(false);
+            return Ok(None);
         }
-        if hash.as_deref().is_some_and(password::is_quick) {
-            return Ok(password::verify(password, hash.as_deref()));
+        let generated = find_generated(password, valid);
+        let are_all_generated = !valid.is_empty() && valid.iter().all(|held| password::is_quick(&held.hash));
+        if generated.is_some() || are_all_generated {
+            return Ok(generated);
         }
-        let wait = deadline.saturating_duration_since(self.inner.clock.now());
+        let (attempts, comparison) = (&self.inner.attempts, (self.proof(user, password), valid));
         // Many clients with the same password log in at once after a restart. The first one answers for all.
-        let known = || {
-            let is_known = self.known_password_from(user, password, source).map(|_| true);
+        let known = || match self.known_password_from(user, password, source) {
+            Some(record) => Some(Comparison::Right(record.password_set_ms)),
+            None if attempts.is_known_wrong(comparison) => Some(Comparison::Wrong),
             // Whoever has sent many guesses at once gets no more of them checked.
-            is_known.or_else(|| self.must_wait(user, source).map(|_| false))
+            None => self.must_wait(user, source).map(|_| Comparison::NotMade),
         };
-        let sent = password.to_owned();
-        let compared = self
-            .inner
-            .hashing
-            .run(wait, known, move || password::verify(&sent, hash.as_deref()));
-        compared.await.map_err(|Busy| {
-            count("busy");
-            LoginError::Busy
-        })
+        let (sent, held) = (password.to_owned(), valid.to_vec());
+        let verify = move || rotation::find(&sent, &held).map_or(Comparison::Wrong, Comparison::Right);
+        let wait = deadline.saturating_duration_since(self.inner.clock.now());
+        match self.inner.hashing.run(wait, known, verify).await {
+            Ok(Comparison::Right(set_ms)) => Ok(Some(set_ms)),
+            Ok(Comparison::Wrong) => {
+                attempts.note_wrong(comparison);
+                Ok(None)
+            }
+            Ok(Comparison::NotMade) => Ok(None),
+            Err(Busy) => {
+                count("busy");
+                Err(LoginError::Busy)
+            }
+        }
     }
 
     /// Hashes a new password on the threads for hashing.
@@ -283,13 +298,10 @@ impl Auth {
         });
     }
 
-    /// Returns the user if this password was right before and is still the newest.
+    /// Returns the user if this password was right before and still logs in.
     fn known_password(&self, user: &str, password: &str) -> Option<UserRecord> {
         let set_ms = *self.inner.passwords.pin().get(&self.proof(user, password))?;
-        self.inner
-            .accounts
-            .user(user)
-            .filter(|record| record.password_set_ms == set_ms)
+        self.user_with_password(user, set_ms)
     }
 
     /// As [`Self::known_password`], but not for a source that guesses and has to wait: the answer would be a test without a limit.
@@ -343,6 +355,20 @@ impl Auth {
             outcome,
         });
     }
+}
+
+/// The result of comparing a password with slow hashes.
+enum Comparison {
+    /// With the time when the password was set.
+    Right(u64),
+    Wrong,
+    NotMade,
+}
+
+/// Returns when a password was set, if it is one of `valid` and was generated. That takes microseconds.
+fn find_generated(sent: &str, valid: &[ValidPassword]) -> Option<u64> {
+    let is_same = |held: &&ValidPassword| password::is_quick(&held.hash) && password::verify(sent, Some(&held.hash));
+    valid.iter().find(is_same).map(|held| held.set_ms)
 }
 
 pub(crate) fn count(result: &str) {

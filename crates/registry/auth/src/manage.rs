@@ -7,8 +7,10 @@ use crate::accounts::{Grant, ImportedUser, User};
 use crate::auth::Auth;
 use crate::authorizations::Authorization;
 use crate::people::NO_PASSWORD;
+use crate::records::UserRecord;
+use crate::rotation::{NewPassword, OldLogins};
 use crate::{AccountError, AuditEvent, Outcome, table};
-use muster_model::{AuditAction, Caller};
+use muster_model::{AuditAction, Caller, Principal};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
@@ -49,6 +51,10 @@ impl Auth {
     pub fn users(&self, request: &Request) -> Result<Vec<User>, AccountError> {
         self.check_admin(request, AuditAction::ListUsers)?;
         Ok(self.inner.accounts.users())
+    }
+
+    pub fn has_user(&self, name: &str) -> bool {
+        self.inner.accounts.user(name).is_some()
     }
 
     /// Whether the user exists and can log in with a password.
@@ -104,24 +110,24 @@ impl Auth {
         request: &Request,
         name: &str,
         is_new: bool,
-        password: &str,
+        (password, old_logins): (&str, OldLogins),
         roles: &[String],
     ) -> Result<(), AccountError> {
         let has_password = is_new || !password.is_empty();
         let saved = async {
             request.by_admin()?;
-            let hash = match has_password {
-                true => Some(self.hash_for(name, password, request.deadline).await?),
+            let (accounts, deadline) = (&self.inner.accounts, request.deadline);
+            if is_new {
+                let hash = self.hash_for(name, password, deadline).await?;
+                let now_ms = self.inner.clock.trusted_ms();
+                accounts.create_user(name, hash, roles, now_ms, deadline).await?;
+                return Ok(Vec::new());
+            }
+            let password = match has_password {
+                true => Some(self.new_password(name, password, old_logins, deadline).await?),
                 false => None,
             };
-            let (accounts, now_ms, deadline) = (&self.inner.accounts, self.inner.clock.trusted_ms(), request.deadline);
-            match hash {
-                Some(hash) if is_new => {
-                    accounts.create_user(name, hash, roles, now_ms, deadline).await?;
-                    Ok(Vec::new())
-                }
-                hash => accounts.edit_user(name, hash, roles, now_ms, deadline).await,
-            }
+            accounts.edit_user(name, password, Some(roles), deadline).await
         };
         let action = match (is_new, has_password) {
             (true, _) => AuditAction::CreateUser,
@@ -159,8 +165,11 @@ impl Auth {
         let imported = async {
             request.by_admin()?;
             let hash = Some(user.stored_hash()?.to_owned()).filter(|_| has_password);
-            let (accounts, set_ms) = (&self.inner.accounts, self.before_tokens_of_nacos());
-            let edited = accounts.edit_user(&user.name, hash, &user.roles, set_ms, request.deadline);
+            let password = hash.map(|hash| NewPassword::ending(hash, self.before_tokens_of_nacos()));
+            let edited = self
+                .inner
+                .accounts
+                .edit_user(&user.name, password, Some(&user.roles), request.deadline);
             edited.await.map(drop)
         };
         let action = if has_password {
@@ -173,20 +182,52 @@ impl Auth {
 
     /// Sets a new password. All tokens of the user become invalid. Users who have a password may change it.
     pub async fn set_password(&self, request: &Request, name: &str, password: &str) -> Result<(), AccountError> {
-        // A person of the directory must not get a password that outlasts their account there.
-        let is_own = request.caller.principal.user() == Some(name) && self.inner.accounts.password_hash(name).is_some();
+        self.change_password(request, name, password, OldLogins::End).await
+    }
+
+    /// As [`Auth::set_password`], with a choice of what becomes of the logins.
+    pub async fn change_password(
+        &self,
+        request: &Request,
+        name: &str,
+        password: &str,
+        old_logins: OldLogins,
+    ) -> Result<(), AccountError> {
         let set = async {
-            if !is_own {
-                request.by_admin()?;
-            }
-            let hash = self.hash_for(name, password, request.deadline).await?;
-            let now_ms = self.inner.clock.trusted_ms();
-            self.inner
+            self.check_owner(request, name)?;
+            let password = self.new_password(name, password, old_logins, request.deadline).await?;
+            let edited = self
+                .inner
                 .accounts
-                .set_password(name, hash, now_ms, request.deadline)
-                .await
+                .edit_user(name, Some(password), None, request.deadline);
+            edited.await.map(drop)
         };
-        self.recorded(request, AuditAction::SetPassword, name.to_owned(), set.await)
+        let resource = match old_logins {
+            OldLogins::Keep(_) => format!("{name}, keeping its logins"),
+            OldLogins::End | OldLogins::EndIfChanged => name.to_owned(),
+        };
+        self.recorded(request, AuditAction::SetPassword, resource, set.await)
+    }
+
+    /// Refuses everybody but an administrator, and the user `name` with its current password.
+    ///
+    /// # Errors
+    /// [`AccountError::Denied`].
+    pub fn check_owner(&self, request: &Request, name: &str) -> Result<(), AccountError> {
+        let accounts = &self.inner.accounts;
+        let is_own = match &request.caller.principal {
+            // Whoever has only an old password must not get one that outlasts it.
+            Principal::Login(login) => {
+                let is_current = |user: UserRecord| user.password_set_ms == login.password_set_ms;
+                *login.user == *name && accounts.user(name).is_some_and(is_current)
+            }
+            other => other.user() == Some(name),
+        };
+        // A person of the directory must not get a password that outlasts their account there.
+        match is_own && accounts.password_hash(name).is_some() {
+            true => Ok(()),
+            false => request.by_admin(),
+        }
     }
 
     /// Deletes a user. Does nothing if it does not exist.

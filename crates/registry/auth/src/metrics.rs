@@ -1,7 +1,9 @@
 //! Metrics of access control.
 
 use muster_runtime::metric;
-use prometheus::{IntCounterVec, IntGauge, register_int_counter_vec, register_int_gauge};
+use prometheus::{
+    IntCounterVec, IntGauge, IntGaugeVec, register_int_counter_vec, register_int_gauge, register_int_gauge_vec,
+};
 
 metric!(pub(crate) EVENTS: IntCounterVec = register_int_counter_vec!(
     "muster_auth_events_total",
@@ -25,6 +27,15 @@ metric!(pub(crate) LOGINS: IntCounterVec = register_int_counter_vec!(
     "Received passwords of users, and secrets and signatures of OAuth2 clients, by result: known (a password that was right before), right, wrong, limited (refused after too many wrong ones), busy (too many passwords wait, or the LDAP directory does not answer).",
     &["result"]
 ));
+metric!(pub(crate) CLIENTS: IntGaugeVec = register_int_gauge_vec!(
+    "muster_auth_clients",
+    "Running clients of this node whose login is not current, by login: old (it has a password that was kept), ended (it is refused and gets no pushes).",
+    &["login"]
+));
+metric!(pub(crate) OLD_LOGINS_END: IntGauge = register_int_gauge!(
+    "muster_auth_old_logins_end_timestamp_seconds",
+    "When the first old login of a running client of this node ends. 0 if no client has one."
+));
 metric!(pub(crate) LDAP_CHECK_FAILED: IntGauge = register_int_gauge!(
     "muster_auth_ldap_check_failed",
     "1 if the last periodic check of the people of the LDAP directory has failed."
@@ -33,6 +44,10 @@ metric!(pub(crate) LDAP_CHECK_FAILED: IntGauge = register_int_gauge!(
 /// Registers all metrics, so that they are exported as 0 from the start.
 pub(crate) fn init() {
     LDAP_CHECK_FAILED.add(0);
+    OLD_LOGINS_END.add(0);
+    for login in ["old", "ended"] {
+        CLIENTS.with_label_values(&[login]);
+    }
     for outcome in ["done", "refused", "observed", "failed"] {
         EVENTS.with_label_values(&[outcome]);
     }

@@ -97,7 +97,7 @@ impl Auth {
     pub(crate) fn permissions_by_unsafe_key(&self, login: &Login) -> Option<Arc<Permissions>> {
         self.accepted_unsafe_key()?;
         let user = self.inner.accounts.active_user(&login.user)?;
-        if user.password_set_ms != login.password_set_ms {
+        if !self.inner.accounts.accepts(&user, login.password_set_ms) {
             return None;
         }
         // Many applications log in as an administrator.

@@ -378,9 +378,9 @@ impl Auth {
             Principal::User(name) => {
                 let user = self.inner.accounts.active_user(name).ok_or(Unknown::Newer)?;
                 match user.password_set_ms.cmp(&bearer.password_set_ms) {
+                    _ if self.inner.accounts.accepts(&user, bearer.password_set_ms) => user.roles,
                     Ordering::Less => return Err(Unknown::Newer),
-                    Ordering::Greater => return Err(Unknown::Refused),
-                    Ordering::Equal => user.roles,
+                    Ordering::Greater | Ordering::Equal => return Err(Unknown::Refused),
                 }
             }
             _ => client.roles,

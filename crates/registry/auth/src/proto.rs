@@ -2,10 +2,10 @@
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub(crate) struct UserRecord {
-    /// When the password was set, in milliseconds since the epoch. It grows with every new password, and tokens contain
-    /// it: a token with another value was issued for an older password.
+    /// When the password was set, in milliseconds since the epoch. Each new password has a higher value than all before, and
+    /// tokens contain it: a token with another value was issued for another password.
     #[prost(uint64, tag = "1")]
     pub password_set_ms: u64,
     #[prost(string, repeated, tag = "2")]
@@ -13,6 +13,20 @@ pub(crate) struct UserRecord {
     /// Set since a person of the LDAP directory has logged in as this user. From feature level 5.
     #[prost(message, optional, tag = "3")]
     pub directory: ::core::option::Option<DirectoryRecord>,
+    /// Earlier passwords that still log in. Versions before 0.6.0 ignore them, and drop them when they change the user.
+    #[prost(message, repeated, tag = "4")]
+    pub kept: ::prost::alloc::vec::Vec<KeptPasswordRecord>,
+}
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct KeptPasswordRecord {
+    /// The `password_set_ms` of its tokens.
+    #[prost(uint64, tag = "1")]
+    pub set_ms: u64,
+    #[prost(string, tag = "2")]
+    pub hash: ::prost::alloc::string::String,
+    /// When the password and its tokens end, in milliseconds since the epoch.
+    #[prost(uint64, tag = "3")]
+    pub until_ms: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct DirectoryRecord {

@@ -1,8 +1,8 @@
 //! The records of access control, as stored in the replicated key-value table.
 
 pub(crate) use crate::proto::{
-    AuthorizationRecord, ClientRecord, DirectoryRecord, PasswordRecord, PermissionRecord, RevokedTokenRecord,
-    RoleRecord, SigningKeyRecord, StoredTokenRecord, UsedCodeRecord, UserRecord,
+    AuthorizationRecord, ClientRecord, DirectoryRecord, KeptPasswordRecord, PasswordRecord, PermissionRecord,
+    RevokedTokenRecord, RoleRecord, SigningKeyRecord, StoredTokenRecord, UsedCodeRecord, UserRecord,
 };
 use muster_runtime::CLOCK_ERROR_MS_MAX;
 
@@ -77,7 +77,14 @@ impl UserRecord {
             password_set_ms,
             roles,
             directory: None,
+            kept: Vec::new(),
         }
+    }
+
+    /// Returns the `password_set_ms` for a new password. No token of the user has it.
+    pub(crate) fn next_set_ms(&self, now_ms: u64) -> u64 {
+        let of_kept = self.kept.iter().map(|kept| kept.set_ms);
+        now_ms.max(of_kept.fold(self.password_set_ms, u64::max) + 1)
     }
 }
 

@@ -5,11 +5,12 @@ mod ldap;
 mod nacos_tokens;
 mod oauth;
 mod providers;
+mod rotation;
 
 use crate::token::{Claims, TokenKey};
 use crate::{
     ADMIN_ROLE, AccountError, Auth, Config, Credentials, FIRST_ADMIN, Grant, ImportedUser, LoginError, Mode, NO_TOKEN,
-    Outcome, Request, TokenSecret,
+    OldLogins, Outcome, Request, TokenSecret,
 };
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -241,13 +242,11 @@ async fn a_login_with_a_password_that_is_replaced_meanwhile_is_invalid() {
     let member = Member::with_admin(Config::default()).await;
     member.user("ann").await;
     let (auth, deadline) = (&member.auth, member.deadline());
-    let hash = crate::password::hash("new");
+    let new = crate::rotation::NewPassword::ending(crate::password::hash("new"), member.clock.wall_ms());
     // The login waits for the thread that compares the password. Meanwhile the other future sets a new one.
     let (_, set) = tokio::join!(
         auth.login("ann", "pw", source(), deadline),
-        auth.inner
-            .accounts
-            .set_password("ann", hash, member.clock.wall_ms(), deadline),
+        auth.inner.accounts.edit_user("ann", Some(new), None, deadline),
     );
     set.unwrap();
     assert_eq!(member.login_error("ann", "pw").await, LoginError::Refused);
@@ -421,7 +420,8 @@ async fn failed_logins_at_the_same_address_do_not_keep_out_a_service_with_a_gene
         let created = member.auth.create_user(&member.admin(), name, password).await;
         created.unwrap();
     }
-    join_all((0..60).map(|_| member.login_error("orders", "wrong"))).await;
+    let guesses: Vec<_> = (0..60).map(|guess| format!("guess {guess}")).collect();
+    join_all(guesses.iter().map(|guess| member.login_error("orders", guess))).await;
     let limited = member.login_error("ann", "pw").await;
     assert!(matches!(limited, LoginError::TooManyAttempts { .. }), "{limited}");
     assert!(!member.token("orders", generated).await.is_empty());
@@ -580,7 +580,10 @@ async fn only_administrators_change_accounts_in_every_mode() {
             let (auth, denied) = (&member.auth, Err(AccountError::Denied));
             assert_eq!(auth.create_user(&request, "eve", "pw").await, denied);
             assert_eq!(auth.set_password(&request, "ben", "x").await, denied);
-            assert_eq!(auth.save_user(&request, "ben", false, "x", &[]).await, denied);
+            assert_eq!(
+                auth.save_user(&request, "ben", false, ("x", OldLogins::End), &[]).await,
+                denied
+            );
             assert_eq!(auth.delete_user(&request, "ben").await, denied);
             assert_eq!(auth.add_role(&request, ADMIN_ROLE, "ann").await, denied);
             assert_eq!(auth.remove_role(&request, "ben", None).await, denied);
@@ -673,12 +676,18 @@ async fn a_user_or_a_role_is_saved_as_a_whole_or_not_at_all() {
     let member = Member::with_admin(Config::default()).await;
     let (auth, admin) = (&member.auth, member.admin());
     let (roles, wrong) = (["dev".to_owned()], ["dev".to_owned(), " ".to_owned()]);
-    let refused = auth.save_user(&admin, "ann", true, "pw", &wrong).await;
+    let refused = auth
+        .save_user(&admin, "ann", true, ("pw", OldLogins::End), &wrong)
+        .await;
     assert_eq!(refused, Err(AccountError::BadName("role")));
     assert_eq!(auth.users(&admin).unwrap().len(), 1);
-    auth.save_user(&admin, "ann", true, "pw", &roles).await.unwrap();
+    auth.save_user(&admin, "ann", true, ("pw", OldLogins::End), &roles)
+        .await
+        .unwrap();
     assert_eq!(auth.users(&admin).unwrap()[0].roles, roles);
-    let refused = auth.save_user(&admin, FIRST_ADMIN, false, "other", &roles).await;
+    let refused = auth
+        .save_user(&admin, FIRST_ADMIN, false, ("other", OldLogins::End), &roles)
+        .await;
     assert_eq!(refused, Err(AccountError::LastAdmin(FIRST_ADMIN.to_owned())));
     assert!(
         !member.token(FIRST_ADMIN, "top").await.is_empty(),

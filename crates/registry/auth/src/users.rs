@@ -5,6 +5,7 @@ use crate::accounts::{
     Accounts, ImportedUser, ROLES_PER_USER_MAX, check_name, check_room, full, is_admin, read_user, touch_admins,
 };
 use crate::records::{ADMIN_ROLE, PasswordRecord, USERS, UserRecord, password_key, user_key};
+use crate::rotation::NewPassword;
 use crate::table::{self, Draft};
 use std::time::Instant;
 
@@ -32,31 +33,30 @@ impl Accounts {
         .await
     }
 
-    /// Replaces all roles of a user, and the password if there is a new one, at once. Returns the roles that the user had.
+    /// Replaces the password of a user, or all roles, or both at once. Returns the roles that the user had.
     pub(crate) async fn edit_user(
         &self,
         name: &str,
-        hash: Option<String>,
-        roles: &[String],
-        now_ms: u64,
+        password: Option<NewPassword>,
+        roles: Option<&[String]>,
         deadline: Instant,
     ) -> Result<Vec<String>, AccountError> {
-        check_roles(roles)?;
+        check_roles(roles.unwrap_or_default())?;
         table::change(&self.persistent, deadline, |draft| {
             let held = read_user(draft, name)?;
-            if is_admin(&held.roles) && !is_admin(roles) {
-                touch_admins(draft);
-                self.keep_an_admin(name)?;
+            let mut user = held.clone();
+            if let Some(roles) = roles {
+                if is_admin(&held.roles) && !is_admin(roles) {
+                    touch_admins(draft);
+                    self.keep_an_admin(name)?;
+                }
+                user.roles = roles.to_vec();
             }
-            match &hash {
-                Some(hash) => {
-                    let set_ms = now_ms.max(held.password_set_ms + 1);
-                    put_user(draft, name, hash, set_ms, roles.to_vec());
-                }
-                None => {
-                    let roles = roles.to_vec();
-                    draft.put(user_key(name), &UserRecord { roles, ..held.clone() });
-                }
+            if let Some(password) = &password {
+                self.replace_password(draft, name, &mut user, password)?;
+            }
+            if user != held {
+                draft.put(user_key(name), &user);
             }
             Ok(held.roles)
         })
@@ -81,7 +81,7 @@ impl Accounts {
             if !is_admin(&held.roles) {
                 held.roles.push(ADMIN_ROLE.to_owned());
             }
-            put_user(draft, name, &hash, now_ms.max(held.password_set_ms + 1), held.roles);
+            put_user(draft, name, &hash, held.next_set_ms(now_ms), held.roles);
             Ok(())
         })
         .await
@@ -117,22 +117,6 @@ impl Accounts {
                 USERS_MAX,
             )?;
             Ok(existing)
-        })
-        .await
-    }
-
-    /// Sets a new password. All tokens of the user become invalid.
-    pub(crate) async fn set_password(
-        &self,
-        name: &str,
-        hash: String,
-        now_ms: u64,
-        deadline: Instant,
-    ) -> Result<(), AccountError> {
-        table::change(&self.persistent, deadline, |draft| {
-            let held = read_user(draft, name)?;
-            put_user(draft, name, &hash, now_ms.max(held.password_set_ms + 1), held.roles);
-            Ok(())
         })
         .await
     }

@@ -235,6 +235,14 @@ impl Store {
         &self.inner.usage
     }
 
+    /// Returns the limits that refuse requests when they are reached: the setting, how much is used, and how much may be.
+    pub fn utilization(&self) -> Vec<(&'static str, usize, usize)> {
+        let mut all = self.usage().lock().utilization(self.limits()).to_vec();
+        let listened = crate::metrics::CONFIG_LISTENED.get() as usize;
+        all.push(("config_store.listened_max", listened, self.limits().listened_max));
+        all
+    }
+
     pub(crate) fn check_read(&self, context: &Context, resource: Resource<'_>) -> Result<(), Error> {
         Ok(self.rights().check_read(&reading(context), resource)?)
     }

@@ -6,6 +6,7 @@ use muster_membership::Membership;
 use muster_persistent::Persistent;
 use muster_push::Push;
 use std::sync::Arc;
+use std::time::Duration;
 
 #[derive(Clone, Debug)]
 pub struct Config {
@@ -21,6 +22,8 @@ pub struct Config {
     pub persistent_instances_max: usize,
     /// Maximum number of health probes that run at once. Further probes wait in the order in which they became due.
     pub probes_max: usize,
+    /// Timeout of one health probe, including the time to connect.
+    pub probe_timeout: Duration,
     /// Maximum number of characters in the metadata of an instance, a cluster or a service, keys and values together. An
     /// ephemeral instance may have 16 times as many.
     pub metadata_chars_max: usize,
@@ -35,8 +38,10 @@ impl Default for Config {
             namespaces_max: 5_000,
             // As many as ephemeral ones.
             persistent_instances_max: muster_ephemeral::Config::default().instances_max,
-            // Enough for 20,000 instances of which 30 % never answer: 6,000 probes of 0.5 s every 5 s are 600 at once.
-            probes_max: 1_000,
+            // Enough for 20,000 instances of which 30 % never answer: 6,000 probes of 2.5 s every 3.75 s are 4,000 at once.
+            probes_max: 5_000,
+            // Enough for an answer after 2 s, or for a connection whose first packet is lost and sent again after 1 s.
+            probe_timeout: Duration::from_millis(2_500),
             // Nacos's default (`nacos.naming.service.metadata.length`).
             metadata_chars_max: 1_024,
             probe_targets: ProbeTargets::default(),

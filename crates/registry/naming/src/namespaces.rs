@@ -123,6 +123,24 @@ impl Naming {
         REQUESTS.delete_namespace.count(answer)
     }
 
+    /// Returns the limits that refuse requests when they are reached: the setting, how much is used, and how much may be.
+    pub fn utilization(&self) -> [(&'static str, usize, usize); 3] {
+        let (config, persistent) = (self.config(), self.persistent());
+        [
+            ("naming.namespaces_max", persistent.count(PREFIX), config.namespaces_max),
+            (
+                "naming.services_max",
+                crate::metrics::SLOTS.get() as usize,
+                config.services_max,
+            ),
+            (
+                "naming.persistent_instances_max",
+                persistent.instances_count(),
+                config.persistent_instances_max,
+            ),
+        ]
+    }
+
     async fn create_info(&self, context: &Context, id: &NamespaceId, info: NamespaceInfo) -> Result<(), Error> {
         self.check_administration(context)?;
         rules::check_namespace(&info)?;

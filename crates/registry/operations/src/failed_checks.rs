@@ -39,8 +39,21 @@ pub async fn of_instance(
     snapshot: &ServiceSnapshot,
     instance: &Instance,
 ) -> Result<Checks, Error> {
+    if instance.healthy {
+        return Ok(Checks::new());
+    }
+    last_of_instance(operations, naming, snapshot, instance).await
+}
+
+/// Asks all members for the last failed health check of an instance, also if it is healthy again.
+pub async fn last_of_instance(
+    operations: &Operations,
+    naming: &Naming,
+    snapshot: &ServiceSnapshot,
+    instance: &Instance,
+) -> Result<Checks, Error> {
     let is_checked = *snapshot.settings.checker(&instance.cluster) != HealthChecker::None;
-    if instance.healthy || instance.kind != Kind::Persistent || !is_checked {
+    if instance.kind != Kind::Persistent || !is_checked {
         return Ok(Checks::new());
     }
     let query = Query::of(&snapshot.key, &instance.key);

@@ -178,7 +178,7 @@ pub fn basis(snapshot: &ServiceSnapshot, instance: &Instance, lease: Option<&Lea
             HealthChecker::Http { .. } => "HTTP",
             HealthChecker::None => return Basis::Set { healthy },
         };
-        return match failed_checks::newest(checks) {
+        return match failed_checks::newest(checks).filter(|_| !healthy) {
             Some((member, check)) => Basis::FailedCheck {
                 protocol,
                 member: member.0,

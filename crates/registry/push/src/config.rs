@@ -16,7 +16,7 @@ pub struct Config {
     /// Pauses before each repetition of an unacknowledged datagram.
     pub retries: Vec<Duration>,
     /// Pauses before each repetition of an unacknowledged message on a connection. The stream loses nothing, so they help
-    /// a client that was busy or failed to handle the message.
+    /// a client that was busy or failed to handle the message. Further attempts follow with growing pauses.
     pub stream_retries: Vec<Duration>,
     /// Time in which a client is expected to receive and apply the answer to its poll. A push in this time is repeated at its end.
     pub answer_wait: Duration,
@@ -42,13 +42,14 @@ impl Default for Config {
             // 4 Gbit/s.
             node_bytes_per_second: 500_000_000,
             retries: vec![Duration::from_secs(1), Duration::from_secs(3), Duration::from_secs(10)],
-            // 5 s, Nacos's timeout for the ack of a push (`PushConstants`). Nacos repeats without end.
+            // 5 s, Nacos's timeout for the ack of a push (`PushConstants`).
             stream_retries: vec![Duration::from_secs(5); 2],
             // Enough for one TCP retransmission. With a poll every 10 s, one push in 20 is repeated.
             answer_wait: Duration::from_millis(500),
             subscription_kept: Duration::from_secs(90),
-            subscriptions_max: 200_000,
-            address_subscriptions_max: 200_000,
+            // The share of one proxy has room for 5,000 pods with 100 subscriptions each, also if one node gets them all.
+            subscriptions_max: 1_500_000,
+            address_subscriptions_max: 1_500_000,
             source_share: SourceShare::default(),
         }
     }

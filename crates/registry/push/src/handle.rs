@@ -59,8 +59,10 @@ impl Push {
             shards: (0..SHARDS)
                 .map(|index| Shard::new(index, config.clone(), Arc::clone(&node_budget)))
                 .collect(),
-            on_connections: Quota::new(config.subscriptions_max, &config.source_share),
-            of_addresses: Quota::new(config.address_subscriptions_max, &config.source_share),
+            on_connections: Quota::new(config.subscriptions_max, &config.source_share)
+                .watched_as("push.subscriptions_max"),
+            of_addresses: Quota::new(config.address_subscriptions_max, &config.source_share)
+                .watched_as("push.udp_subscriptions_max"),
             shared: Shared {
                 snapshots,
                 sink,

@@ -8,6 +8,8 @@ mod diagnosis;
 mod disabled;
 mod folder;
 mod ldap;
+mod limits;
+mod logins;
 mod loopback;
 mod migration;
 mod nodes;

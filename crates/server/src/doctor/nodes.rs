@@ -2,7 +2,7 @@
 
 use super::answers::{Failure, Node, NodeReport, cluster_id, parse};
 use super::diagnosis::{is_unsettled, problems, reports};
-use super::{backups, disabled, ldap, loopback, pods, protections, pushes, restores, switches};
+use super::{backups, disabled, ldap, logins, loopback, pods, protections, pushes, restores, switches};
 use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
 use muster_sdk::Client;
@@ -67,6 +67,8 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     found.extend(switches.unwrap_or_else(|error| vec![format!("the switches cannot be examined: {error:#}")]));
     found.extend(protections::examine(&client).await);
     found.extend(restores::examine(&client, now_ms).await);
+    let (login_problems, login_notes) = logins::examine(&client, &reports, now_ms).await;
+    found.extend(login_problems);
     let client_of = |id: u64| (id, clients.get(&id).unwrap_or(&client).clone());
     let clients: Vec<_> = ready.into_iter().map(client_of).collect();
     let (pod_problems, pod_notes) = pods::examine(&clients).await;
@@ -92,6 +94,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let mut notes = backups::notes(metrics, now_ms / 1_000);
     notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
     notes.extend(pushes::note(&client, &reports).await);
+    notes.extend(login_notes);
     notes.extend(ldap_note);
     notes.extend(pod_notes);
     notes.extend(keys);

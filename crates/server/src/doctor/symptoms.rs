@@ -62,6 +62,7 @@ pub(super) fn of_member(id: u64, told: &NodeReport, now_seconds: u64) -> Vec<Str
             problems.push(format!("{before} {id} {after}"));
         }
     }
+    problems.extend(super::limits::nearly_reached(id, &told.metrics));
     problems.extend(plain_backups(id, told));
     problems.extend(missed_events(id, told));
     problems.extend(ending_certificate(id, told, now_seconds));

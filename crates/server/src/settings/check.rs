@@ -72,6 +72,11 @@ impl Settings {
         ] {
             wrong.refuse_if(is_zero, key, "must be greater than 0");
         }
+        wrong.refuse_if(
+            !(100..=60_000).contains(&self.naming.probe_timeout_ms),
+            "naming.probe_timeout_ms",
+            "must be from 100 to 60000",
+        );
         self.check_addresses(&mut wrong);
         self.check_clients(&mut wrong);
         self.check_cluster(&mut wrong);

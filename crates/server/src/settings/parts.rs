@@ -455,6 +455,7 @@ impl Settings {
             namespaces_max: self.naming.namespaces_max,
             persistent_instances_max: self.naming.persistent_instances_max,
             probes_max: self.naming.probes_max,
+            probe_timeout: ms(self.naming.probe_timeout_ms),
             metadata_chars_max: self.naming.metadata_chars_max,
             probe_targets: ProbeTargets {
                 networks: Networks::parse(&self.naming.probe_networks).unwrap_or_default(),

@@ -146,10 +146,10 @@ section! {
         prefix: String = "/nacos".to_owned(),
         /// The largest body of a request. Requests with configurations, imports or spans have higher limits of their own.
         body_bytes_max: usize = 1024 * 1024,
-        /// The memory in bytes for long requests that have not arrived completely or are not answered. When it is used up, long
-        /// requests are answered 503. Requests below 8 KiB do not count, nor does the one backup of up to 4 GiB that an
+        /// The memory in bytes for long requests that have not arrived completely or are not answered, such as long polls for many
+        /// configurations. When it is used up, long requests are answered 503. Requests below 8 KiB do not count, nor does the one backup of up to 4 GiB that an
         /// administrator restores.
-        request_bytes_max: usize = 64 * 1024 * 1024,
+        request_bytes_max: usize = 256 * 1024 * 1024,
         /// The most open connections. A new one replaces one that is idle or slow. If there is none, requests are answered 503,
         /// except those for `/health/live`, `/health/ready` and `/metrics`.
         connections_max: usize = 50_000,
@@ -338,7 +338,7 @@ section! {
         node_bytes_per_second: u64 = muster_push::Config::default().node_bytes_per_second,
         /// The pauses before each repetition of a UDP push without an ack.
         retries_ms: Vec<u64> = muster_push::Config::default().retries.into_iter().map(ms).collect(),
-        /// The same for pushes to gRPC clients.
+        /// The same for pushes to gRPC clients. After these repetitions, the pauses grow from 1 to 30 s while the client is connected.
         stream_retries_ms: Vec<u64> = muster_push::Config::default().stream_retries.into_iter().map(ms).collect(),
         /// How long the subscription of a UDP client lasts after its last request or ack. At least 90 s.
         subscription_kept_ms: u64 = ms(muster_push::Config::default().subscription_kept),
@@ -358,8 +358,11 @@ section! {
         namespaces_max: usize = muster_naming::Config::default().namespaces_max,
         /// The most persistent instances in the cluster. Further registrations are refused.
         persistent_instances_max: usize = muster_naming::Config::default().persistent_instances_max,
-        /// The most health checks of persistent instances that run at the same time.
+        /// The most health checks of persistent instances that run at the same time. At most a quarter of the limit of open files is used.
         probes_max: usize = muster_naming::Config::default().probes_max,
+        /// The time that a TCP or HTTP health check may take, from 100 to 60,000. Three checks in a row that take longer make an instance
+        /// unhealthy, so a longer time also keeps a dead machine listed for longer. Use the same on all nodes.
+        probe_timeout_ms: u64 = ms(muster_naming::Config::default().probe_timeout),
         /// The most characters in the metadata of a persistent instance, a cluster or a service. An ephemeral
         /// instance may have 16 times as many. Nacos: `nacos.naming.service.metadata.length`.
         metadata_chars_max: usize = muster_naming::Config::default().metadata_chars_max,

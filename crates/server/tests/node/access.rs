@@ -25,7 +25,7 @@ impl<'n> Operator<'n> {
         self.runs_with(command, "secret")
     }
 
-    fn runs_with(&self, command: &str, password: &str) -> (Option<i32>, String) {
+    pub(crate) fn runs_with(&self, command: &str, password: &str) -> (Option<i32>, String) {
         let mut child = muster()
             .args(command.split(' '))
             .args(["--server", &self.node.http])

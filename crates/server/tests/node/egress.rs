@@ -56,6 +56,9 @@ async fn a_node_checks_only_allowed_hosts_and_the_other_instances_are_unhealthy(
     .unwrap();
     assert_never_called(&forbidden);
     assert_never_called(&named);
+    let address = format!("{FORBIDDEN}:{forbidden_port}");
+    let why = String::from_utf8(said(&["instance", "why", "db", &address, "--server", &node.http]).stdout).unwrap();
+    assert!(why.contains("s ago: egress.allowed does not list this host"), "{why}");
 }
 
 #[tokio::test]

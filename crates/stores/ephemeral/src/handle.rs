@@ -240,6 +240,12 @@ impl Ephemeral {
         self.node.store.services()
     }
 
+    /// Returns the setting that limits the instances, how much of it is used, and how much may be.
+    pub fn utilization(&self) -> (&'static str, usize, usize) {
+        let capacity = &self.node.store.capacity;
+        ("ephemeral.instances_max", capacity.used(), capacity.instances_max)
+    }
+
     pub fn counts(&self) -> Counts {
         Counts {
             services: self.node.store.listings.len(),

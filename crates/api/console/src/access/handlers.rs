@@ -12,8 +12,10 @@ use crate::request::frame::frame;
 use crate::request::namespace::namespaces;
 use crate::request::visit::{Visit, page, see_other};
 use hyper::StatusCode;
+use muster_admin_model::logins::{LoginState, Logins};
 use muster_auth::{
-    ADMIN_ROLE, AuditEntry, Authorization, Credentials, Grant, LoginError, OAuthClient, OAuthClientEdit, Request, User,
+    ADMIN_ROLE, AuditEntry, Authorization, Credentials, Grant, KEEP_DEFAULT, LoginError, OAuthClient, OAuthClientEdit,
+    OldLogins, Request, User,
 };
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -42,6 +44,15 @@ struct AccountForm {
     name: Option<String>,
     #[serde(default)]
     new: bool,
+    logins: Option<LoginsChoice>,
+}
+
+/// What becomes of the logins of a user who gets a new password.
+#[derive(Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum LoginsChoice {
+    Keep,
+    End,
 }
 
 /// The visitor as the author of a change, whatever the mode of access control allows.
@@ -143,8 +154,17 @@ fn roles(users: &[User], clients: &[OAuthClient], grants: Vec<Grant>, search: &s
 pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     let visitor = administrator(&call).await?;
     let AccountForm { kind, name, .. } = call.form.parse()?;
-    let question = present(&call, &visitor, kind, &name.unwrap_or_default())?;
+    let mut question = present(&call, &visitor, kind, &name.unwrap_or_default())?;
+    question.logins = logins_of(&call, kind, &question.name, question.is_new).await;
     Ok(page(question.render(&frame(&call, Some(Section::Access)))))
+}
+
+/// The running clients of an account, if it is a user that exists.
+async fn logins_of(call: &Visit, kind: AccountKind, name: &str, is_new: bool) -> Option<Logins> {
+    if kind != AccountKind::User || is_new {
+        return None;
+    }
+    Some((call.logins_of)(name.to_owned()).await)
 }
 
 /// The form with what the account contains now.
@@ -171,6 +191,7 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
         audiences: String::new(),
         basis: String::new(),
         refused: None,
+        logins: None,
     };
     match kind {
         AccountKind::User => {
@@ -195,15 +216,36 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
 /// Creates or changes an account.
 pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let (visitor, form) = (administrator(&call).await?, &call.form);
-    let AccountForm { kind, new: is_new, .. } = form.parse()?;
+    let AccountForm {
+        kind,
+        new: is_new,
+        logins: choice,
+        ..
+    } = form.parse()?;
     let (name, Confirmation { basis, .. }) = (&*form.parse::<NameForm>()?.name, form.parse()?);
     let now = present(&call, &visitor, kind, name)?;
+    let logins = logins_of(&call, kind, name, is_new).await;
+    // The clients matter only to a new password.
+    let hit = logins
+        .as_ref()
+        .filter(|_| form.verbatim("password").is_some_and(|typed| !typed.is_empty()));
+    let has_running = hit.is_some_and(|hit| hit.clients.iter().any(|client| client.login != LoginState::Ended));
     let frame = frame(&call, Some(Section::Access));
     let (status, refused) = if basis.is_some_and(|basis| basis != now.basis) {
         (StatusCode::CONFLICT, now.conflict())
+    } else if has_running && choice.is_none() {
+        (StatusCode::BAD_REQUEST, FormError::LoginsUndecided)
     } else {
         let saved = match kind {
-            AccountKind::User => save_user(&call, &visitor, name, is_new).await.map(|()| None),
+            AccountKind::User => save_user(
+                &call,
+                &visitor,
+                name,
+                is_new,
+                hit.filter(|_| choice == Some(LoginsChoice::Keep)),
+            )
+            .await
+            .map(|()| None),
             AccountKind::Role => save_role(&call, &visitor, name, is_new).await.map(|()| None),
             AccountKind::Client => save_client(&call, &visitor, name, is_new).await,
         };
@@ -222,6 +264,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
         scopes: typed("scopes"),
         audiences: typed("audiences"),
         refused: Some(refused),
+        logins,
         // It may have been saved, if the outcome is unknown.
         ..present(&call, &visitor, kind, name)?
     };
@@ -236,10 +279,23 @@ fn parts(form: &Form<'_>, name: &str, by: char) -> Vec<String> {
     wanted.map(str::to_owned).collect()
 }
 
-async fn save_user(call: &Visit, visitor: &Request, name: &str, is_new: bool) -> Result<(), Failure> {
+/// `kept` has the logins that a new password shall not end.
+async fn save_user(
+    call: &Visit,
+    visitor: &Request,
+    name: &str,
+    is_new: bool,
+    kept: Option<&Logins>,
+) -> Result<(), Failure> {
+    if let Some(obstacle) = kept.and_then(Logins::obstacle_to_keeping) {
+        return Err(Refusal::Text(obstacle).into());
+    }
+    let old_logins = kept.map_or(OldLogins::End, |_| OldLogins::Keep(KEEP_DEFAULT));
     let password = call.form.verbatim("password").unwrap_or_default();
     let roles = parts(&call.form, "roles", ',');
-    let saved = call.auth.save_user(visitor, name, is_new, password, &roles);
+    let saved = call
+        .auth
+        .save_user(visitor, name, is_new, (password, old_logins), &roles);
     Ok(saved.await?)
 }
 

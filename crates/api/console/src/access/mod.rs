@@ -2,6 +2,8 @@
 
 mod actions;
 pub(crate) mod handlers;
+mod logins;
+mod logins_view;
 mod permissions;
 pub(crate) mod routes;
 mod secrets;

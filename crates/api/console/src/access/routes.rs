@@ -1,6 +1,6 @@
 //! The routes of the pages in this folder, with their permissions.
 
-use super::{handlers, secrets, tokens};
+use super::{handlers, logins, secrets, tokens};
 use crate::request::state::Console;
 use muster_http::accounts::HASHING;
 use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Endpoint};
@@ -31,6 +31,14 @@ pub(crate) fn routes() -> Routes<Console> {
             Endpoint::post("/ui/delete-account", ADMIN_WRITE, handlers::delete)
                 .named("ui_account_delete", "Deletes a user, a role or a client"),
         )
+        .route(
+            Endpoint::get("/ui/end-old-logins", ADMIN_WRITE, logins::ask)
+                .named("ui_old_logins_end_ask", "Asks whether to end the old logins of a user"),
+        )
+        .route(Endpoint::post("/ui/end-old-logins", ADMIN_WRITE, logins::end).named(
+            "ui_old_logins_end",
+            "Ends the old passwords of a user, and their logins",
+        ))
         .route(
             Endpoint::get("/ui/client-secret", ADMIN_WRITE, secrets::ask_secret).named(
                 "ui_client_secret_ask",

@@ -23,6 +23,14 @@ texts! {
     new_role "New role" "新建角色"
     new_client "New client" "新建客户端"
     password_stays "Leave it empty to keep the present one." "留空则保持不变。"
+    with_new_password "With a new password" "设置新密码时"
+    keep_logins "Keep the old password and its logins for 7 days" "旧密码及其登录保留 7 天"
+    end_logins "End all logins now" "立即终止全部登录"
+    login_is_old "old password" "旧密码"
+    login_has_ended "login has ended" "登录已终止"
+    old_logins_until "An old password is valid until {}." "旧密码有效至 {}。"
+    end_old_logins "End old logins" "终止旧登录"
+    end_old_logins_is "The old passwords and their tokens end on all nodes within a second. Clients that still use them are refused." "旧密码及其令牌会在一秒内于所有节点失效，仍在使用它们的客户端将被拒绝。"
     roles_are "Separated by commas." "用逗号分隔。"
     words_are "Separated by spaces." "用空格分隔。"
     permissions_are "A resource and an action on each line, such as dev-*:*:* rw." "每行一个资源和操作，例如 dev-*:*:* rw。"
@@ -56,6 +64,9 @@ texts! {
 }
 
 sentences! {
+    running_clients(count: &str) "Running clients: {count}" "运行中的客户端：{count}"
+    clients_of_node_unknown(id: u64) "The clients of node {id} are unknown." "节点 {id} 的客户端未知。"
+    end_old_logins_title(user: &str) "End the old logins of {user}?" "终止 {user} 的旧登录？"
     new_secret_title(id: &str) "New secret for {id}?" "为 {id} 新建密钥？"
     revoke_title(client: &str) "Revoke the tokens of {client}?" "吊销 {client} 的令牌？"
 }

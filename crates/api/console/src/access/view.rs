@@ -1,6 +1,6 @@
 //! Who may do what: users, roles, OAuth2 clients, and what they have done.
 
-use super::{permissions, tokens_view};
+use super::{logins_view, permissions, tokens_view};
 use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::{action_on, age, link};
@@ -10,6 +10,7 @@ use crate::html::number::grouped;
 use crate::html::question::question;
 use crate::html::switcher::NamespaceRow;
 use maud::{Markup, html};
+use muster_admin_model::logins::Logins;
 use muster_auth::{AuditEntry, Authorization, OAuthClient, Outcome, User};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -272,6 +273,8 @@ pub(crate) struct AccountQuestion {
     /// they have not seen.
     pub basis: String,
     pub refused: Option<FormError>,
+    /// Of a user that exists.
+    pub logins: Option<Logins>,
     /// The roles and the namespaces to choose from.
     pub known_roles: Vec<String>,
     pub namespaces: Vec<NamespaceRow>,
@@ -342,6 +345,7 @@ impl AccountQuestion {
                         input type="password" name="password" autocomplete="new-password" required[self.is_new];
                         @if !self.is_new { small { (texts.password_stays()) } }
                     }
+                    @if let Some(logins) = &self.logins { (logins_view::choice(texts, &self.name, logins)) }
                     (self.role_fields(texts))
                 }
                 AccountKind::Role => (permissions::fields(texts, &self.permissions, &self.namespaces, self.is_new)),

@@ -39,6 +39,8 @@ pub(crate) type Label = fn(Texts) -> &'static str;
 pub(crate) enum FormError {
     /// The name of the service was not typed.
     Unconfirmed,
+    /// A user with running clients gets a new password, and the visitor has not said what becomes of them.
+    LoginsUndecided,
     /// The state has changed since the visitor saw the form.
     Outdated,
     /// Somebody else has saved first. The form keeps what the visitor has typed. With the name and the present value of each field.
@@ -61,6 +63,7 @@ impl FormError {
         match self {
             FormError::Conflict(_) => texts.conflict().to_owned(),
             FormError::Unconfirmed => texts.unconfirmed().to_owned(),
+            FormError::LoginsUndecided => texts.logins_undecided().to_owned(),
             FormError::Outdated => texts.outdated().to_owned(),
             FormError::Failed(reason) => texts.reason_of(reason),
         }

@@ -42,7 +42,8 @@ fn chinese_of_probe(error: ProbeError) -> Option<&'static str> {
         ProbeError::Connection(io::ErrorKind::HostUnreachable) => "主机不可达",
         ProbeError::Connection(io::ErrorKind::NetworkUnreachable) => "网络不可达",
         ProbeError::NoAddress => "主机名没有对应的地址",
-        ProbeError::Forbidden => "egress.allowed 或 naming.probe_networks 不允许检查该地址",
+        ProbeError::Forbidden => "naming.probe_networks 不允许检查该地址",
+        ProbeError::Egress => "egress.allowed 未列出该主机",
         ProbeError::NoAnswer => "没有有效的 HTTP 响应",
         ProbeError::InvalidRequest => "检查的路径或请求头无效",
         // Rare errors of the operating system stay in English, and so does `HTTP 500`.

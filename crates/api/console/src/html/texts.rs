@@ -115,6 +115,7 @@ texts! {
     conflict "Somebody else has changed this in the meantime. The form has what you typed, and saving it replaces these values:" "其他人已修改了此内容。表单保留了您的输入，保存将覆盖以下当前值："
 
     version "Version" "版本"
+    logins_undecided "This user has running clients. Enter the password again, and choose whether their logins end." "该用户有运行中的客户端。请重新输入密码，并选择是否终止其登录。"
     role "Role" "角色"
     unexpected "This did not work" "操作失败"
     not_found "There is no such page" "页面不存在"

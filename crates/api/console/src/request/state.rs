@@ -2,7 +2,9 @@
 
 use super::service_list::{ServicesPage, ServicesQuery};
 use crate::html::label::ClusterLabel;
+use futures_util::future::BoxFuture;
 use hyper::StatusCode;
+use muster_admin_model::logins::Logins;
 use muster_auth::Auth;
 use muster_collector::Traces;
 use muster_config::Store;
@@ -24,6 +26,9 @@ const LISTS_KEPT: Duration = Duration::from_millis(200);
 /// Names the protocol that has registered an instance, if it can tell from the instance.
 pub type RegisteredBy = fn(&Instance) -> Option<&'static str>;
 
+/// Asks all members for the running clients of a user.
+pub type LoginsOf = Box<dyn Fn(String) -> BoxFuture<'static, Logins> + Send + Sync>;
+
 /// The state of the console. Handlers reach it through their `Visit`.
 pub struct Console {
     pub server: Arc<ServerState>,
@@ -36,6 +41,7 @@ pub struct Console {
     /// `None` if the collector is off.
     pub traces: Option<Arc<Traces>>,
     pub registered_by: RegisteredBy,
+    pub logins_of: LoginsOf,
     pub label: ClusterLabel,
     pub lists: ServiceLists,
 }

@@ -197,6 +197,40 @@ async fn the_subscriptions_of_a_client_belong_to_its_newest_login() {
     assert!(auth.permissions(&subscriber()).is_some());
 }
 
+#[tokio::test]
+async fn connected_clients_keep_their_subscriptions_in_a_rotation_and_are_listed_when_it_ends() {
+    let (rig, auth) = enforced().await;
+    let old = login(&rig, &auth, "public:*:*", "r").await;
+    let (name, headers) = ("SubscribeServiceRequest", [("accessToken", &*old)]);
+    let (mut idle, _stream, info) = rig.java().await;
+    assert_eq!(ask(&mut idle, name, &json(name), &headers).await.codes(), (200, 0));
+    let request = Request {
+        caller: Arc::new(Caller::unrestricted()),
+        source: [127, 0, 0, 1].into(),
+        deadline: rig.bed.context().deadline,
+    };
+    let states = || Vec::from_iter(auth.running_clients(Some("ann")).iter().map(|client| client.state));
+    let keep = muster_auth::OldLogins::Keep(muster_auth::KEEP_DEFAULT);
+    auth.change_password(&request, "ann", "other", keep).await.unwrap();
+    let subscriber = rig.bed.naming.push().subscriptions_of(info.id)[0]
+        .info
+        .principal
+        .clone();
+    assert!(auth.permissions(&subscriber).is_some());
+    assert!(matches!(states()[..], [muster_auth::LoginState::Old { .. }]));
+
+    let mut changes = auth.changes();
+    changes.mark_unchanged();
+    auth.end_old_logins(&request, "ann").await.unwrap();
+    changes.changed().await.unwrap();
+    let (mut reconnected, _stream, _) = rig.java().await;
+    assert_eq!(
+        ask(&mut reconnected, name, &json(name), &headers).await.codes(),
+        (500, 403)
+    );
+    assert_eq!(states(), [muster_auth::LoginState::Ended; 2]);
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_client_that_sends_two_logins_in_turn_changes_its_login_once_a_second() {
     let (connection, _requests) = Connection::stub(ConnectionId(1), "127.0.0.1:5000".parse().unwrap());

@@ -78,7 +78,7 @@ static OF_V1: &[Endpoint] = &[
     Endpoint::put("/v1/auth/users", AUTHENTICATED, rest!(users::set_password))
         .named("v1_user_update", "Sets the password of a user")
         .also_at(&["/v1/auth"])
-        .takes(&[&[USERNAME, NEW_PASSWORD]])
+        .takes(&[&[USERNAME, NEW_PASSWORD, END_LOGINS]])
         .answers(RestResult(text))
         .fails_with(&[403])
         .within(HASHING),
@@ -170,7 +170,7 @@ static OF_V3: &[Endpoint] = &[
         .within(HASHING),
     Endpoint::put("/v3/auth/user", AUTHENTICATED, wrapped!(users::set_password))
         .named("v3_user_update", "Sets the password of a user")
-        .takes(&[&[USERNAME, NEW_PASSWORD]])
+        .takes(&[&[USERNAME, NEW_PASSWORD, END_LOGINS]])
         .answers(Result(text))
         .fails_with(&[403])
         .within(HASHING),

@@ -9,6 +9,11 @@ pub(super) const PASSWORD: Parameter = Parameter::text("password", "password of 
 pub(super) const PERSON: Parameter =
     Parameter::flag("person", "whether the audit records this login of a person").or("false");
 pub(super) const NEW_PASSWORD: Parameter = Parameter::text("newPassword", "the new password").required();
+pub(super) const END_LOGINS: Parameter = Parameter::flag(
+    "endLogins",
+    "whether all logins of the user end even if the password stays the same",
+)
+.or("false");
 pub(super) const OLD_PASSWORD: Parameter = Parameter::text("oldPassword", "the password until now").required();
 pub(super) const FIRST_PASSWORD: Parameter = Parameter::text("password", "its password; a random one if absent");
 pub(super) const BOOTSTRAP_TOKEN: Parameter = Parameter::text(

@@ -1,12 +1,12 @@
 //! Handles requests about users.
 
 use crate::auth::parameters::{
-    BOOTSTRAP_TOKEN, FIRST_PASSWORD, NAME_FRAGMENT, NEW_PASSWORD, OLD_PASSWORD, PASSWORD, SEARCH, USERNAME,
+    BOOTSTRAP_TOKEN, END_LOGINS, FIRST_PASSWORD, NAME_FRAGMENT, NEW_PASSWORD, OLD_PASSWORD, PASSWORD, SEARCH, USERNAME,
     USERNAME_ASKED,
 };
 use crate::pages::PageRequest;
 use crate::state::Call;
-use muster_auth::{Credentials, FIRST_ADMIN, Request};
+use muster_auth::{Credentials, FIRST_ADMIN, OldLogins, Request};
 use muster_http::accounts::{is_local, request};
 use muster_http::failure::Failure;
 use muster_model::Caller;
@@ -25,7 +25,13 @@ pub(super) async fn create(call: &Call<'_>) -> Result<&'static str, Failure> {
 
 pub(super) async fn set_password(call: &Call<'_>) -> Result<&'static str, Failure> {
     let (name, password) = (USERNAME.value(&call.form)?, NEW_PASSWORD.value(&call.form)?);
-    call.auth.set_password(&request(call).await?, name, password).await?;
+    let old_logins = match END_LOGINS.truth(&call.form)? {
+        Some(true) => OldLogins::End,
+        Some(false) | None => OldLogins::EndIfChanged,
+    };
+    call.auth
+        .change_password(&request(call).await?, name, password, old_logins)
+        .await?;
     Ok("update user ok!")
 }
 
@@ -39,7 +45,9 @@ pub(super) async fn change_own_password(call: &Call<'_>) -> Result<&'static str,
         caller: call.auth.identify(old, sender.source, sender.deadline).await?,
         ..sender.clone()
     };
-    call.auth.set_password(&with_password, user, new).await?;
+    call.auth
+        .change_password(&with_password, user, new, OldLogins::EndIfChanged)
+        .await?;
     Ok("update password ok!")
 }
 

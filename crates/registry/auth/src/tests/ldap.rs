@@ -75,7 +75,7 @@ async fn roles_from_groups_and_from_administrators_are_kept_apart() {
     let (auth, admin) = (&member.auth, member.admin());
     auth.add_role(&admin, "dev", ANN).await.unwrap();
     let token = member.enter(&[], &[ADMIN_ROLE]).await.unwrap();
-    auth.save_user(&admin, ANN, false, "", &["ops".to_owned()])
+    auth.save_user(&admin, ANN, false, ("", crate::OldLogins::End), &["ops".to_owned()])
         .await
         .unwrap();
     assert_eq!(member.rank(&token).await, Some(true));

@@ -36,8 +36,8 @@ impl Default for Limits {
             namespace_entries_max: 125_000,
             namespace_bytes_max: 256 << 20,
             history_bytes_max: 64 << 20,
-            // About 100 MB.
-            listened_max: 500_000,
+            // About 400 MB. Dubbo listens to three configurations for each service that it calls.
+            listened_max: 2_000_000,
         }
     }
 }
@@ -78,6 +78,25 @@ pub(crate) struct Usage {
 }
 
 impl Usage {
+    /// See [`Store::utilization`](crate::Store::utilization). Of the namespaces, the fullest counts.
+    pub(crate) fn utilization(&self, limits: &Limits) -> [(&'static str, usize, usize); 4] {
+        let most = |of: fn(&Amount) -> usize| self.namespaces.values().map(of).max().unwrap_or(0);
+        [
+            ("config_store.entries_max", self.all.entries, limits.entries_max),
+            ("config_store.bytes_max", self.all.bytes, limits.bytes_max),
+            (
+                "config_store.namespace_entries_max",
+                most(|it| it.entries),
+                limits.namespace_entries_max,
+            ),
+            (
+                "config_store.namespace_bytes_max",
+                most(|it| it.bytes),
+                limits.namespace_bytes_max,
+            ),
+        ]
+    }
+
     /// Sets the size of the configuration at `path`. `None` if it does not exist.
     pub(crate) fn set(&mut self, path: &Arc<str>, bytes: Option<usize>) {
         let Some(namespace) = namespace_of(path) else { return };

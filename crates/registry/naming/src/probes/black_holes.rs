@@ -72,7 +72,7 @@ async fn beside_targets_that_never_answer_all_others_are_probed() {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     };
-    // Three probes of each target that never answers, one after the other, would take 90 s.
+    // Three probes of each target that never answers, one after the other, would take minutes.
     tokio::time::timeout(Duration::from_secs(60), probed)
         .await
         .expect("no probe waits for another one");

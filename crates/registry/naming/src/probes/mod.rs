@@ -5,7 +5,8 @@
 //! the prober writes this through Raft, so that all members agree and a restart changes nothing. If the write fails, the next
 //! probe tries again. Probes never remove an instance.
 //!
-//! Intervals and thresholds are Nacos's. Only during a mass import the first probes of new instances are spread further.
+//! Intervals and thresholds are Nacos's. Only during a mass import the first probes of new instances are spread further. The timeout is
+//! longer than Nacos's, so it counts as part of the interval. Otherwise a dead machine would be noticed much later.
 
 mod hosts;
 mod pace;

@@ -26,8 +26,10 @@ pub enum ProbeError {
     Connection(ErrorKind),
     #[error("the host has no address")]
     NoAddress,
-    #[error("egress.allowed or naming.probe_networks forbids checks of this address")]
+    #[error("naming.probe_networks forbids checks of this address")]
     Forbidden,
+    #[error("egress.allowed does not list this host")]
+    Egress,
     #[error("HTTP {0}")]
     Status(u16),
     #[error("no valid HTTP answer")]
@@ -46,6 +48,7 @@ impl ProbeError {
             Self::Connection(ErrorKind::NetworkUnreachable),
             Self::NoAddress,
             Self::Forbidden,
+            Self::Egress,
             Self::NoAnswer,
             Self::InvalidRequest,
         ];
@@ -53,7 +56,7 @@ impl ProbeError {
     }
 }
 
-/// The last probe of an instance, if it has failed.
+/// The last probe of an instance that has failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FailedProbe {
     pub error: ProbeError,
@@ -95,8 +98,6 @@ pub(crate) struct Limits {
     pub(crate) first_wait: Duration,
     pub(crate) tcp: Pace,
     pub(crate) http: Pace,
-    /// Timeout of one probe, including the time to connect.
-    pub(crate) deadline: Duration,
     /// Timeout of writing a health change.
     pub(crate) flip_deadline: Duration,
     /// Maximum number of health changes that are written at once. The next probe repeats a change beyond that.
@@ -119,7 +120,6 @@ impl Default for Limits {
                 max: millis(5_000),
                 factor: 0.85,
             },
-            deadline: millis(500),
             flip_deadline: millis(3_000),
             flips_max: 256,
         }

@@ -56,7 +56,7 @@ impl Probe {
     }
 
     async fn check(&self, hosts: &Arc<Hosts>) -> Result<(), Failure> {
-        muster_egress::check(&self.host).map_err(|_| (ProbeOutcome::Forbidden, ProbeError::Forbidden))?;
+        muster_egress::check(&self.host).map_err(|_| (ProbeOutcome::Forbidden, ProbeError::Egress))?;
         let address = hosts.find(&self.host).await.map_err(|found| match found {
             ProbeOutcome::Forbidden => (found, ProbeError::Forbidden),
             _ => (found, ProbeError::NoAddress),

@@ -35,7 +35,7 @@ const STEPS_PER_TURN: usize = 32;
 /// Asks the running prober.
 pub(crate) struct ProberHandle(mpsc::Sender<FailureQuery>);
 
-/// Asks for the last probe of an instance, if it has failed.
+/// Asks for the last failed probe of an instance.
 struct FailureQuery {
     service: ServiceKey,
     instance: InstanceKey,
@@ -43,7 +43,7 @@ struct FailureQuery {
 }
 
 impl ProberHandle {
-    /// Returns the last probe of an instance if this member has run it and it has failed.
+    /// Returns the last failed probe of an instance, if this member probes it.
     pub(crate) async fn failed(&self, service: &ServiceKey, instance: &InstanceKey) -> Option<FailedProbe> {
         let (answer, answered) = oneshot::channel();
         let query = FailureQuery {
@@ -197,7 +197,7 @@ impl ProberState {
                 self.schedule.skipped(id, now);
                 continue;
             }
-            let (probe, timeout) = (target.probe.clone(), self.prober.limits.deadline);
+            let (probe, timeout) = (target.probe.clone(), self.prober.model.config().probe_timeout);
             let (hosts, clock) = (self.hosts.clone(), clock.clone());
             let report = Report::new(self.done.clone(), TaskResult::Probed(id, ProbeOutcome::Broken, None));
             self.probing += 1;
@@ -215,8 +215,9 @@ impl ProberState {
                 metrics::PROBES.with_label_values(&[label(found)]).inc();
                 let times = self.prober.switches.current().check_times;
                 let now = self.prober.model.hybrid.clock().now();
-                let failed = error.map(|error| FailedProbe { error, at: now });
-                self.schedule.set_failed(id, failed);
+                if let Some(error) = error {
+                    self.schedule.set_failed(id, FailedProbe { error, at: now });
+                }
                 if let Some(verdict) = self.schedule.found(id, found, times, now) {
                     self.set_health(verdict);
                 }
@@ -386,6 +387,13 @@ mod tests {
         until_healthy(&bed, &s, false).await;
         let _listener = TcpListener::bind(address).await.unwrap();
         until_healthy(&bed, &s, true).await;
+        let key = bed.snapshot(&s).instances[0].key.clone();
+        let failed = bed.naming.failed_probe(&bed.context(), &s, &key).await.unwrap();
+        assert_eq!(
+            failed.unwrap().error.to_string(),
+            "connection refused",
+            "the reason is kept"
+        );
     }
 
     #[tokio::test]
@@ -413,7 +421,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_http_checker_uses_the_port_of_the_cluster() {
+    async fn an_http_checker_uses_the_port_of_the_cluster_and_waits_for_a_slow_answer() {
         let bed = bed();
         let s = service("s");
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -422,6 +430,7 @@ mod tests {
             let mut asked = [0; 1_024];
             while let Ok((mut stream, _)) = listener.accept().await {
                 let _ = stream.read(&mut asked).await;
+                tokio::time::sleep(Duration::from_millis(600)).await;
                 let _ = stream.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").await;
             }
         });

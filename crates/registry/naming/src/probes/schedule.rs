@@ -24,7 +24,9 @@ pub(crate) struct Target {
     pub(crate) probe: Probe,
     interval: Duration,
     streak: Streak,
-    /// The last probe, if it has failed.
+    /// When the last probe was started.
+    probed: Instant,
+    /// The last probe that has failed. Later ones may have passed.
     failed: Option<FailedProbe>,
     /// A health change of this instance is being written.
     flipping: bool,
@@ -134,6 +136,7 @@ impl Schedule {
             probe,
             interval: pace.start(),
             streak: Streak::default(),
+            probed: now,
             failed: None,
             flipping: false,
         };
@@ -170,7 +173,8 @@ impl Schedule {
             } else {
                 self.due.pop()?
             };
-            if self.targets.contains_key(&id) {
+            if let Some(target) = self.targets.get_mut(&id) {
+                target.probed = now;
                 return self.targets.get(&id).map(|target| (id, target));
             }
         }
@@ -191,7 +195,12 @@ impl Schedule {
         let limits = self.limits;
         let target = self.targets.get_mut(&id)?;
         target.interval = pace_of(&limits, &target.probe).next(target.interval, found);
-        self.due.push(Reverse((now + target.interval, id)));
+        let from = if found == ProbeOutcome::Slow {
+            target.probed
+        } else {
+            now
+        };
+        self.due.push(Reverse((now.max(from + target.interval), id)));
         let healthy = target.streak.count(found, times)?;
         (!target.flipping).then(|| Verdict {
             target: id,
@@ -201,14 +210,14 @@ impl Schedule {
         })
     }
 
-    /// Records why the last probe of a target has failed. `None` if it has passed.
-    pub(crate) fn set_failed(&mut self, id: TargetId, failed: Option<FailedProbe>) {
+    /// Records why a probe of a target has failed.
+    pub(crate) fn set_failed(&mut self, id: TargetId, failed: FailedProbe) {
         if let Some(target) = self.targets.get_mut(&id) {
-            target.failed = failed;
+            target.failed = Some(failed);
         }
     }
 
-    /// Returns the last probe of an instance if this member has run it and it has failed.
+    /// Returns the last failed probe of an instance, if this member probes it.
     pub(crate) fn failed(&self, service: &ServiceKey, instance: &InstanceKey) -> Option<FailedProbe> {
         let id = self.ids.get(service)?.get(instance)?;
         self.targets.get(id)?.failed
@@ -364,6 +373,22 @@ mod tests {
         assert_eq!(schedule.found(id, PASSED, 3, now), None);
     }
 
+    #[test]
+    fn a_machine_that_stops_answering_is_unhealthy_within_nine_seconds() {
+        let (timeout, mut schedule) = (crate::Config::default().probe_timeout, Schedule::new(Limits::default()));
+        let mut now = Clock::system().now();
+        schedule.set(&service("s"), &key("a:1"), Some(tcp(1)), now, &mut none);
+        let mut probe = |found, takes| {
+            now = schedule.next_due().unwrap();
+            let (id, _) = schedule.pop_due(now).unwrap();
+            now += takes;
+            (now, schedule.found(id, found, 3, now).map(|verdict| verdict.healthy))
+        };
+        let (died, _) = (0..10).map(|_| probe(PASSED, Duration::ZERO)).collect::<Vec<_>>()[9];
+        let [_, _, (noticed, healthy)] = [(); 3].map(|()| probe(ProbeOutcome::Slow, timeout));
+        assert_eq!((noticed - died, healthy), (Duration::from_millis(8_500), Some(false)));
+    }
+
     /// Uses the default limits and 20,000 targets, of which 30 % never answer (Nacos issue 9474).
     #[test]
     fn targets_that_never_answer_do_not_delay_the_others() {
@@ -402,7 +427,7 @@ mod tests {
                     );
                 }
                 let takes = if black_hole {
-                    limits.deadline
+                    crate::Config::default().probe_timeout
                 } else {
                     Duration::from_millis(1)
                 };

@@ -80,7 +80,12 @@ impl Capacity {
     }
 
     fn fits(&self, instances: usize) -> bool {
-        self.instances() + self.bulk.load(Ordering::Relaxed) + instances <= self.instances_max
+        self.used() + instances <= self.instances_max
+    }
+
+    /// What counts against `instances_max`.
+    pub(crate) fn used(&self) -> usize {
+        self.instances() + self.bulk.load(Ordering::Relaxed)
     }
 
     // Called after each write.

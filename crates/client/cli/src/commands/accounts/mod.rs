@@ -3,6 +3,7 @@
 //! Servers report success if the thing to delete does not exist. These commands fail then. Otherwise an operator with a wrong
 //! name would believe that a right has ended.
 
+pub(crate) mod logins;
 mod people;
 mod recovery;
 
@@ -44,13 +45,20 @@ pub enum UserCommand {
         #[arg(long)]
         generate: bool,
     },
-    /// Set the password of a user. All its logins end
-    Password {
+    /// Set the password of a user. All its logins end, unless you keep them. If the user has running clients, a terminal asks
+    Password(logins::PasswordArgs),
+    /// List the running clients of a user, and whether they still have an old password
+    Logins {
+        /// The name of the user. Without it, the clients of all users whose logins are old or have ended
+        name: Option<String>,
+    },
+    /// End the old passwords that --keep-logins has kept, and their logins
+    EndOldLogins {
         /// The name of the user
         name: String,
-        /// Generate the password and print it
+        /// Do not ask if running clients still use them
         #[arg(long)]
-        generate: bool,
+        yes: bool,
     },
     /// List the users with their roles
     List,
@@ -129,20 +137,19 @@ pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Out
         UserCommand::RecoverAdmin { data_dir } => recovery::recover_admin(&data_dir, client, output).await,
         UserCommand::Create { name, generate } => {
             warn(Change::Create(&name), client).await;
-            let password = new_password(generate)?;
+            let password = password::new(generate)?;
             client.create_user(&name, &password).await?;
             report(&format!("created user {name}"), generate.then_some(&password), output)
         }
-        UserCommand::Password { name, generate } => {
+        UserCommand::Password(wanted) => {
             // Other users change their own passwords, and the audit would record their attempt to list the users.
-            if name.starts_with(NACOS_LDAP_PREFIX) {
-                warn(Change::SetPassword(&name), client).await;
+            if wanted.name.starts_with(NACOS_LDAP_PREFIX) {
+                warn(Change::SetPassword(&wanted.name), client).await;
             }
-            let password = new_password(generate)?;
-            client.set_password(&name, &password).await?;
-            let done = format!("changed the password of user {name}");
-            report(&done, generate.then_some(&password), output)
+            logins::set_password(&wanted, client, output).await
         }
+        UserCommand::Logins { name } => logins::list(name.as_deref(), client, output).await,
+        UserCommand::EndOldLogins { name, yes } => logins::end_old(&name, yes, client, output).await,
         UserCommand::Delete { name } => {
             let users = client.user_details().await?;
             ensure!(
@@ -185,14 +192,6 @@ async fn warn(change: Change<'_>, client: &Client) {
     // Only administrators may list the users. Whether the change itself is possible, its own request says.
     if let Ok(users) = client.user_details().await {
         explain(change, &users);
-    }
-}
-
-fn new_password(generate: bool) -> anyhow::Result<String> {
-    if generate {
-        Ok(password::generate())
-    } else {
-        password::read_new()
     }
 }
 

@@ -1,0 +1,164 @@
+//! Rotates the password of a user, and lists the running clients that still have an old one.
+
+use crate::relay::{Query, ask_member};
+use crate::running_clients::own_logins;
+use crate::state::Admin;
+use axum::Json;
+use axum::extract::State;
+use futures_util::future::join_all;
+use hyper::StatusCode;
+use muster_admin_model::answers::AskedMember;
+use muster_admin_model::envelopes::{DONE, Done};
+use muster_admin_model::logins::Logins;
+use muster_auth::{AccountError, KEEP_DEFAULT, OldLogins};
+use muster_http::accounts::HASHING;
+use muster_http::code::Code;
+use muster_http::endpoint::{AUTHENTICATED, Endpoint};
+use muster_http::extract::{Caller, Params};
+use muster_http::failure::Failure;
+use muster_http::routes::Routes;
+use muster_model::AuditAction;
+use muster_operations::ask_members::answering;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+pub(crate) fn routes() -> Routes<Admin> {
+    Routes::new()
+        .route(
+            Endpoint::get("/v3/admin/muster/access/logins", AUTHENTICATED, list)
+                .named("admin_logins", "Lists running clients with the state of their logins")
+                .fails_with(&[403]),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/access/rotate-password", AUTHENTICATED, rotate)
+                .named(
+                    "admin_rotate_password",
+                    "Sets the password of a user, and keeps the old one and its logins for a while",
+                )
+                .within(HASHING)
+                .fails_with(&[403, 409]),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/access/end-old-logins", AUTHENTICATED, end_old)
+                .named(
+                    "admin_end_old_logins",
+                    "Ends the old passwords of a user, and their logins",
+                )
+                .fails_with(&[403]),
+        )
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Filter {
+    /// name of the user; if absent, the clients of all users whose logins are old or have ended
+    username: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct Rotation {
+    /// name of the user
+    username: String,
+    /// the new password; send it in the body
+    password: String,
+    /// how long the old password and its logins stay valid, at most 30 days; 7 days if absent
+    keep_seconds: Option<u32>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct User {
+    /// name of the user
+    username: String,
+}
+
+/// Users see their own clients, because they may change their own password.
+async fn list(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(Filter { username }): Params<Filter>,
+) -> Result<Json<Logins>, Failure> {
+    let request = caller.account_request(&admin.auth).await?;
+    let user = username.as_deref();
+    if user.is_none_or(|user| admin.auth.check_owner(&request, user).is_err()) {
+        admin.auth.check_admin(&request, AuditAction::ListUsers)?;
+    }
+    if let Some(user) = user.filter(|user| !admin.auth.has_user(user)) {
+        return Err(AccountError::UserNotFound(user.to_owned()).into());
+    }
+    Ok(Json(admin.logins(user).await))
+}
+
+async fn rotate(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(rotation): Params<Rotation>,
+) -> Result<Json<Done>, Failure> {
+    let (auth, user) = (&admin.auth, &rotation.username);
+    let request = caller.account_request(auth).await?;
+    // Whoever may not change the password makes this node ask nobody. `change_password` refuses them, and records that.
+    if auth.check_owner(&request, user).is_ok()
+        && let Some(obstacle) = admin.logins(Some(user)).await.obstacle_to_keeping()
+    {
+        return Err(Failure::detailed(
+            StatusCode::CONFLICT,
+            Code::ResourceConflict,
+            obstacle,
+        ));
+    }
+    let time = rotation.keep_seconds.map(|seconds| Duration::from_secs(seconds.into()));
+    let old_logins = OldLogins::Keep(time.unwrap_or(KEEP_DEFAULT));
+    auth.change_password(&request, user, &rotation.password, old_logins)
+        .await?;
+    Ok(Json(DONE))
+}
+
+async fn end_old(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(User { username }): Params<User>,
+) -> Result<Json<Done>, Failure> {
+    let request = caller.account_request(&admin.auth).await?;
+    admin.auth.end_old_logins(&request, &username).await?;
+    Ok(Json(DONE))
+}
+
+impl Admin {
+    /// Asks all members for the running clients of a user. Without a user, for those of all users whose logins are not current. The
+    /// caller has checked the permission.
+    pub async fn logins(&self, user: Option<&str>) -> Logins {
+        let query = &Query::Logins(user.map(str::to_owned));
+        let ask = |(id, answers): (_, Result<(), String>)| async move {
+            let answer = match answers {
+                Ok(()) => ask_member::<Logins>(self, id, query).await,
+                Err(reason) => Err(reason),
+            };
+            (id, answer)
+        };
+        let answers = join_all(answering(&self.naming).into_iter().map(ask)).await;
+        let mut all = own_logins(self, user);
+        for (id, answer) in answers {
+            let error = match answer {
+                Ok(Some(of_member)) => {
+                    all.clients.extend(of_member.clients);
+                    all.cut |= of_member.cut;
+                    None
+                }
+                Ok(None) => {
+                    all.outdated_members.push(id.0);
+                    Some("it has a version before 0.6.0".to_owned())
+                }
+                Err(reason) => Some(reason),
+            };
+            all.members.push(AskedMember { id: id.0, error });
+        }
+        all.clients.sort();
+        // An HTTP client can send its requests to several members.
+        let mut seen = HashSet::new();
+        all.clients
+            .retain(|it| seen.insert((it.login.as_str(), it.user.clone(), it.id.clone())));
+        all.old_until_ms = user.and_then(|user| self.auth.old_logins_end_ms(user));
+        all
+    }
+}

@@ -1,0 +1,276 @@
+//! The running clients of this member, and whether their logins are current, old or ended.
+//!
+//! A client with a connection can be silent for hours, so the gRPC server is asked for those. HTTP clients are known by their requests.
+
+use crate::auth::Auth;
+use crate::{Credentials, Mode, logouts, metrics};
+use muster_model::{Login, Principal};
+use muster_runtime::TaskKind;
+use std::hash::{BuildHasher, RandomState};
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::{Duration, Instant};
+
+/// An HTTP client counts as running for this time after its last request. The slowest ones, such as Prometheus, ask every minute.
+const RUNS_FOR: Duration = Duration::from_secs(90);
+/// Further HTTP clients are not listed.
+const HTTP_CLIENTS_MAX: usize = 100_000;
+/// What is kept of the texts that a client sends, in characters.
+const TEXT_CHARS_MAX: usize = 64;
+/// An HTTP client whose login has ended is listed after this many refusals. A command or a script ends at the first one.
+const REFUSALS_MIN: u64 = 2;
+/// The digits at the end of the id of a token that tell it from others.
+const ID_DIGITS: usize = 16;
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// The metrics are updated at every tenth look, and after each change of an account.
+const LOOKS_PER_COUNT: u64 = 10;
+
+/// What a client says about itself. Nobody has checked it.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ClientInfo {
+    /// Tells it from other clients. An HTTP client has the same one at all members.
+    pub id: String,
+    pub address: String,
+    pub app: String,
+    pub agent: String,
+    pub is_connected: bool,
+}
+
+impl ClientInfo {
+    /// Describes an HTTP client. Long texts are cut.
+    pub fn new(address: &str, app: &str, agent: &str) -> Self {
+        let [address, app, agent] = [address, app, agent].map(|text| text.chars().take(TEXT_CHARS_MAX).collect());
+        Self {
+            address,
+            app,
+            agent,
+            ..Self::default()
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LoginState {
+    Current,
+    /// It is from an old password, which ends at this time.
+    Old {
+        until_ms: u64,
+    },
+    /// Its requests are refused, and it gets no pushes.
+    Ended,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RunningClient {
+    pub user: Arc<str>,
+    pub state: LoginState,
+    pub info: ClientInfo,
+}
+
+/// The clients that have a connection to this member.
+pub trait ConnectedClients: Send + Sync {
+    /// Returns those whose last login is wanted.
+    fn with_login(&self, is_wanted: &dyn Fn(&Login) -> bool) -> Vec<(Arc<Login>, ClientInfo)>;
+}
+
+pub(crate) struct RunningClients {
+    connected: OnceLock<Weak<dyn ConnectedClients>>,
+    /// By a hash of the login.
+    of_http: papaya::HashMap<u64, HttpClient>,
+    hasher: RandomState,
+    began: Instant,
+}
+
+struct HttpClient {
+    login: Arc<Login>,
+    info: ClientInfo,
+    /// The time of its last request, in seconds after `began`.
+    seen: AtomicU64,
+    refusals: AtomicU64,
+}
+
+impl RunningClients {
+    pub(crate) fn new(began: Instant) -> Self {
+        Self {
+            connected: OnceLock::new(),
+            of_http: papaya::HashMap::new(),
+            hasher: RandomState::new(),
+            began,
+        }
+    }
+
+    fn second_of(&self, time: Instant) -> u64 {
+        time.saturating_duration_since(self.began).as_secs()
+    }
+
+    fn runs(&self, client: &HttpClient, now: Instant) -> bool {
+        self.second_of(now) <= client.seen.load(Ordering::Relaxed) + RUNS_FOR.as_secs()
+    }
+
+    /// Each request of an application takes this path, so it allocates only for a new client.
+    fn note(&self, login: &Arc<Login>, request: HttpRequest<'_>, is_refused: bool) {
+        // Each client has a token of its own. Those that send their password can only be told apart by their addresses.
+        let token = &login.token_id[login.token_id.len().saturating_sub(ID_DIGITS)..];
+        let has_own_token = token.len() == ID_DIGITS;
+        let source = (!has_own_token).then_some(request.source);
+        let key = self
+            .hasher
+            .hash_one((&login.user, login.password_set_ms, token, source));
+        let clients = self.of_http.pin();
+        let new = || HttpClient {
+            login: Arc::clone(login),
+            info: ClientInfo {
+                id: source.map_or_else(|| token.to_owned(), |source| source.to_string()),
+                ..(request.describe)()
+            },
+            seen: AtomicU64::new(0),
+            refusals: AtomicU64::new(0),
+        };
+        let client = match clients.get(&key) {
+            Some(known) => known,
+            None if clients.len() >= HTTP_CLIENTS_MAX => return,
+            None => clients.get_or_insert_with(key, new),
+        };
+        client.seen.store(self.second_of(request.received), Ordering::Relaxed);
+        if is_refused {
+            client.refusals.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+}
+
+/// An HTTP request of an application.
+#[derive(Clone, Copy)]
+pub struct HttpRequest<'r> {
+    pub source: IpAddr,
+    pub received: Instant,
+    pub describe: &'r dyn Fn() -> ClientInfo,
+}
+
+impl Auth {
+    /// Lists these clients among the running ones from now on.
+    pub fn watch_connections(&self, connected: Weak<dyn ConnectedClients>) {
+        // A node has one gRPC server.
+        let _ = self.inner.running.connected.set(connected);
+    }
+
+    /// Notes that the sender of an HTTP request is a running client.
+    pub fn note_client(&self, sender: &Principal, request: HttpRequest<'_>) {
+        if let Principal::Login(login) = sender {
+            self.inner.running.note(login, request, false);
+        }
+    }
+
+    /// As [`Auth::note_client`], for a request whose credentials were refused.
+    pub fn note_refused_client(&self, credentials: Credentials<'_>, request: HttpRequest<'_>) {
+        if let Some(login) = self.ended_login(credentials) {
+            self.inner.running.note(&login, request, true);
+        }
+    }
+
+    /// Returns the login behind credentials that were valid once and have been ended. A password is recognized only if this process has
+    /// accepted it before.
+    pub fn ended_login(&self, credentials: Credentials<'_>) -> Option<Arc<Login>> {
+        let login = match credentials {
+            Credentials::None => return None,
+            Credentials::Token(token) => {
+                let claims = self.inner.keyring.verify(token, self.inner.clock.trusted_ms())?;
+                Login {
+                    token_id: logouts::token_id(&claims.sub, token).into(),
+                    // A token of Nacos does not say.
+                    password_set_ms: claims.password_set_ms?,
+                    user: claims.sub.into(),
+                }
+            }
+            Credentials::Password { user, password } => Login {
+                password_set_ms: *self.inner.passwords.pin().get(&self.proof(user, password))?,
+                user: user.into(),
+                token_id: "".into(),
+            },
+        };
+        (self.state_of(&login) == LoginState::Ended).then(|| Arc::new(login))
+    }
+
+    fn state_of(&self, login: &Login) -> LoginState {
+        let accounts = &self.inner.accounts;
+        let user = accounts.active_user(&login.user);
+        let Some(user) = user.filter(|_| !accounts.is_logged_out(&login.token_id)) else {
+            return LoginState::Ended;
+        };
+        if user.password_set_ms == login.password_set_ms {
+            return LoginState::Current;
+        }
+        let kept = accounts.kept(&user).find(|kept| kept.set_ms == login.password_set_ms);
+        kept.map_or(LoginState::Ended, |kept| LoginState::Old {
+            until_ms: kept.until_ms,
+        })
+    }
+
+    /// Returns the running clients of a user at this member. Without a user, returns those of all users whose logins are not current.
+    pub fn running_clients(&self, user: Option<&str>) -> Vec<RunningClient> {
+        let (running, now) = (&self.inner.running, self.inner.clock.now());
+        let is_wanted = |login: &Login| match user {
+            Some(user) => *login.user == *user,
+            None => self.state_of(login) != LoginState::Current,
+        };
+        let listed = |login: &Login, info| RunningClient {
+            user: Arc::clone(&login.user),
+            state: self.state_of(login),
+            info,
+        };
+        let connected = running.connected.get().and_then(Weak::upgrade);
+        let connected = connected.map(|all| all.with_login(&is_wanted)).unwrap_or_default();
+        let mut clients: Vec<_> = connected
+            .into_iter()
+            .map(|(login, info)| listed(&login, info))
+            .collect();
+        for client in running.of_http.pin().values() {
+            if running.runs(client, now) && is_wanted(&client.login) {
+                let found = listed(&client.login, client.info.clone());
+                let goes_on = client.refusals.load(Ordering::Relaxed) >= REFUSALS_MIN;
+                if found.state != LoginState::Ended || goes_on {
+                    clients.push(found);
+                }
+            }
+        }
+        clients
+    }
+
+    /// Starts the task that ends old passwords in time, forgets clients that have stopped, and updates the metrics.
+    pub(crate) fn follow_logins(&self) {
+        let auth = self.clone();
+        let following = async move {
+            let mut counted_at = 0;
+            for look in 1_u64.. {
+                auth.inner.clock.tick(LOOK_EVERY).await;
+                auth.notice_ended_passwords();
+                let changes = *auth.inner.changes.borrow();
+                if std::mem::replace(&mut counted_at, changes) != changes || look.is_multiple_of(LOOKS_PER_COUNT) {
+                    let (running, now) = (&auth.inner.running, auth.inner.clock.now());
+                    running.of_http.pin().retain(|_, client| running.runs(client, now));
+                    auth.count_clients();
+                }
+            }
+        };
+        let tasks = &self.inner.tasks;
+        tasks.spawn_until_shutdown("logins", TaskKind::Critical, following);
+    }
+
+    fn count_clients(&self) {
+        // In the other modes, the end of a login costs a client nothing.
+        if self.mode() != Mode::Enforced {
+            return;
+        }
+        let (mut ends_ms, mut ended) = (Vec::new(), 0);
+        for client in self.running_clients(None) {
+            match client.state {
+                LoginState::Old { until_ms } => ends_ms.push(until_ms),
+                LoginState::Ended => ended += 1,
+                LoginState::Current => {}
+            }
+        }
+        metrics::CLIENTS.with_label_values(&["ended"]).set(ended);
+        metrics::CLIENTS.with_label_values(&["old"]).set(ends_ms.len() as i64);
+        metrics::OLD_LOGINS_END.set((ends_ms.into_iter().min().unwrap_or(0) / 1_000) as i64);
+    }
+}
