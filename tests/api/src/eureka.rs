@@ -306,6 +306,7 @@ async fn the_page_counts_the_heartbeats_of_clients_and_not_those_that_eureka_ser
     let eureka = Eureka::start(naming, context.received).await;
     let form = Form::default().with_path("app", "ORDER-SVC").with_path("id", ID);
     let request = |context| Request {
+        agent: "",
         naming,
         context,
         form: &form,
@@ -346,6 +347,7 @@ async fn a_heartbeat_that_overtakes_its_registration_at_another_node_waits_for_t
             .with_path("app", "ORDER-SVC")
             .with_path("id", ID);
         let request = Request {
+            agent: "",
             naming,
             context: &context,
             form: &form,
@@ -513,6 +515,7 @@ async fn after_a_start_the_changes_contain_only_recent_ones() {
     let (naming, context, form) = (&rig.bed.naming, rig.bed.context(), Form::default());
     let eureka = Eureka::start(naming, context.received).await;
     let request = Request {
+        agent: "",
         naming,
         context: &context,
         form: &form,
@@ -536,6 +539,7 @@ async fn requests_that_wait_for_a_list_share_it_although_services_change() {
     let (naming, context, form) = (&rig.bed.naming, rig.bed.context(), Form::default());
     let eureka = Eureka::start(naming, context.received).await;
     let request = Request {
+        agent: "",
         naming,
         context: &context,
         form: &form,
@@ -580,6 +584,7 @@ async fn the_list_of_a_large_registry_is_reused_for_a_second_unless_a_drain_wait
         let mut context = begun.clone();
         context.received += Duration::from_millis(ms);
         let request = Request {
+            agent: "",
             naming,
             context: &context,
             form: &form,

@@ -41,6 +41,8 @@ pub struct Request<'a> {
     /// The parameters of the path: `app`, `id` and `vip`; and of the query.
     pub form: &'a Form<'a>,
     pub format: Format,
+    /// Empty if the client sends none.
+    pub agent: &'a str,
 }
 
 impl Request<'_> {
@@ -76,6 +78,8 @@ pub struct Eureka {
     heartbeats: Heartbeats,
     /// The second after the start in which a client has last asked for a list. The first one is 1, and 0 means never.
     pub(crate) asked_s: AtomicU64,
+    /// The same for the clients that may have the cache of a load balancer.
+    pub(crate) asked_with_cache_s: AtomicU64,
     /// The Eureka servers that this cluster replaces. Not set if there are none.
     /// [`Eureka::follow`] sets them when their tasks run, which need this `Eureka`. Until then, batches of servers are not accepted.
     pub(crate) servers: OnceLock<Vec<Arc<Progress>>>,
@@ -90,6 +94,7 @@ impl Eureka {
             started: now,
             heartbeats: Heartbeats::default(),
             asked_s: AtomicU64::new(0),
+            asked_with_cache_s: AtomicU64::new(0),
             servers: OnceLock::new(),
         });
         let (reading, naming) = (eureka.clone(), naming.clone());

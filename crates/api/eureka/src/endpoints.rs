@@ -186,6 +186,7 @@ fn eureka<'c>(call: &'c Call<'_>) -> Result<(&'c Eureka, Request<'c>), Failure> 
         naming: call.naming,
         context: &call.context,
         form: &call.form,
+        agent: call.header("user-agent").unwrap_or_default(),
         format: Format::of(
             call.header("accept"),
             call.header("x-eureka-accept"),

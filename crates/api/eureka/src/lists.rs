@@ -9,9 +9,10 @@ use crate::snapshot::is_shown;
 use bytes::Bytes;
 use muster_model::{Action, ServiceKey};
 use muster_naming::Error;
+use muster_wire::{EUREKA_AGENT, Library};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 /// In this time after the start, the registry has not seen all changes that a client may have missed. Clients ask every 30 s.
@@ -23,9 +24,18 @@ const ASKED_WITHIN: Duration = Duration::from_secs(60);
 impl Eureka {
     /// Whether clients have asked this node lately for lists that contain the service. They learn of a change only when they ask again.
     pub fn has_clients_of(&self, service: &ServiceKey, now: Instant) -> bool {
-        let asked_s = self.asked_s.load(Ordering::Relaxed);
+        is_shown(service) && self.is_recent(&self.asked_s, now)
+    }
+
+    /// Whether one of the clients that have asked lately may have the cache of a load balancer.
+    pub(crate) fn has_caching_clients(&self, now: Instant) -> bool {
+        self.is_recent(&self.asked_with_cache_s, now)
+    }
+
+    fn is_recent(&self, asked_s: &AtomicU64, now: Instant) -> bool {
+        let asked_s = asked_s.load(Ordering::Relaxed);
         let running = now.saturating_duration_since(self.started);
-        is_shown(service) && asked_s > 0 && running < Duration::from_secs(asked_s) + ASKED_WITHIN
+        asked_s > 0 && running < Duration::from_secs(asked_s) + ASKED_WITHIN
     }
 
     /// The list for `GET apps/delta`, for a request that was received at this time.
@@ -106,11 +116,13 @@ impl Eureka {
         // Such a client delays only the drains of this application.
         let services: BTreeSet<_> = shown.iter().map(|entry| &entry.service).collect();
         let (naming, context) = (request.naming, request.context);
+        let may_cache = Library::of_eureka_fetch(request.agent).may_cache_lists;
+        let agent = if may_cache { EUREKA_AGENT } else { request.agent };
         for list in services
             .into_iter()
             .flat_map(|service| naming.snapshot(context, service))
         {
-            naming.note_poll(context, &list, muster_wire::EUREKA_AGENT, "");
+            naming.note_poll(context, &list, agent, "");
         }
         Ok(format.answer(render::application(&name, &shown, format)))
     }
@@ -131,7 +143,10 @@ impl Eureka {
 
     /// Notes that a client has asked for a list.
     fn asked(&self, request: &Request<'_>) {
-        self.asked_s
-            .store(self.running(request).as_secs() + 1, Ordering::Relaxed);
+        let second = self.running(request).as_secs() + 1;
+        if Library::of_eureka_fetch(request.agent).may_cache_lists {
+            self.asked_with_cache_s.store(second, Ordering::Relaxed);
+        }
+        self.asked_s.store(second, Ordering::Relaxed);
     }
 }

@@ -62,6 +62,10 @@ impl Polling for LazyEureka {
         Some(reuse_of(&eureka.registry.current()) + self.refused_deltas.lag(now))
     }
 
+    fn may_cache(&self, now: Instant) -> bool {
+        self.get().is_some_and(|eureka| eureka.has_caching_clients(now))
+    }
+
     fn show_changes_of(&self, service: &ServiceKey) {
         if let Some(eureka) = self.get() {
             eureka.registry.show_changes_of(service);

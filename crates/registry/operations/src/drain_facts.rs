@@ -43,6 +43,7 @@ impl Observation {
             lost_ms_ago: operations.lost_clients.look(naming, now).map(|at| ms_between(at, now)),
             cached_for_ms: cached_until.map_or(0, |until| ms_between(now, until)),
             eureka_lag_ms: parts.polling.lag_of(service, now).map(|lag| lag.as_millis() as u64),
+            is_eureka_uncached: !parts.polling.may_cache(now),
             is_moving: !addresses.is_empty() && balancer.is_some_and(|it| it.hold_for_drain(service)),
             poll_every_ms: switches.push_cache_ms.max(switches.default_cache_ms),
             caches: Some(DrainCaches::default()),

@@ -19,6 +19,9 @@ pub trait Polling: Send + Sync {
     /// How old a list can be when they get it. `None` if none has asked this node lately for lists that contain the service.
     fn lag_of(&self, service: &ServiceKey, now: Instant) -> Option<Duration>;
 
+    /// Whether one that has asked this node lately may have the cache of a load balancer.
+    fn may_cache(&self, now: Instant) -> bool;
+
     /// Lets every list from now on show the present state of the service.
     fn show_changes_of(&self, service: &ServiceKey);
 }

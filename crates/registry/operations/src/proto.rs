@@ -89,6 +89,9 @@ pub struct DrainFacts {
     /// Members before 0.5.0 send none.
     #[prost(message, optional, tag = "12")]
     pub caches: ::core::option::Option<DrainCaches>,
+    /// Whether none of its Eureka clients has the cache of a load balancer. Members before 0.6.0 never say so.
+    #[prost(bool, tag = "13")]
+    pub is_eureka_uncached: bool,
 }
 /// The subscribers of one member that may use a list for longer than their client has it.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -104,6 +104,10 @@ impl Polling for Pollers {
         (self.0 == WEST && service.name().as_str() == "eureka").then_some(Duration::ZERO)
     }
 
+    fn may_cache(&self, _: Instant) -> bool {
+        true
+    }
+
     fn show_changes_of(&self, _: &ServiceKey) {}
 }
 

@@ -437,6 +437,7 @@ fn request<'a>(naming: &'a Naming, context: &'a Context, form: &'a Form<'a>) -> 
         context,
         form,
         format: Format::JSON,
+        agent: "",
     }
 }
 

@@ -15,6 +15,17 @@ pub const DATAGRAM_BYTES_MAX: usize = 65_507;
 /// The agent that is recorded for all of Eureka's clients.
 pub const EUREKA_AGENT: &str = "Eureka";
 
+/// How the agents of HTTP clients begin that no Java program uses.
+const AGENTS_WITHOUT_JAVA: [&str; 7] = [
+    "python-",
+    "Python",
+    "Go-http-client/",
+    "Prometheus/",
+    "lua-resty-http/",
+    "axios/",
+    "curl/",
+];
+
 /// What a client library can do, and what it needs. The library is the subject of each field.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Library {
@@ -71,6 +82,10 @@ pub struct Library {
     pub retries_renewals: bool,
     /// Chooses the server for deltas apart from the server for renewals.
     pub fetches_deltas_apart: bool,
+
+    // The admin API
+    /// Expects an undo to delete a configuration that the last change has created again, and has no parameter to say so.
+    pub expects_undo_to_delete: bool,
 }
 
 /// Scripts, and libraries that are not listed. Nothing is expected of them that Nacos does not expect.
@@ -98,6 +113,7 @@ const UNKNOWN: Library = Library {
     needs_nacos_2_lists: false,
     retries_renewals: false,
     fetches_deltas_apart: false,
+    expects_undo_to_delete: false,
 };
 
 /// What all of Nacos's libraries have in common.
@@ -213,6 +229,10 @@ impl Library {
         match agent {
             _ if begins("Nacos-Java-Client") && is_version_1_or_later(agent) => &JAVA,
             _ if begins("Nacos-Java-Client") => &JAVA_BEFORE_1,
+            _ if begins("muster-sdk:v0.4.") => &Self {
+                expects_undo_to_delete: true,
+                ..MUSTER
+            },
             _ if begins("muster-sdk") => &MUSTER,
             _ if begins("Nacos-Go-Client") => &GO,
             // Version 1.0.0 has this spelling. It is not known to hide failures.
@@ -250,6 +270,13 @@ impl Library {
             Some(version) if version.starts_with("nodejs-") => &NACOS,
             _ => Self::of(agent_text(user_agent, client_version)),
         }
+    }
+
+    /// Returns the library that fetches a list from Eureka. Spring Cloud can use any HTTP client for that, so only the agent of another
+    /// language rules it out.
+    pub fn of_eureka_fetch(agent: &str) -> &'static Self {
+        let is_other_language = AGENTS_WITHOUT_JAVA.iter().any(|start| agent.starts_with(start));
+        if is_other_language { &UNKNOWN } else { &MAYBE_SPRING }
     }
 
     /// Returns the library that sends a renewal to Eureka. The agent does not tell such a library from a script.

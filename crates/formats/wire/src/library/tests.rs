@@ -129,3 +129,27 @@ fn libraries_for_eureka_retry_a_renewal_and_scripts_do_not() {
         assert_eq!(library.retries_renewals, retries, "{agent:?} {encoding:?}");
     }
 }
+
+#[test]
+fn a_client_of_eureka_may_cache_lists_unless_its_agent_rules_java_out() {
+    for (agent, may_cache) in [
+        ("python-httpx/0.28.1", false),
+        ("Python-urllib/3.12", false),
+        ("Go-http-client/1.1", false),
+        ("Java-EurekaClient/v1.10.18", true),
+        ("ReactorNetty/1.1.22", true),
+        ("okhttp/4.12.0", true),
+        ("", true),
+    ] {
+        assert_eq!(Library::of_eureka_fetch(agent).may_cache_lists, may_cache, "{agent}");
+    }
+}
+
+#[test]
+fn only_version_0_4_of_the_sdk_expects_an_undo_to_delete() {
+    let expects = |version| Library::of(&format!("muster-sdk:v{version}")).expects_undo_to_delete;
+    assert_eq!(
+        ["0.3.0", "0.4.0", "0.5.0", "0.40.0"].map(expects),
+        [false, true, false, false]
+    );
+}

@@ -39,7 +39,7 @@ pub(super) fn blockers(members: &[(MemberId, &DrainFacts)], times: Times, cache_
                 after_round(0),
             ));
         }
-        if let Some(lag_ms) = facts.eureka_lag_ms {
+        if let Some(lag_ms) = facts.eureka_lag_ms.filter(|_| !facts.is_eureka_uncached) {
             let text = "the load balancers of Eureka clients may have cached the old list".to_owned();
             found.push((
                 Blocker::new(Kind::Poller, Reason::Cached, "Eureka", text),

@@ -21,6 +21,10 @@ impl Polling for NoEureka {
         None
     }
 
+    fn may_cache(&self, _: Instant) -> bool {
+        false
+    }
+
     fn show_changes_of(&self, _: &ServiceKey) {}
 }
 

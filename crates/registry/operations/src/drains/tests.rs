@@ -347,6 +347,12 @@ fn the_cache_of_a_client_that_polls_counts_from_the_end_of_a_round() {
         ..member(60_000, &[])
     };
     assert_eq!(with_caches(&[eureka(None)]), Some(9_000));
+    let of_python = DrainFacts {
+        is_eureka_uncached: true,
+        ..eureka(None)
+    };
+    assert_eq!(with_caches(&[of_python.clone(), eureka(None)]), Some(9_000));
+    assert_eq!(with_caches(&[of_python]), None);
     assert_eq!(
         with_caches(&[eureka(Some(40_000))]),
         Some(29_000),
