@@ -59,7 +59,7 @@ class Watch(KubernetesCase):
 
         # An operator's edit outlasts the pod's state, also from a script that writes back what it has read.
         [read] = [it for it in json.loads(call(first, "/nacos/v3/admin/muster/instances?serviceName=orders"))["instances"] if it["ip"] == A]
-        self.assertEqual((read["enabled"], read["metadata"]["muster.withheld"]), (True, "pod shop/a is not ready"))
+        self.assertEqual((read["healthy"], read["enabled"], read["metadata"]["muster.withheld"]), (False, True, "pod shop/a is not ready"))
         written = {"serviceName": "orders", "ip": A, "port": 80, "enabled": "false", "metadata": json.dumps(read["metadata"])}
         call(first, f"/nacos/v1/ns/instance?{urllib.parse.urlencode(written)}", "PUT")
         edit = f"/nacos/v3/admin/muster/instances?serviceName=orders&addresses={A}:80&enabled="

@@ -218,7 +218,8 @@ pub(crate) fn instance_row(ListEntry { instance, withheld }: ListEntry<'_>) -> I
         kind: instance.kind.to_string(),
         weight: instance.weight.get(),
         enabled: instance.enabled,
-        healthy: instance.healthy,
+        // A deployment's gate must not count an unready pod. `enabled` cannot say that, because scripts write it back.
+        healthy: instance.healthy && withheld.is_none(),
         metadata,
         edited: instance.edited.as_deref().map(edited),
     }
