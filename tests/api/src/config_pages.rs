@@ -347,6 +347,23 @@ async fn the_editor_refuses_a_mask_in_place_of_a_secret() {
     let refused = post(&rig, "edit-config", OWN, "id=a&content=b:+1%0Apassword:+******").await;
     assert_eq!(refused.status, 400);
     assert!(refused.body.contains("Line 2 has the mask") && !refused.body.contains("name=\"seen\""));
+    let warned = post(&rig, "edit-config", OWN, "id=new&content=password:+******").await;
+    assert!(warned.body.contains("Line 1 has the mask") && warned.body.contains("name=\"seen\""));
+}
+
+#[tokio::test]
+async fn no_form_ends_the_way_back_of_an_upgrade_by_a_draft() {
+    let rig = Rig::open().await;
+    let raises_level = async || {
+        let list = get(&rig, "/nacos/v3/admin/muster/protections", "").await;
+        list.body.contains("\"raises_level\":true")
+    };
+    assert!(raises_level().await);
+    let form = "id=a&content=draft&propose=true";
+    let review = post(&rig, "edit-config", OWN, form).await;
+    let answer = post(&rig, "edit-config", OWN, &format!("{form}&seen={}", seen(&review))).await;
+    assert!(answer.body.contains("finish-upgrade"), "{}", answer.body);
+    assert!(raises_level().await);
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@
 //! - What is typed beats a variable, and a variable beats the current context.
 //! - Flags and variables override single settings of a context, except variables that were set for another cluster.
 //! - The login of a context goes only to the cluster of that context.
-//! - If the person may have meant another target, the choice has a doubt, and a command that writes refuses.
+//! - If the person may have meant another target, the choice has a [`Doubt`].
 
 use crate::address::{Addresses, DEFAULT_PREFIX, DEFAULT_SERVER, Endpoint, listed};
 use crate::connection::{Connection, Origin, Rank, Source, Sources};
@@ -19,8 +19,25 @@ pub(crate) struct Choice {
     /// The text that names the namespace. Only the servers can explain one that is no id.
     pub(crate) namespace: Option<String>,
     /// Why the person may have meant another cluster.
-    pub(crate) cluster_doubt: Option<String>,
-    pub(crate) namespace_doubt: Option<String>,
+    pub(crate) cluster_doubt: Option<Doubt>,
+    pub(crate) namespace_doubt: Option<Doubt>,
+    /// The named context, if it does not list the named servers. They can still be members of its cluster.
+    pub(crate) bypassed_context: Option<String>,
+}
+
+/// Why a command may not go where its user means. A command that only reads warns of both kinds.
+pub(crate) enum Doubt {
+    /// All releases have chosen this target. A write asks on a terminal, and warns in a script.
+    Surprising(String),
+    /// Nothing shows which of two targets is meant, so a write refuses.
+    Ambiguous(String),
+}
+
+/// What is known about named servers that the named context does not list.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Unlisted {
+    OtherCluster,
+    SameCluster,
 }
 
 /// A value that one of the sources offers.
@@ -39,9 +56,9 @@ struct Cluster<'c> {
     source: Source,
     /// The context whose settings count.
     context: Option<NamedContext<'c>>,
-    /// The context of `MUSTER_CONTEXT`, if `--server` has beaten it. That server can still be a member which the context does not list.
+    /// The context of `MUSTER_CONTEXT`, if `--server` has beaten it.
     beaten_context: Option<NamedContext<'c>>,
-    doubt: Option<String>,
+    doubt: Option<Doubt>,
 }
 
 /// A script that names its servers does not depend on what its user has selected, nor on the file with the contexts.
@@ -49,9 +66,14 @@ pub(crate) fn needs_contexts(options: &Options) -> bool {
     options.context_name().is_some() || options.server.is_empty()
 }
 
-pub(crate) fn choose(options: &Options, contexts: &Contexts, logins: &Logins) -> anyhow::Result<Choice> {
+pub(crate) fn choose(
+    options: &Options,
+    contexts: &Contexts,
+    logins: &Logins,
+    unlisted: Unlisted,
+) -> anyhow::Result<Choice> {
     let context = named_context(options, contexts)?;
-    let cluster = cluster(options, context)?;
+    let cluster = cluster(options, context, unlisted)?;
     let has_foreign_variables = context.is_some_and(|it| has_foreign_variables(options, it, contexts));
     let prefix = prefix(options, &cluster.addresses, cluster.context);
     let endpoints = Endpoint::all(&cluster.addresses.servers, prefix);
@@ -73,12 +95,14 @@ pub(crate) fn choose(options: &Options, contexts: &Contexts, logins: &Logins) ->
     ensure!(identity.is_none() || ca.is_some(), "--client-certificate needs --ca");
 
     let context_source = cluster.context.map(|it| it.source);
+    let bypassed_context = context.filter(|it| it.source.rank > Rank::Stored && cluster.origin == Origin::Named);
     let connection = Connection {
         prefix: prefix.to_owned(),
         server: cluster.addresses.servers,
         origin: cluster.origin,
         sources: Sources {
             cluster: cluster.source,
+            context: context_source.map(|source| source.rank),
             login: login_source,
             namespace: namespace_source.unwrap_or(Source::DEFAULT),
         },
@@ -93,17 +117,24 @@ pub(crate) fn choose(options: &Options, contexts: &Contexts, logins: &Logins) ->
     Ok(Choice {
         connection,
         namespace,
-        cluster_doubt: cluster.doubt.or_else(|| empty_context_doubt(options)),
-        namespace_doubt,
+        cluster_doubt: cluster.doubt.or_else(|| empty_context_doubt(options, cluster.source)),
+        namespace_doubt: namespace_doubt.map(Doubt::Ambiguous),
+        bypassed_context: bypassed_context.map(|it| it.name.to_owned()),
     })
 }
 
 /// `--context "$NAME"` with a variable that is not set would fall back to any other cluster.
-fn empty_context_doubt(options: &Options) -> Option<String> {
-    let is_typed_empty = options.context.as_deref() == Some("") && !options.variables.context;
-    let has_typed_server = !options.server.is_empty() && !options.variables.server;
-    (is_typed_empty && !has_typed_server)
-        .then(|| "--context is empty; name a context, or leave the option out".to_owned())
+fn empty_context_doubt(options: &Options, cluster: Source) -> Option<Doubt> {
+    if options.context.as_deref() != Some("") || options.variables.context {
+        return None;
+    }
+    let text = "--context is empty; name a context, or leave the option out".to_owned();
+    match cluster.rank {
+        Rank::Typed => None,
+        // No script has chosen the current context.
+        Rank::Stored => Some(Doubt::Ambiguous(text)),
+        Rank::Variable | Rank::Default => Some(Doubt::Surprising(text)),
+    }
 }
 
 /// Unlike a token, these files give no secret away. So those of another cluster are still better than none.
@@ -168,7 +199,11 @@ fn has_foreign_variables(options: &Options, context: NamedContext<'_>, contexts:
     !context.settings.endpoints().iter().any(|it| overridden.contains(it))
 }
 
-fn cluster<'c>(options: &Options, context: Option<NamedContext<'c>>) -> anyhow::Result<Cluster<'c>> {
+fn cluster<'c>(
+    options: &Options,
+    context: Option<NamedContext<'c>>,
+    unlisted: Unlisted,
+) -> anyhow::Result<Cluster<'c>> {
     let server_option = Source::of_option(options.variables.server, "--server", "MUSTER_SERVER");
     let uses_server_option =
         !options.server.is_empty() && context.is_none_or(|it| server_option.rank >= it.source.rank);
@@ -188,6 +223,8 @@ fn cluster<'c>(options: &Options, context: Option<NamedContext<'c>>) -> anyhow::
             let addresses = servers()?;
             if context.settings.has(&endpoints_in(context, &addresses, options)) {
                 Cluster::of_context(context, addresses, server_option)
+            } else if unlisted == Unlisted::SameCluster {
+                Cluster::beside(context, addresses, server_option)
             } else if server_option.rank > context.source.rank {
                 Cluster::instead_of(context, addresses, server_option, options)
             } else {
@@ -205,6 +242,14 @@ impl<'c> Cluster<'c> {
         }
     }
 
+    /// The option `source` names other servers of the context's cluster. The settings of the context count, but not yet its login.
+    fn beside(context: NamedContext<'c>, addresses: Addresses, source: Source) -> Self {
+        Self {
+            context: Some(context),
+            ..Self::alone(addresses, Origin::Named, source)
+        }
+    }
+
     /// The option `source` leads away from the cluster of the context. Its settings count, but not its login.
     fn redirected(context: NamedContext<'c>, addresses: Addresses, source: Source, options: &Options) -> Self {
         let doubt = format!(
@@ -216,7 +261,7 @@ impl<'c> Cluster<'c> {
         );
         Self {
             context: Some(context),
-            doubt: (source.rank == context.source.rank).then_some(doubt),
+            doubt: (source.rank == context.source.rank).then_some(Doubt::Surprising(doubt)),
             ..Self::alone(addresses, Origin::Named, source)
         }
     }
@@ -231,7 +276,7 @@ impl<'c> Cluster<'c> {
         );
         Self {
             beaten_context: Some(context),
-            doubt: loses_prefix.then_some(doubt),
+            doubt: loses_prefix.then_some(Doubt::Ambiguous(doubt)),
             ..Self::alone(addresses, Origin::Named, source)
         }
     }
@@ -339,13 +384,23 @@ mod tests {
             }
         }
         let contexts = serde_json::from_str(CONTEXTS).unwrap();
-        choose(&options, &contexts, &Logins::parse(LOGINS, &contexts)).unwrap()
+        choose(
+            &options,
+            &contexts,
+            &Logins::parse(LOGINS, &contexts),
+            Unlisted::OtherCluster,
+        )
+        .unwrap()
     }
 
-    /// Returns cluster, token and namespace, and `?` for a doubt.
+    /// Returns cluster, token and namespace, and `!` or `?` for a doubt that warns or refuses.
     fn chosen(line: &str) -> String {
         let choice = choice(line);
-        let doubt = choice.cluster_doubt.or(choice.namespace_doubt).map_or("", |_| " ?");
+        let doubt = match choice.cluster_doubt.or(choice.namespace_doubt) {
+            None => "",
+            Some(Doubt::Surprising(_)) => " !",
+            Some(Doubt::Ambiguous(_)) => " ?",
+        };
         let [token, namespace] = [choice.connection.token(), choice.namespace].map(crate::output::or_dash);
         format!("{} {token} {namespace}{doubt}", choice.connection.endpoints()[0])
     }
@@ -374,19 +429,20 @@ mod tests {
     fn a_token_stays_with_its_cluster_and_two_targets_are_a_doubt() {
         for (line, expected) in [
             ("context=prod server=https://q:1", "https://q:1/prod of-prod shop"),
-            ("context=prod server=q:1", "q:1/prod - shop ?"),
+            ("context=prod server=q:1", "q:1/prod - shop !"),
             (
                 "context=prod server=https://q:1,https://r:1",
-                "https://q:1/prod - shop ?",
+                "https://q:1/prod - shop !",
             ),
-            ("context=prod server=https://p:1/dev", "https://p:1/dev - shop ?"),
-            ("context=prod prefix=/dev", "https://p:1/dev - shop ?"),
+            ("context=prod server=https://p:1/dev", "https://p:1/dev - shop !"),
+            ("context=prod prefix=/dev", "https://p:1/dev - shop !"),
             ("context=", "https://p:1/prod of-prod shop ?"),
             ("CONTEXT=", "https://p:1/prod of-prod shop"),
             ("context= server=x:1", "x:1 of-x -"),
             ("prefix=/dev", "https://p:1/dev - shop"),
             ("server=x:1/dev", "x:1/dev - -"),
-            ("CONTEXT=test SERVER=x:1", "x:1 of-x - ?"),
+            ("CONTEXT=test SERVER=x:1", "x:1 of-x - !"),
+            ("context= SERVER=x:1", "x:1 of-x - !"),
             ("context=test SERVER=x:1 TOKEN=b", "t:1 - -"),
             (
                 "context=prod SERVER=https://p:1 TOKEN=b",

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// The longest time that a command waits for the members of a cluster with a stored login.
-const MEMBERS_WAIT: Duration = Duration::from_secs(3);
+pub(crate) const MEMBERS_WAIT: Duration = Duration::from_secs(3);
 
 /// Where the addresses of the servers come from.
 #[derive(Clone, PartialEq)]
@@ -63,6 +63,8 @@ impl Source {
 #[derive(Clone, Copy)]
 pub(crate) struct Sources {
     pub(crate) cluster: Source,
+    /// `None` if the settings of no context count.
+    pub(crate) context: Option<Rank>,
     /// `None` without a login.
     pub(crate) login: Option<Source>,
     pub(crate) namespace: Source,

@@ -1,12 +1,13 @@
 //! What happens before and after every command: it finds the cluster, says which one it changes, and explains a failure.
 
 use crate::advice::advice;
-use crate::choice::{choose, needs_contexts};
-use crate::connection::Connection;
+use crate::choice::{Choice, Doubt, Unlisted, choose, needs_contexts};
+use crate::connection::{Connection, MEMBERS_WAIT};
 use crate::context_file::Contexts;
 use crate::namespace_ids;
 use crate::options::Options;
-use crate::output::{self, note};
+use crate::output::{self, ask_or_warn, note};
+use crate::same_cluster::{Relation, relation};
 use crate::tokens::Logins;
 use std::process::ExitCode;
 
@@ -52,15 +53,21 @@ pub async fn run_with(
 
 pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Connection> {
     if usage == Usage::Offline {
-        let choice = choose(&Options::only(options.output), &Contexts::default(), &Logins::default())?;
-        return Ok(choice.connection);
+        let options = Options::only(options.output);
+        return Ok(choose(
+            &options,
+            &Contexts::default(),
+            &Logins::default(),
+            Unlisted::OtherCluster,
+        )?
+        .connection);
     }
     let contexts = match needs_contexts(&options) {
         true => Contexts::load()?,
         false => Contexts::default(),
     };
     let logins = Logins::load();
-    let choice = choose(&options, &contexts, &logins)?;
+    let choice = choose_with_servers(options, &contexts, &logins).await?;
     // A login sends a password to its cluster, but uses no namespace.
     tell_doubt(choice.cluster_doubt, usage != Usage::Reads)?;
     tell_doubt(choice.namespace_doubt, usage == Usage::Writes)?;
@@ -79,10 +86,67 @@ pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Co
     Ok(connection)
 }
 
-fn tell_doubt(doubt: Option<String>, must_refuse: bool) -> anyhow::Result<()> {
+/// As [`choose`], but asks the servers if the options name both a context and servers that it does not list.
+async fn choose_with_servers(mut options: Options, contexts: &Contexts, logins: &Logins) -> anyhow::Result<Choice> {
+    let apart = choose(&options, contexts, logins, Unlisted::OtherCluster)?;
+    let Some(name) = apart.bypassed_context.clone().filter(|_| !options.server.is_empty()) else {
+        return Ok(apart);
+    };
+    let Some(of_context) = connection_of_context(name, &options, contexts, logins).await else {
+        return Ok(apart);
+    };
+
+    // The prefix of the context can be that of a proxy, or that of the members themselves.
+    let with_context = choose(&options, contexts, logins, Unlisted::SameCluster)?;
+    let mut prefixes = vec![apart.connection.prefix.clone(), with_context.connection.prefix];
+    prefixes.dedup();
+    for prefix in prefixes {
+        options.prefix = Some(prefix);
+        let mut together = choose(&options, contexts, logins, Unlisted::SameCluster)?;
+        let named = &mut together.connection;
+        match relation(named, &of_context).await {
+            Relation::Strangers => continue,
+            Relation::Members if named.token.is_none() => {
+                (named.token, named.sources.login) = (of_context.token, of_context.sources.login);
+            }
+            Relation::Members | Relation::SameCluster => {}
+        }
+        return Ok(together);
+    }
+    Ok(apart)
+}
+
+/// Leaves out the other options, because a token in them is meant for the named servers.
+async fn connection_of_context(
+    name: String,
+    options: &Options,
+    contexts: &Contexts,
+    logins: &Logins,
+) -> Option<Connection> {
+    let only_context = Options {
+        context: Some(name),
+        ..Options::only(options.output)
+    };
+    let mut connection = choose(&only_context, contexts, logins, Unlisted::OtherCluster)
+        .ok()?
+        .connection;
+    // If the context needs a login and has none, `MUSTER_TOKEN` is its login. Every command without `--server` sends it there.
+    let variables = &options.variables;
+    if connection.token.is_none() && variables.context && variables.token && !variables.server {
+        let client = connection.client().ok()?;
+        let answer = tokio::time::timeout(MEMBERS_WAIT, client.config_limits()).await;
+        if matches!(answer, Ok(Err(error)) if error.is_denied()) {
+            connection.token.clone_from(&options.token);
+        }
+    }
+    Some(connection)
+}
+
+fn tell_doubt(doubt: Option<Doubt>, is_at_stake: bool) -> anyhow::Result<()> {
     match doubt {
-        Some(doubt) if must_refuse => anyhow::bail!("nothing is changed: {doubt}"),
-        Some(doubt) => note(doubt),
+        Some(Doubt::Ambiguous(text)) if is_at_stake => anyhow::bail!("nothing is changed: {text}"),
+        Some(Doubt::Surprising(text)) if is_at_stake => ask_or_warn(text)?,
+        Some(Doubt::Ambiguous(text) | Doubt::Surprising(text)) => note(text),
         None => {}
     }
     Ok(())

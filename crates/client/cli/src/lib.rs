@@ -26,6 +26,7 @@ mod output;
 mod password;
 mod progress;
 mod rows;
+mod same_cluster;
 mod signals;
 mod spelling;
 mod tokens;

@@ -6,7 +6,6 @@
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
 use crate::output::note;
-use anyhow::ensure;
 use muster_model::{GroupName, ServiceKey};
 use muster_sdk::{Client, Error};
 
@@ -129,17 +128,13 @@ async fn choose(
         let in_group = client.services(key.namespace(), Some(key.group()), 1, 1);
         let is_plausible = has_default_part || or_absent(in_group.await.map(|page| page.total > 0))?;
         if is_plausible {
-            // Version 0.3.0 has created one of them, and 0.4.0 the other. Other commands find neither.
-            ensure!(
-                intent != Intent::Create,
-                "{} can mean two services, and neither exists: write {} for the service {} in the group {}, or {} if the slashes \
-                 belong to its name",
-                whole.name(),
-                unambiguous(key),
-                key.name(),
-                key.group(),
-                unambiguous(&whole)
-            );
+            if intent == Intent::Create {
+                note(format!(
+                    "this is the new service {}; if the slashes belong to its name, write {}",
+                    unambiguous(key),
+                    unambiguous(&whole)
+                ));
+            }
             return Ok(key.clone());
         }
     }

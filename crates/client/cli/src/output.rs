@@ -167,6 +167,14 @@ pub(crate) fn agrees(question: &str) -> bool {
     io::stdin().read_line(&mut answer).is_ok() && answer.trim_start().starts_with(['y', 'Y'])
 }
 
+/// Says a doubt, and asks on a terminal whether to go on. A script only gets the warning, because it has worked without the question.
+pub(crate) fn ask_or_warn(doubt: impl Display) -> anyhow::Result<()> {
+    note(doubt);
+    let is_person = io::stdin().is_terminal() && io::stderr().is_terminal();
+    anyhow::ensure!(!is_person || agrees("Go on?"), "nothing is changed");
+    Ok(())
+}
+
 /// Returns a number with its noun, such as "1 instance" or "2 instances".
 pub fn counted(number: impl Display, noun: &str) -> String {
     match number.to_string() {

@@ -1,8 +1,4 @@
-//! What an exported folder and its cluster had when they last agreed. It shows which of them has changed a configuration since.
-//!
-//! Invariant: only [`ChangedSide::NotCluster`] lets an import write, and then the folder has had the version that is replaced.
-//!
-//! A line of the file changes only when its configuration is written.
+//! What a folder and its cluster had at the export. Only an export writes this file, and a line changes only with its configuration.
 
 use crate::bundle::{Error, Limits};
 use md5::{Digest, Md5};
@@ -14,7 +10,7 @@ use std::path::Path;
 /// Hidden, so that older releases do not take it for a configuration.
 pub const BASELINE_FILE: &str = ".baseline";
 const FOLDER_ID_BYTES_MAX: usize = 32;
-const HEADER: &str = "# Written by `muster config export` and `import`. Commit it with the other files.\nformat 1\n";
+const HEADER: &str = "# Written by `muster config export`. Commit it with the other files.\nformat 1\n";
 
 /// A hash of a content and of the details that a folder has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -46,31 +42,13 @@ impl Fingerprint {
     }
 }
 
-/// The two differ if the folder leaves out a detail, because the cluster then keeps its own.
+/// The two differ only in a line that an import of version 0.5.0 has written, for a file that leaves out a detail.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Agreed {
     file: Fingerprint,
     stored: Fingerprint,
     /// That of the stored version.
     revision: u64,
-}
-
-/// The last version that a copy of the folder has imported, if it is newer than the baseline. A pipeline leaves such versions, because it
-/// throws the updated baseline away with its checkout.
-#[derive(Clone, Copy, Debug)]
-pub struct LaterImport {
-    pub stored: Fingerprint,
-    pub is_of_same_user: bool,
-}
-
-/// Where a configuration has changed since the baseline.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ChangedSide {
-    NotCluster,
-    OnlyCluster,
-    Both,
-    /// The file can be older or newer than what was imported from another copy of the folder.
-    Unclear,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -91,7 +69,8 @@ impl Baseline {
         }
     }
 
-    pub fn record(&mut self, key: ConfigKey, file: Fingerprint, stored: Fingerprint, revision: u64) {
+    pub fn record(&mut self, key: ConfigKey, exported: Fingerprint, revision: u64) {
+        let (file, stored) = (exported, exported);
         self.configs.insert(key, Agreed { file, stored, revision });
     }
 
@@ -110,29 +89,6 @@ impl Baseline {
 
     pub fn is_unedited(&self, key: &ConfigKey, file: Fingerprint) -> bool {
         self.configs.get(key).is_some_and(|agreed| agreed.file == file)
-    }
-
-    /// Compares both sides with the version that the folder has last exported or imported. `stored` is `None` if the cluster does not have
-    /// the configuration.
-    pub fn changed_side(
-        &self,
-        key: &ConfigKey,
-        file: Fingerprint,
-        stored: Option<Fingerprint>,
-        later: Option<LaterImport>,
-    ) -> ChangedSide {
-        let (last_file, last_stored) = match later {
-            Some(later) if later.is_of_same_user || later.stored == file => (Some(later.stored), Some(later.stored)),
-            Some(_) => return ChangedSide::Unclear,
-            None => self.configs.get(key).map(|agreed| (agreed.file, agreed.stored)).unzip(),
-        };
-        if stored == last_stored {
-            ChangedSide::NotCluster
-        } else if Some(file) == last_file {
-            ChangedSide::OnlyCluster
-        } else {
-            ChangedSide::Both
-        }
     }
 
     /// Reads the baseline of a folder, if it has one.
@@ -222,26 +178,6 @@ mod tests {
     }
 
     #[test]
-    fn the_baseline_shows_which_side_has_changed() {
-        let mut baseline = Baseline::new(None, "f".to_owned());
-        baseline.record(key("exported"), Fingerprint(1), Fingerprint(1), 5);
-        for (id, file, stored, side) in [
-            ("exported", 2, Some(1), ChangedSide::NotCluster),
-            ("exported", 1, Some(2), ChangedSide::OnlyCluster),
-            ("exported", 1, None, ChangedSide::OnlyCluster),
-            ("exported", 2, Some(3), ChangedSide::Both),
-            ("exported", 2, None, ChangedSide::Both),
-            ("new", 1, None, ChangedSide::NotCluster),
-            ("new", 1, Some(2), ChangedSide::Both),
-        ] {
-            assert_eq!(
-                baseline.changed_side(&key(id), Fingerprint(file), stored.map(Fingerprint), None),
-                side
-            );
-        }
-    }
-
-    #[test]
     fn format_1_is_read_and_a_damaged_file_is_refused() {
         let text = "format 1\r\nfolder f\r\ncluster 7\r\n\r\n1af3ecfe716a8b8d53640ea84dd10a7b@5 public/G/a\r\n\r\n01:02@6 public/G/b\r\n";
         let baseline = Baseline::parse(text).unwrap();
@@ -254,29 +190,6 @@ mod tests {
         assert_eq!(Baseline::parse(&baseline.text()), Ok(baseline));
         for damaged in ["", "format 2\nfolder f", &format!("{text}<<<<<<< HEAD")] {
             assert!(Baseline::parse(damaged).is_err(), "{damaged}");
-        }
-    }
-
-    #[test]
-    fn a_later_import_takes_the_place_of_the_export() {
-        let mut baseline = Baseline::new(None, "f".to_owned());
-        baseline.record(key("a"), Fingerprint(1), Fingerprint(1), 5);
-        for (is_of_same_user, file, stored, side) in [
-            (true, 3, 2, ChangedSide::NotCluster),
-            (true, 1, 2, ChangedSide::NotCluster),
-            (true, 2, 1, ChangedSide::OnlyCluster),
-            (true, 3, 1, ChangedSide::Both),
-            (true, 1, 3, ChangedSide::Both),
-            (false, 1, 2, ChangedSide::Unclear),
-            (false, 3, 2, ChangedSide::Unclear),
-            (false, 2, 1, ChangedSide::OnlyCluster),
-        ] {
-            let later = LaterImport {
-                stored: Fingerprint(2),
-                is_of_same_user,
-            };
-            let found = baseline.changed_side(&key("a"), Fingerprint(file), Some(Fingerprint(stored)), Some(later));
-            assert_eq!(found, side, "{is_of_same_user} {file} {stored}");
         }
     }
 }

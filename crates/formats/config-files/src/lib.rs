@@ -2,7 +2,7 @@
 //!
 //! - [`read`] and [`read_folder`] turn Nacos's zip exports, SQL dumps and folders into a [`Bundle`], within [`Limits`].
 //!   [`write_zip`] and [`write_folder`] write configurations as a zip export or a folder.
-//! - A [`Baseline`] shows what has changed since the export of a folder, and [`has_stamp`] that a zip is unedited.
+//! - A [`Baseline`] has the versions that were exported to a folder, and [`has_stamp`] shows that a zip is unedited.
 //! - [`check_syntax`] finds the first syntax error in the content of a configuration.
 //! - [`diff`] and [`unified_diff`] compare two contents, and [`mask`] hides their secrets. [`check_masks`] finds a mask that was copied back.
 //! - A [`KeyComparison`] lists the keys of two contents in YAML or properties, and brings chosen keys from one into the other.
@@ -26,7 +26,7 @@ mod stamp;
 mod syntax;
 
 pub use archive::{ZipFormat, read_zip, write_zip};
-pub use baseline::{BASELINE_FILE, Baseline, ChangedSide, Fingerprint, LaterImport};
+pub use baseline::{BASELINE_FILE, Baseline, Fingerprint};
 pub use bundle::{Bundle, CONTENT_BYTES_MAX, Error, Item, Limits, Namespace, Skipped};
 pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
 pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};

@@ -10,6 +10,9 @@ const PROBE: &str = "MaskProbe0";
 #[error("line {line} has the mask {MASK} in place of a secret")]
 pub struct PastedMask {
     pub line: usize,
+    /// Whether the old content has a secret under this name, which would be lost. Only that is a reason to refuse: other stars can be
+    /// the content's own text, as in a rule that masks logs.
+    pub replaces_secret: bool,
 }
 
 /// Whether the text has exactly the stars of a mask. Longer rows of stars are decoration.
@@ -20,42 +23,59 @@ pub fn has_mask(text: &str) -> bool {
 /// Checks a content that is to replace `old`, which is empty for a new configuration. Stars that `old` has already may stay.
 ///
 /// # Errors
-/// Names the first line with a mask.
+/// Names the first line whose mask replaces a secret, or else the first one with new stars in the place of a secret.
 pub fn check_masks(old: &str, new: &str) -> Result<(), PastedMask> {
     if !has_mask(new) {
         return Ok(());
     }
-    let masked_old = mask(old);
-    let shown = lines_with_mask(&masked_old);
-    let mut stored = lines_with_mask(old);
+    let (secrets_before, secrets_after) = (secrets_by_name(old), secrets_by_name(new));
+    let mut stored: HashMap<_, usize> = HashMap::new();
+    for line in old.lines().filter(|line| has_mask(line)) {
+        *stored.entry(line.trim()).or_default() += 1;
+    }
     let probed = mask(&new.replace(MASK, PROBE));
+    let mut doubtful = None;
     for (line, (text, probed)) in (1..).zip(new.lines().map(str::trim).zip(probed.lines())) {
         if !has_mask(text) {
             continue;
         }
-        let is_pasted = match stored.get_mut(text) {
-            // Each stored line excuses one new line: `password: ******` can be real in one section, and a mask in another.
-            Some(unused @ 1..) => {
-                *unused -= 1;
-                false
-            }
-            // Only masking the old content gives this line, so it was copied from there.
-            None if shown.contains_key(text) => true,
-            _ => stands_for_secret(text, probed),
-        };
-        if is_pasted {
-            return Err(PastedMask { line });
+        // Each stored line excuses one new line: `password: ******` can be real in one section, and a mask in another.
+        if let Some(unused @ 1..) = stored.get_mut(text) {
+            *unused -= 1;
+            continue;
+        }
+        let is_lost = |name: String| secrets_after.get(&name) < secrets_before.get(&name);
+        let replaces_secret = names_of_masks(text).any(is_lost);
+        let found = PastedMask { line, replaces_secret };
+        if replaces_secret {
+            return Err(found);
+        }
+        if stands_for_secret(text, probed) {
+            doubtful.get_or_insert(found);
         }
     }
-    Ok(())
+    doubtful.map_or(Ok(()), Err)
 }
 
-/// Counts how often each line with a mask occurs, whatever its indentation.
-fn lines_with_mask(content: &str) -> HashMap<&str, usize> {
-    let mut counts = HashMap::new();
-    for line in content.lines().filter(|line| has_mask(line)) {
-        *counts.entry(line.trim()).or_default() += 1;
+/// Returns the last word before each mask of a line. It stays the same if the line is indented, quoted or converted to another format.
+fn names_of_masks(line: &str) -> impl Iterator<Item = String> {
+    let before_masks = line.split(MASK).take(line.matches(MASK).count());
+    before_masks.map(|text| {
+        let mut words = text.rsplit(|it: char| !it.is_alphanumeric());
+        words.find(|word| !word.is_empty()).unwrap_or_default().to_lowercase()
+    })
+}
+
+/// Counts the secrets that masking hides. Values that are stars already do not count.
+fn secrets_by_name(content: &str) -> HashMap<String, usize> {
+    let mut counts: HashMap<_, usize> = HashMap::new();
+    for name in mask(content).lines().flat_map(names_of_masks) {
+        *counts.entry(name).or_default() += 1;
     }
+    for name in content.lines().filter(|line| has_mask(line)).flat_map(names_of_masks) {
+        counts.entry(name).and_modify(|count| *count = count.saturating_sub(1));
+    }
+    counts.retain(|_, count| *count > 0);
     counts
 }
 
@@ -73,8 +93,12 @@ fn stands_for_secret(line: &str, probed: &str) -> bool {
 mod tests {
     use super::*;
 
+    fn found(line: usize, replaces_secret: bool) -> Result<(), PastedMask> {
+        Err(PastedMask { line, replaces_secret })
+    }
+
     #[test]
-    fn a_masked_content_is_refused_also_under_another_name() {
+    fn a_masked_content_is_found_also_under_another_name() {
         for old in [
             "password: hunter2\r\n",
             "a.secret=hunter2",
@@ -85,11 +109,33 @@ mod tests {
             "-----BEGIN RSA PRIVATE KEY-----\nhunter2\n-----END RSA PRIVATE KEY-----",
         ] {
             let pasted = format!("added: 1\n{}", mask(old));
-            assert_eq!(check_masks(old, &pasted), Err(PastedMask { line: 2 }), "{old}");
-            assert_eq!(check_masks("", &pasted), Err(PastedMask { line: 2 }), "{old}");
+            assert_eq!(check_masks(old, &pasted), found(2, true), "{old}");
+            assert_eq!(check_masks("", &pasted), found(2, false), "{old}");
         }
         let old = "a:\n  password: '******'\nb:\n  password: 'hunter2'";
-        assert_eq!(check_masks(old, &mask(old)), Err(PastedMask { line: 4 }));
+        assert_eq!(check_masks(old, &mask(old)), found(4, true));
+    }
+
+    #[test]
+    fn stars_replace_a_secret_only_if_one_of_their_name_is_lost() {
+        for (old, new, expected) in [
+            ("db:\n  password: a", "db.password=\"******\"", found(1, true)),
+            ("password: a", "mask-token: '******'\npassword: ******", found(2, true)),
+            (
+                "password: a",
+                "password: a\nlog:\n  password: '******'",
+                found(3, false),
+            ),
+            (
+                "password: a",
+                "password: b\nlog:\n  password: '******'",
+                found(3, false),
+            ),
+            ("password: a", "mask-token: '******'", found(1, false)),
+            ("port: 1", "port: 1\npassword: '******'", found(2, false)),
+        ] {
+            assert_eq!(check_masks(old, new), expected, "{new}");
+        }
     }
 
     #[test]

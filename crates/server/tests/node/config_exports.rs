@@ -14,13 +14,6 @@ fn edit(node: &Process, id: &str, content: &str) {
     fs::write(node.data_dir().join("git/DEFAULT_GROUP").join(id), content).unwrap();
 }
 
-/// Returns a function that puts the baseline back, as a new checkout does.
-fn commit_baseline(node: &Process) -> impl Fn() {
-    let file = node.data_dir().join("git/.baseline");
-    let committed = fs::read(&file).unwrap();
-    move || fs::write(&file, &committed).unwrap()
-}
-
 fn exported() -> Process {
     let node = Process::start(&["--set=config_store.history_bytes_max=1048576".to_owned()]);
     set(&node, "orders", "exported");
@@ -30,22 +23,14 @@ fn exported() -> Process {
 }
 
 #[test]
-fn an_import_replaces_only_versions_that_its_folder_has_had() {
-    for keeps_baseline in [true, false] {
-        edit_both_sides_at_random(keeps_baseline);
-    }
-}
-
-fn edit_both_sides_at_random(keeps_baseline: bool) {
+fn an_import_replaces_only_versions_that_its_folder_has_had_and_leaves_the_baseline_alone() {
     let (node, ids) = (exported(), ["orders", "pay"]);
-    let check_out = commit_baseline(&node);
+    let baseline = || fs::read(node.data_dir().join("git/.baseline")).unwrap();
+    let exported_baseline = baseline();
     let mut agreed = ["exported"; 2].map(String::from);
     let (mut files, mut stored) = (agreed.clone(), agreed.clone());
     let (mut random, mut conflicts) = (1_u64, 0);
     for round in 0..12 {
-        if !keeps_baseline {
-            check_out();
-        }
         for (place, id) in ids.into_iter().enumerate() {
             random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             if (random >> 40).is_multiple_of(2) {
@@ -58,7 +43,9 @@ fn edit_both_sides_at_random(keeps_baseline: bool) {
             }
         }
         let has_conflict = (0..2).any(|place| files[place] != agreed[place] && stored[place] != agreed[place]);
-        run(&node, IMPORT, !has_conflict);
+        let is_futile = files == agreed && stored != files;
+        run(&node, IMPORT, !has_conflict && !is_futile);
+        assert_eq!(baseline(), exported_baseline);
         for (place, id) in ids.into_iter().enumerate() {
             if !has_conflict && files[place] != agreed[place] {
                 (stored[place], agreed[place]) = (files[place].clone(), files[place].clone());
@@ -86,8 +73,9 @@ fn an_unedited_file_undoes_no_deletion_and_no_change_of_details() {
         &[
             ("config delete pay", true, ""),
             ("config set orders --content exported --type html", true, ""),
-            (IMPORT, true, "0 created, 0 updated, 0 unchanged, 2 skipped"),
-            (IMPORT, true, "pay: deleted in the cluster"),
+            (IMPORT, false, "--revert goes back to the files"),
+            (&format!("{IMPORT} -o json"), false, "\"written\": false"),
+            (IMPORT, false, "pay: deleted in the cluster"),
             (
                 "config import git --policy skip --dry-run",
                 true,
@@ -113,23 +101,25 @@ fn an_export_of_the_same_versions_is_equal_and_overwrites_in_other_clusters_and_
 }
 
 #[test]
-fn a_pipeline_imports_each_commit_from_a_new_checkout_and_undoes_no_rollback() {
+fn a_pipeline_imports_each_commit_and_undoes_no_rollback() {
     let node = exported();
-    let check_out = commit_baseline(&node);
     let import = |content, succeeds, part| {
-        check_out();
         edit(&node, "orders", content);
         expect(&node, &[(IMPORT, succeeds, part)]);
     };
-    for content in ["first", "second", "first", "bad"] {
+    for content in ["first", "second", "exported", "first", "bad"] {
         import(content, true, "1 updated");
     }
-    import("exported", false, "another checkout");
     expect(&node, &[("config rollback orders", true, "+first")]);
-    import("bad", true, "1 skipped");
-    import("worse", false, "conflict");
+    import("bad", false, "1 to skip");
+    import("fixed", true, "1 updated");
     set(&node, "orders", "rotated");
     import("exported", false, "conflict");
+    import("both", false, "conflict");
+    run(&node, "config set orders git/DEFAULT_GROUP/orders", true);
+    import("both", true, "2 unchanged");
+    import("next", true, "1 updated");
+    set(&node, "orders", "rotated");
     run(&node, "config export git", true);
     edit(&node, "orders", "merged");
     expect(&node, &[(IMPORT, true, "1 updated")]);
@@ -148,7 +138,7 @@ fn an_unedited_file_undoes_neither_a_rollback_nor_the_import_of_another_folder()
         &[
             ("config import other --policy overwrite", true, "1 updated"),
             ("config rollback pay", true, "+exported"),
-            (IMPORT, true, "2 skipped"),
+            (IMPORT, false, "2 to skip"),
         ],
     );
 }
@@ -178,10 +168,10 @@ fn an_older_node_holds_files_back_only_if_it_has_an_exported_version() {
         "config import {} --policy overwrite",
         own.data_dir().join("git").display()
     );
-    for (node, part) in &mut [(own, "1 skipped"), (other, "1 created, 1 updated")] {
+    for (node, succeeds, part) in &mut [(own, false, "1 to skip"), (other, true, "1 created, 1 updated")] {
         set(node, "pay", "changed");
         node.http = without_route(node, "configs/limits");
-        expect(node, &[(&import, true, part)]);
+        expect(node, &[(&import, *succeeds, part)]);
     }
 }
 
@@ -205,15 +195,15 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
             "config import all -n shop --dry-run",
             "create    shop/DEFAULT_GROUP/pay",
         ),
-        ("config import git", UNCLEAR),
-        ("config import git -n shop", "create    shop/DEFAULT_GROUP/pay"),
-        ("config import all/public", UNCLEAR),
+        ("config import git --dry-run", UNCLEAR),
+        ("config import all/public --dry-run", UNCLEAR),
+        ("config import of-a-release/public --dry-run", UNCLEAR),
+        ("config import git --context shop", "create    shop/DEFAULT_GROUP/pay"),
         ("config import one.zip", "2 unchanged"),
-        ("config import of-a-release/public", UNCLEAR),
         ("config set pay --content own", ""),
         ("config export both -A", ""),
         ("config import both/public -n shop --policy overwrite", "1 updated"),
-        ("config import both --policy overwrite", "1 skipped"),
+        ("config import both --policy skip", "1 skipped"),
     ] {
         let mut muster = muster();
         muster.args(command.split(' ')).current_dir(node.data_dir());
@@ -223,10 +213,12 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
             .output()
             .unwrap();
         let printed = [&output.stdout[..], &output.stderr].concat();
+        let printed = String::from_utf8_lossy(&printed);
         assert!(
-            output.status.success() == (part != UNCLEAR) && String::from_utf8_lossy(&printed).contains(part),
-            "{command}: {output:?}"
+            output.status.success() && printed.contains(part),
+            "{command}: {printed}"
         );
+        assert_eq!(printed.contains(UNCLEAR), part == UNCLEAR, "{command}: {printed}");
     }
 }
 
@@ -275,10 +267,14 @@ fn an_unedited_export_is_replaced_although_the_history_has_dropped_its_contents(
 #[test]
 fn a_mask_replaces_a_secret_only_on_request() {
     let node = exported();
+    set(&node, "pay", "password=real");
+    run(&node, "config export git", true);
     edit(&node, "pay", "a=1\npassword=******");
     expect(
         &node,
         &[
+            ("config import git -n empty", true, "line 2 has the mask"),
+            ("config set orders git/DEFAULT_GROUP/pay", true, "line 2 has the mask"),
             (IMPORT, false, "line 2 has the mask"),
             (
                 "config set pay git/DEFAULT_GROUP/pay --no-check",
@@ -322,10 +318,14 @@ fn neither_a_subfolder_nor_other_line_endings_revert_a_change() {
     set(&node, "pay", "rotated");
     expect(
         &node,
-        &[("config import git/DEFAULT_GROUP --policy overwrite", true, "1 skipped")],
+        &[("config import git/DEFAULT_GROUP --policy overwrite", false, "1 to skip")],
     );
     edit(&node, "pay", "a\r\nb");
-    expect(&node, &[(IMPORT, true, "1 skipped")]);
+    expect(&node, &[(IMPORT, false, "1 to skip")]);
+    edit(&node, "orders", "c\nd");
+    run(&node, IMPORT, true);
+    edit(&node, "orders", "c\r\nd");
+    expect(&node, &[(IMPORT, false, "0 to update")]);
     fs::remove_file(node.data_dir().join("git/.baseline")).unwrap();
     expect(&node, &[(IMPORT, true, "git has no .baseline")]);
 }

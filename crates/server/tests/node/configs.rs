@@ -536,6 +536,23 @@ fn a_rollback_ends_no_gray_version_that_it_is_to_keep_and_deletes_only_on_reques
 }
 
 #[test]
+fn a_rollback_after_a_deletion_undoes_something_or_fails() {
+    expect(
+        &Process::start(&[]),
+        &[
+            ("config set a --content same", true, ""),
+            ("config delete a", true, ""),
+            ("config set a --content same", true, ""),
+            ("config rollback a", false, "--delete"),
+            ("config delete a", true, ""),
+            ("config rollback a", true, "+same"),
+            ("config rollback a", true, "get nothing"),
+            ("config get a", false, "there is no configuration"),
+        ],
+    );
+}
+
+#[test]
 fn a_promotion_shows_its_result_first_and_takes_only_the_version_that_was_shown() {
     expect(
         &Process::start(&[]),

@@ -169,7 +169,7 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
 }
 
 #[test]
-fn a_typed_context_beats_the_variables_and_two_clusters_stop_a_write() {
+fn a_typed_context_beats_the_variables_and_a_write_warns_of_two_clusters() {
     let (prod, test) = (Process::start(&[]), Process::start(&[]));
     let mut user = User::at(&prod.http);
     user.expect(&[
@@ -184,16 +184,16 @@ fn a_typed_context_beats_the_variables_and_two_clusters_stop_a_write() {
         ),
         ("config delete a --context test", true, "", "context test"),
         (
-            &format!("config --server {} delete a --context test", prod.http),
-            false,
-            "",
-            "nothing is changed",
+            &format!("config --server {} set b --content b --context test", prod.http),
+            true,
+            "published",
+            "name only one cluster",
         ),
         ("config get a", true, "live", ""),
         ("whoami", true, "cluster: MUSTER_SERVER", ""),
     ]);
     user.variables.push(("MUSTER_CONTEXT", "test".to_owned()));
-    user.expect(&[("config delete a", false, "", "name only one cluster")]);
+    user.expect(&[("config delete b", true, "deleted", "name only one cluster")]);
     user.variables = vec![("MUSTER_CONTEXT", "prod".to_owned())];
     user.expect(&[
         (

@@ -6,6 +6,7 @@ use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
+use hyper::header::{HeaderMap, USER_AGENT};
 use muster_admin_model::approval::ProtectionVerdict;
 use muster_admin_model::configs::{
     BATCH_MAX, ConfigOutcome, ConfigPublication, ConfigValue, ImportEffect, ImportPolicy, ImportReport, ImportStep,
@@ -17,7 +18,7 @@ use muster_config::{
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_model::{ConfigKey, Resource};
-use muster_wire::Refusal;
+use muster_wire::{Library, Refusal};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
@@ -284,10 +285,14 @@ pub(crate) async fn undo<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
     mut caller: Caller,
     Key(key): Key,
-    Params(undo): Params<Undo>,
+    Params(mut undo): Params<Undo>,
     Params(note): Params<Note>,
     Params(consent): Params<Consent>,
+    headers: HeaderMap,
 ) -> PublishResponse {
+    // Such a caller has already told its user that the configuration is deleted.
+    let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok());
+    undo.delete |= Library::of(agent.unwrap_or_default()).expects_undo_to_delete;
     let store = note.store::<PROPOSES>(&admin, &mut caller, consent).await?;
     store.check_write(&caller, &key)?;
     let target = undo.target()?;

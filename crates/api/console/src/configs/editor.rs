@@ -67,7 +67,7 @@ struct Review {
     edited: Option<Entry>,
     expect: Expect,
     mistake: Option<SyntaxError>,
-    /// Unlike a syntax error, it cannot be published anyway.
+    /// Unlike a syntax error, one that replaces a secret cannot be published anyway.
     pasted_mask: Option<PastedMask>,
     effects: SideEffects,
     outcome: Outcome,
@@ -349,6 +349,7 @@ impl Review {
             }
             h2.part { (heading) @if let Some(gray) = &self.gray { " · " (audience(texts, &gray.rule)) } }
             @if let Some(it) = &self.mistake { p.note.ill role="alert" { (texts.syntax_error(it.line, it.column, &texts.mistake_of(it))) } }
+            @if let Some(mask) = self.pasted_mask { p.note.warn role="alert" { (texts.pasted_mask(mask.line)) } }
             (self.effects.render(texts, &self.key, &typed.options))
             (difference(texts, &base, &self.draft, reveal.as_ref()))
             (self.outcome.notice(texts))
@@ -425,7 +426,7 @@ pub(crate) async fn send(
                 ..
             }),
             _,
-        ) => {
+        ) if mask.replaces_secret => {
             let note = html! { p.note.ill role="alert" { (texts.pasted_mask(mask.line)) } };
             (None, (StatusCode::BAD_REQUEST, note))
         }

@@ -7,7 +7,8 @@ use crate::request::visit::Visit;
 use maud::{Markup, html};
 use muster_config::{Gray, NOTE_CHARS_MAX, Rollback, Store, WriteMode, WriteOptions};
 use muster_http::failure::Failure;
-use muster_model::{ConfigDraft, ConfigKey};
+use muster_model::{ConfigDraft, ConfigKey, ErrorKind};
+use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -51,6 +52,12 @@ impl WriteParams {
 
     /// Returns the store that writes with these options. Pass it to [`finish`](super::proposing::finish) after the writes.
     pub(super) fn store(&self, call: &Visit, outcome: &Outcome) -> Result<Store, Failure> {
+        // No page offers a proposal below the feature level of approvals, so no page has asked for the end of the way back.
+        if self.proposes(outcome) && call.configs.approval_raises_level() {
+            let text =
+                "a proposal would end the way back to the earlier release; run `muster cluster finish-upgrade` first";
+            return Err(Refusal::Rule(ErrorKind::UpgradeNeeded.with(text)).into());
+        }
         Ok(call.configs.with_options(WriteOptions {
             mode: self.mode(outcome),
             note: self.note.clone(),

@@ -152,6 +152,11 @@ impl Store {
         self.pending().is_some_and(|pending| pending.lock().needs_reviewer)
     }
 
+    /// Whether the first proposal or protection would raise the feature level, which ends the way back to the earlier release.
+    pub fn approval_raises_level(&self) -> bool {
+        self.persistent().certain_level() < Level::SIXTH
+    }
+
     /// Stores what this handle was asked to write as one proposal, and returns its id. Returns `None` if that would change nothing, or if
     /// the handle does not propose. If the author has the same proposal open already, it returns that one, so a request can be repeated.
     ///
@@ -209,7 +214,7 @@ impl Store {
         }
         long_work(|| check_quotas(&open, record, &self.protections_in(&table)))?;
         // A higher level ends the way back to the earlier release. The permission to read must not be enough for that.
-        if self.persistent().certain_level() < Level::SIXTH && !may_write_all(context, record) {
+        if self.approval_raises_level() && !may_write_all(context, record) {
             return Err(ApprovalError::UpgradeUnfinished.into());
         }
 

@@ -66,7 +66,7 @@ pub(super) async fn run(
     let lacks_consent = needs_consent && !can_ask;
     options.dry_run |= lacks_consent;
     safeguards.preview = Some(preview);
-    // The baseline of a folder records that its files equal the configurations. After this import, they still differ.
+    // The mark of a folder says that a version equals its file. After this import, they still differ.
     safeguards.folder = None;
     import::run(bundle, safeguards, options, client, output).await?;
     ensure!(!lacks_consent, "add --yes to write this");

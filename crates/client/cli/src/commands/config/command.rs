@@ -139,7 +139,7 @@ pub enum ConfigCommand {
         /// Import a folder although its files have syntax errors
         #[arg(long)]
         no_check: bool,
-        /// Import contents that have ****** in place of a secret
+        /// Import contents in which ****** replaces a stored secret
         #[arg(long)]
         allow_mask: bool,
         /// With --policy overwrite: go back to an exported folder, and so also undo what has changed in the cluster since the export
@@ -182,6 +182,18 @@ pub enum ConfigCommand {
 }
 
 impl ConfigCommand {
+    /// Whether it makes a proposal about one configuration.
+    pub(super) fn proposes_one(&self) -> bool {
+        use ConfigCommand as C;
+        match self {
+            C::Set { options, .. } | C::Edit { options, .. } => options.writing.note.propose && !options.dry_run,
+            C::Rollback { arguments, .. } => arguments.writing.note.propose && !arguments.dry_run,
+            C::Promote { arguments, .. } => arguments.writing.note.propose && !arguments.dry_run,
+            C::Rollout { note, .. } | C::End { note, .. } | C::Delete { note, .. } => note.propose,
+            _ => false,
+        }
+    }
+
     pub(crate) fn only_reads(&self) -> bool {
         use ConfigCommand as C;
         matches!(
@@ -313,7 +325,7 @@ pub struct PublishArgs {
     /// Publish although the content has a syntax error
     #[arg(long)]
     pub(super) no_check: bool,
-    /// Publish although the content has ****** in place of a secret
+    /// Publish although ****** replaces a stored secret
     #[arg(long)]
     pub(super) allow_mask: bool,
     /// Only check the content and show the difference

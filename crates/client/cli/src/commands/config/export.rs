@@ -180,8 +180,7 @@ impl Export<'_> {
         let folder = earlier.map_or_else(random_id, |earlier| earlier.folder);
         let mut baseline = Baseline::new(self.cluster.clone(), folder);
         for (item, revision) in self.bundle.items.iter().zip(&self.revisions) {
-            let fingerprint = Fingerprint::of(&item.draft);
-            baseline.record(item.key(self.namespace), fingerprint, fingerprint, *revision);
+            baseline.record(item.key(self.namespace), Fingerprint::of(&item.draft), *revision);
         }
         Ok(baseline.write(self.target)?)
     }

@@ -1,19 +1,18 @@
 //! A folder that was exported from this cluster. Its import replaces only versions that the folder has had.
 
+use super::changed_side::{ChangedSide, InGit, Version, Writer, decide, examine};
+use super::git;
 use super::import_mark::ImportMark;
-use super::lists::all_of;
-use crate::connection::Connection;
-use crate::output::note;
+use crate::connection::{Connection, Rank};
+use crate::output::{ask_or_warn, note};
 use crate::tokens::Claims;
-use anyhow::{Context, bail, ensure};
+use anyhow::bail;
 use md5::{Digest, Md5};
-use muster_config_files::{
-    BASELINE_FILE, Baseline, ChangedSide, Fingerprint, Item, LaterImport, Limits, METADATA_FILE, read_folder,
-};
-use muster_model::{ConfigKey, NamespaceId};
-use muster_sdk::configs::ConfigVersion;
-use muster_sdk::{Client, ConfigFilter, Error};
-use std::collections::{BTreeMap, BTreeSet};
+use muster_config_files::{BASELINE_FILE, Baseline, Fingerprint, Item, Limits, METADATA_FILE, read_folder};
+use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
+use muster_sdk::configs::{AnnotatedWrite, ConfigOperation, ConfigVersion};
+use muster_sdk::{Client, Error};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The most histories in which an older server is searched for an exported version.
@@ -36,6 +35,63 @@ pub(super) async fn cluster_id(client: &Client) -> anyhow::Result<Option<String>
 
 fn fingerprint_of(stored: &ConfigVersion) -> Fingerprint {
     Fingerprint::with_md5(&stored.md5, &stored.value.clone().into())
+}
+
+fn md5_of(content: &str) -> String {
+    format!("{:x}", Md5::digest(content))
+}
+
+/// Whether `version` has the details of `file`. A detail that the file leaves out keeps its stored value.
+fn has_details_of(version: &ConfigVersion, file: &ConfigDraft) -> bool {
+    let stored = &version.value;
+    let details = [
+        (&file.format, &stored.format),
+        (&file.app, &stored.app),
+        (&file.description, &stored.description),
+        (&file.tags, &stored.tags),
+    ];
+    details.into_iter().all(|(own, stored)| {
+        own.as_deref()
+            .is_none_or(|own| own == stored.as_deref().unwrap_or_default())
+    })
+}
+
+/// Returns the versions of the main content, newest first.
+pub(super) async fn main_versions(key: &ConfigKey, client: &Client) -> Result<Vec<AnnotatedWrite>, Error> {
+    let mut writes = client.annotated_config_history(key).await?.writes;
+    writes.retain(|it| it.write.written.gray.is_none());
+    Ok(writes)
+}
+
+fn mark_of(baseline: &Baseline, connection: &Connection) -> ImportMark {
+    let claims = connection.token.as_deref().and_then(Claims::of);
+    ImportMark::new(&baseline.folder, &claims.map(|claims| claims.sub).unwrap_or_default())
+}
+
+/// Returns the file of a configuration in an export of one namespace, or of all.
+fn file_in(export: &Path, key: &ConfigKey) -> PathBuf {
+    let in_namespace = Path::new(key.group.as_str()).join(key.id.as_str());
+    let of_all = export.join(key.namespace.as_str()).join(&in_namespace);
+    if of_all.is_file() {
+        of_all
+    } else {
+        export.join(in_namespace)
+    }
+}
+
+/// Returns the mark of the exported folder in which `file` stands for `key`. To publish that file is to import it, and solves a conflict.
+pub(super) async fn mark_of_file(
+    file: &Path,
+    key: &ConfigKey,
+    connection: &Connection,
+    client: &Client,
+) -> Option<ImportMark> {
+    let file = file.canonicalize().ok()?;
+    let (export, _) = enclosing_export(file.parent()?)?;
+    let baseline = Baseline::read(&export).ok()??;
+    let is_its_file = file_in(&export, key) == file && baseline.namespaces().contains(&key.namespace);
+    let is_same_cluster = is_its_file && Some(cluster_id(client).await.ok()??) == baseline.cluster;
+    is_same_cluster.then(|| mark_of(&baseline, connection))
 }
 
 /// Returns the export that `source` is, or of which it is a namespace or a group, and the path from there to `source`.
@@ -67,17 +123,16 @@ fn namespace_of_part(export: &Path, part: &Path) -> Option<NamespaceId> {
     NamespaceId::parse(first).ok()
 }
 
-fn refuse_move_by_context(exported: &NamespaceId, connection: &Connection) -> anyhow::Result<()> {
-    let Some(context) = connection.context() else {
+/// A typed context says what is meant. Its user may have forgotten the current context, or that of the environment.
+fn confirm_move_by_context(exported: &NamespaceId, connection: &Connection) -> anyhow::Result<()> {
+    let is_implied = matches!(connection.sources.context, Some(Rank::Stored | Rank::Variable));
+    if !is_implied || !connection.is_namespace_from_context || *exported == connection.namespace {
         return Ok(());
-    };
-    ensure!(
-        !connection.is_namespace_from_context || *exported == connection.namespace,
-        "nothing is imported: the files are from the namespace {exported}, but the context {context} leads to {}; \
-         choose one with --namespace",
+    }
+    ask_or_warn(format!(
+        "the files are from the namespace {exported}, and the context puts them into {}; --namespace chooses another one",
         connection.namespace
-    );
-    Ok(())
+    ))
 }
 
 /// Recognizes the cluster of an export at a node that does not tell its id, as during an upgrade.
@@ -110,7 +165,7 @@ impl ExportedFolder {
         };
         let of_part = namespace_of_part(&path, &part);
         if let Some(exported) = &of_part {
-            refuse_move_by_context(exported, connection)?;
+            confirm_move_by_context(exported, connection)?;
         }
         let baseline = match Baseline::read(&path) {
             Ok(Some(baseline)) => baseline,
@@ -144,8 +199,6 @@ impl ExportedFolder {
             ));
             return Ok(None);
         }
-        let claims = connection.token.as_deref().and_then(Claims::of);
-        let user = claims.map(|claims| claims.sub).unwrap_or_default();
         let mut namespaces = baseline.namespaces();
         if let Some(exported) = of_part {
             namespaces.retain(|it| *it == exported);
@@ -153,33 +206,42 @@ impl ExportedFolder {
         Ok(Some(Self {
             path,
             namespaces,
-            mark: ImportMark::new(&baseline.folder, &user),
+            mark: mark_of(&baseline, connection),
             baseline,
             reverts,
         }))
     }
 
     /// For a source whose paths name no namespace: the export of one namespace, or a part of an export.
-    pub(super) fn refuse_move_by_context(&self, connection: &Connection) -> anyhow::Result<()> {
+    pub(super) fn confirm_move_by_context(&self, connection: &Connection) -> anyhow::Result<()> {
         match self.namespaces.first() {
-            Some(exported) => refuse_move_by_context(exported, connection),
+            Some(exported) => confirm_move_by_context(exported, connection),
             None => Ok(()),
         }
     }
 
     /// Git on Windows converts the line endings of a checkout, which is no edit.
-    pub(super) fn restore_line_endings(&self, items: &mut [Item]) {
+    pub(super) async fn restore_line_endings(&self, items: &mut [Item], client: &Client) {
         for item in items.iter_mut().filter(|item| item.draft.content.contains("\r\n")) {
             let key = item.key(&NamespaceId::public());
             let mut draft = item.draft.clone();
             draft.content = draft.content.replace("\r\n", "\n");
-            if self.baseline.is_unedited(&key, Fingerprint::of(&draft)) {
+            if self.baseline.is_unedited(&key, Fingerprint::of(&draft))
+                || self.is_last_import(&key, &draft, client).await
+            {
                 note(format!(
                     "the file of {key} counts as not edited, because only its line endings have changed"
                 ));
                 item.draft = draft;
             }
         }
+    }
+
+    async fn is_last_import(&self, key: &ConfigKey, file: &ConfigDraft, client: &Client) -> bool {
+        // The plan of the import reports a failure.
+        let history = main_versions(key, client).await.unwrap_or_default();
+        let last = history.iter().find(|it| self.mark.has_same_folder(&it.note));
+        last.is_some_and(|it| it.write.written.md5 == md5_of(&file.content))
     }
 
     /// Returns the note for the imported versions.
@@ -199,85 +261,52 @@ impl ExportedFolder {
         self.namespaces.contains(&key.namespace)
     }
 
-    /// Lists what the cluster has in the exported namespaces that `items` go to, without contents.
-    pub(super) async fn stored(
-        &self,
-        items: &[&Item],
-        client: &Client,
-    ) -> anyhow::Result<BTreeMap<ConfigKey, ConfigVersion>> {
-        let mut stored = BTreeMap::new();
-        let used: BTreeSet<_> = items.iter().filter_map(|item| item.namespace.clone()).collect();
-        for namespace in self.namespaces.intersection(&used) {
-            let listed = all_of(namespace, &ConfigFilter::default(), client).await;
-            for version in
-                listed.context("cannot read what has changed since the export (--revert imports without that)")?
-            {
-                stored.insert(
-                    ConfigKey::parse(namespace.as_str(), &version.group, &version.id)?,
-                    version,
-                );
-            }
-        }
-        Ok(stored)
-    }
-
+    /// `history` has the [`main_versions`] of the item.
     pub(super) async fn changed_side(
         &self,
         item: &Item,
-        stored: Option<&ConfigVersion>,
+        history: &[AnnotatedWrite],
         client: &Client,
     ) -> anyhow::Result<ChangedSide> {
-        let key = item.key(&NamespaceId::public());
-        let file = Fingerprint::of(&item.draft);
-        let later = self.later_import(&key, client).await?;
-        let side = self
-            .baseline
-            .changed_side(&key, file, stored.map(fingerprint_of), later);
-        // A reverted commit and an outdated checkout have the same bytes, and colleagues can share an account.
-        if side == ChangedSide::NotCluster && later.is_some() && self.baseline.is_unedited(&key, file) {
-            return Ok(ChangedSide::Unclear);
-        }
-        Ok(side)
-    }
-
-    async fn later_import(&self, key: &ConfigKey, client: &Client) -> anyhow::Result<Option<LaterImport>> {
-        let known_revision = self.baseline.version_of(key).map_or(0, |(revision, _)| revision);
-        let history = client.annotated_config_history(key).await?;
-        let last = history
-            .writes
-            .iter()
-            .filter(|it| it.write.written.gray.is_none() && it.write.written.revision > known_revision)
-            .find(|it| self.mark.has_same_folder(&it.note));
-        Ok(last.map(|it| LaterImport {
-            stored: fingerprint_of(&it.write.written),
-            is_of_same_user: self.mark.has_same_user(&it.note),
-        }))
-    }
-
-    /// Records that the cluster has these items now, so that their next edit is no conflict. The import has succeeded also if this fails.
-    pub(super) async fn record(mut self, items: &[&Item], client: &Client) {
-        if let Err(error) = self.try_to_record(items, client).await {
-            note(format!(
-                "{BASELINE_FILE} is not updated, so the next edit of these files can be a conflict: {error:#}"
-            ));
-        }
-    }
-
-    async fn try_to_record(&mut self, items: &[&Item], client: &Client) -> anyhow::Result<()> {
-        let stored = self.stored(items, client).await?;
-        for item in items {
-            let key = item.key(&NamespaceId::public());
-            let md5 = format!("{:x}", Md5::digest(&item.draft.content));
-            // Somebody else may have written since.
-            if let Some(stored) = stored.get(&key).filter(|stored| stored.md5 == md5) {
-                self.baseline.record(
-                    key,
-                    Fingerprint::with_md5(&md5, &item.draft),
-                    fingerprint_of(stored),
-                    stored.revision,
-                );
+        let (key, file) = (item.key(&NamespaceId::public()), &item.draft);
+        let exported = self.baseline.version_of(&key).map(|(revision, fingerprint)| Version {
+            revision,
+            fingerprint: Some(fingerprint),
+            equals_file: self.baseline.is_unedited(&key, Fingerprint::of(file)),
+            writer: Writer::Other,
+        });
+        let md5 = md5_of(&file.content);
+        let version_of = |it: &AnnotatedWrite| {
+            let written = Some(&it.write.written).filter(|_| it.write.operation != ConfigOperation::Removed);
+            Version {
+                revision: it.write.written.revision,
+                fingerprint: written.map(fingerprint_of),
+                equals_file: written.is_some_and(|written| written.md5 == md5 && has_details_of(written, file)),
+                writer: self.writer_of(it),
             }
+        };
+        let finding = examine(exported, &Vec::from_iter(history.iter().map(version_of)));
+
+        let stored = history.first().map(|it| &it.write).filter(|it| it.is_current);
+        // Git knows only the content, so it cannot vouch for a colleague's change of the details.
+        let in_git = match stored.filter(|it| finding.needs_git() && has_details_of(&it.written, file)) {
+            Some(stored) => {
+                let stored = client.config_version(&key, stored.written.version).await?;
+                git::find(&file_in(&self.path, &key), &stored.value.content, stored.modified_ms)
+            }
+            None => InGit::Untracked,
+        };
+        Ok(decide(finding, in_git))
+    }
+
+    fn writer_of(&self, version: &AnnotatedWrite) -> Writer {
+        if version.rolled_back_to.is_some() {
+            Writer::Rollback
+        } else if self.mark.has_same_folder(&version.note) {
+            let is_same_user = self.mark.has_same_user(&version.note);
+            Writer::Import { is_same_user }
+        } else {
+            Writer::Other
         }
-        Ok(self.baseline.write(&self.path)?)
     }
 }

@@ -2,7 +2,6 @@
 
 use super::command::{ImportArgs, Policy};
 use super::delivery::note_grays_at;
-use super::exported_folder::ExportedFolder;
 use super::import_plan::{Plan, Preview, Safeguards, is_refused};
 use super::proposal::proposed_sentence;
 use super::target::{check_options, content_of, show_diff};
@@ -71,7 +70,7 @@ pub(super) async fn run(
     };
     let mut items = bundle.items;
     if let Some(folder) = safeguards.folder.as_ref().filter(|folder| !folder.reverts) {
-        folder.restore_line_endings(&mut items);
+        folder.restore_line_endings(&mut items, client).await;
     }
     let mut writing = options.writing.options();
     let namespaces = namespaces_to_create(bundle.namespaces, writing.propose, client).await?;
@@ -89,7 +88,8 @@ pub(super) async fn run(
         Some(named) => replaced_outside(named, &items, &plan.report, ends_grays),
         None => BTreeSet::new(),
     };
-    let is_accepted = fits.is_ok() && elsewhere.is_empty() && !plan.report.steps.iter().any(is_refused);
+    let is_futile = plan.only_skips_differences() && !ends_grays;
+    let is_accepted = fits.is_ok() && !is_futile && elsewhere.is_empty() && !plan.report.steps.iter().any(is_refused);
     let is_sent = is_accepted && !options.dry_run;
     let is_proposed = is_sent && writing.propose;
     let is_written = is_sent && !writing.propose;
@@ -100,9 +100,6 @@ pub(super) async fn run(
     }
     if is_written {
         write(&namespaces, &mut plan, ends_grays, &writer, client).await?;
-        if let Some(folder) = safeguards.folder {
-            update_baseline(folder, &items, &plan.report.steps, client).await;
-        }
     }
     let context_option = safeguards
         .to_context
@@ -127,7 +124,14 @@ pub(super) async fn run(
         Vec::from_iter(elsewhere).join(", ")
     );
     fits?;
-    explain_refusals(&plan.report.steps, policy)
+    explain_refusals(&plan.report.steps, policy)?;
+    // Whoever restores from an export must not believe that it has worked.
+    ensure!(
+        !is_futile,
+        "nothing is overwritten, because only the cluster has changed; --revert goes back to the files, and `muster config export` \
+         brings the changes into them"
+    );
+    Ok(())
 }
 
 async fn write(
@@ -148,15 +152,6 @@ async fn write(
     plan.write(writer)
         .await
         .context("the import is incomplete; run it again to continue")
-}
-
-async fn update_baseline(folder: ExportedFolder, items: &[Item], steps: &[ImportStep], client: &Client) {
-    let agreed = items
-        .iter()
-        .zip(steps)
-        .filter(|(_, step)| step.effect != ImportEffect::Skip);
-    let agreed: Vec<_> = agreed.map(|(item, _)| item).collect();
-    folder.record(&agreed, client).await;
 }
 
 /// What an import has done, or would do.
@@ -223,7 +218,7 @@ fn explain_refusals(steps: &[ImportStep], policy: ImportPolicy) -> anyhow::Resul
         (0, 0) => Ok(()),
         (0, conflicts) if policy == ImportPolicy::Overwrite => bail!(
             "configurations that have changed on both sides: {conflicts}; --dry-run shows the differences; merge them into each file, \
-             publish it with `muster config set NAME FILE`, import again, and commit .baseline (--revert publishes all files as they are)"
+             publish it with `muster config set NAME FILE`, and import again (--revert publishes all files as they are)"
         ),
         (0, conflicts) => {
             bail!(

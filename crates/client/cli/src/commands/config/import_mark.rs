@@ -1,4 +1,4 @@
-//! The end of the note of each version that an exported folder imports. By it, a new checkout finds the imports of earlier checkouts.
+//! The end of the note of each version that an exported folder imports. By it, each checkout finds the imports of the folder.
 
 use md5::{Digest, Md5};
 

@@ -1,10 +1,11 @@
 //! What an import does with each configuration: the plan of the servers, without what the command holds back.
 
-use super::exported_folder::ExportedFolder;
+use super::changed_side::ChangedSide;
+use super::exported_folder::{ExportedFolder, main_versions};
 use super::target::content_of;
 use crate::output::note;
 use anyhow::{Context, bail, ensure};
-use muster_config_files::{ChangedSide, Item, check_masks, has_mask};
+use muster_config_files::{Item, check_masks, has_mask};
 use muster_model::NamespaceId;
 use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportReport, ImportStep};
 use muster_sdk::{Client, ConfigWriter};
@@ -37,7 +38,7 @@ pub(super) struct Preview {
     pub(super) files: serde_json::Value,
 }
 
-/// Whether a content may have a mask in place of a secret.
+/// Whether a mask may replace a stored secret.
 #[derive(Clone, Copy, Default, PartialEq)]
 pub(super) enum Masks {
     #[default]
@@ -186,26 +187,41 @@ impl<'a> Plan<'a> {
     }
 
     async fn hold_back_outdated_files(&mut self, folder: &ExportedFolder, client: &Client) -> anyhow::Result<()> {
-        let all_stored = folder.stored(&Vec::from_iter(self.items), client).await?;
         for (place, item) in self.items.iter().enumerate() {
             let (key, step) = (item.key(&NamespaceId::public()), &self.report.steps[place]);
-            if step.effect == ImportEffect::Unchanged || !folder.covers(&key) {
+            if !matches!(step.effect, ImportEffect::Create | ImportEffect::Update) || !folder.covers(&key) {
                 continue;
             }
-            let stored = all_stored.get(&key);
+            let history = match main_versions(&key, client).await {
+                // An import needs only the permission to write.
+                Err(error) if error.is_denied() => {
+                    note(format!(
+                        "you may not read {key}, so its file can replace a colleague's change"
+                    ));
+                    continue;
+                }
+                history => history.context("cannot read what has changed since the export")?,
+            };
+            let stored = history.first().map(|it| &it.write).filter(|it| it.is_current);
             let planned = self.report.revisions.get(&step.key);
             ensure!(
-                planned.is_none_or(|planned| *planned == stored.map_or(0, |it| it.revision)),
-                "nothing is imported; somebody else has just changed {key}, or you may not read it"
+                planned.is_none_or(|planned| *planned == stored.map_or(0, |it| it.written.revision)),
+                "nothing is imported; somebody else has just changed {key}"
             );
             let change = if stored.is_some() { "changed" } else { "deleted" };
-            let (effect, file) = match folder.changed_side(item, stored, client).await? {
+            let (effect, file) = match folder.changed_side(item, &history, client).await? {
                 ChangedSide::NotCluster => continue,
+                ChangedSide::ProbablyNotCluster => {
+                    note(format!(
+                        "the file of {key} replaces what another user has imported from this folder"
+                    ));
+                    continue;
+                }
                 ChangedSide::OnlyCluster => (ImportEffect::Skip, "not edited (--revert goes back to it)"),
                 ChangedSide::Both => (ImportEffect::Conflict, "edited"),
-                ChangedSide::Unclear => (
+                ChangedSide::OtherCheckout => (
                     ImportEffect::Conflict,
-                    "not what another checkout has imported (--revert imports it anyway)",
+                    "not what another checkout has imported (pull its commit, or add --revert)",
                 ),
             };
             self.hold_back(
@@ -215,6 +231,13 @@ impl<'a> Plan<'a> {
             );
         }
         Ok(())
+    }
+
+    /// Whether all that differs is held back as outdated, so that the import would change no content.
+    pub(super) fn only_skips_differences(&self) -> bool {
+        let is_written = |step: &ImportStep| matches!(step.effect, ImportEffect::Create | ImportEffect::Update);
+        let skips = self.held_back.values().any(|step| step.effect == ImportEffect::Skip);
+        skips && !self.report.steps.iter().any(is_written)
     }
 
     async fn hold_back_masks(&mut self, masks: Masks, client: &Client) -> anyhow::Result<()> {
@@ -231,7 +254,7 @@ impl<'a> Plan<'a> {
             };
             match check_masks(content_of(stored.as_ref()), &item.draft.content) {
                 Ok(()) => {}
-                Err(mask) if masks == Masks::Noted => note(format!("{}: {mask}", step.key)),
+                Err(mask) if masks == Masks::Noted || !mask.replaces_secret => note(format!("{}: {mask}", step.key)),
                 Err(mask) => self.hold_back(
                     place,
                     ImportEffect::Invalid,

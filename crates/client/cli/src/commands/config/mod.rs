@@ -1,6 +1,7 @@
 //! `muster config`: reads, changes and moves configurations.
 
 mod add_keys;
+mod changed_side;
 mod command;
 mod compare;
 mod compare_report;
@@ -9,6 +10,7 @@ mod environments;
 mod export;
 mod exported_folder;
 mod file;
+mod git;
 mod gray;
 mod import;
 mod import_mark;
@@ -34,6 +36,7 @@ pub(crate) use target::{check_options, show_diff};
 
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
+use crate::old_server::confirm_raised_level;
 use crate::output::Output;
 use anyhow::ensure;
 use command::{ImportArgs, Name, Policy};
@@ -58,6 +61,9 @@ pub(crate) async fn run(
         C::Import { options, .. } | C::Clone { options, .. } if !options.dry_run => Intent::Create,
         _ => Intent::Read,
     };
+    if command.proposes_one() {
+        confirm_raised_level(client, !matches!(command, C::Edit { yes: true, .. })).await?;
+    }
     let target = async |name: Name| Target::new(&name.id, intent, connection, client).await;
     match command {
         C::List {
@@ -71,8 +77,13 @@ pub(crate) async fn run(
             content,
             options,
         } => {
-            let content = file.map_or(Ok(content.unwrap_or_default()), |file| target::read_content(&file))?;
-            publish::set(&target(name).await?, content, &options, output).await
+            let target = target(name).await?;
+            let Some(file) = file else {
+                return publish::set(&target, content.unwrap_or_default(), None, &options, output).await;
+            };
+            let content = target::read_content(&file)?;
+            let mark = exported_folder::mark_of_file(&file, &target.key, connection, client).await;
+            publish::set(&target, content, mark, &options, output).await
         }
         C::Edit { name, yes, options } => publish::edit(&target(name).await?, yes, &options, output).await,
         C::Diff { name, sides, masking } => {
@@ -131,7 +142,7 @@ pub(crate) async fn run(
             }
             let folder = ExportedFolder::open(&source.source, revert, connection, client).await?;
             if let Some(folder) = folder.as_ref().filter(|_| !names_namespaces) {
-                folder.refuse_move_by_context(connection)?;
+                folder.confirm_move_by_context(connection)?;
             }
             let is_limited = !source.all_namespaces && destination != NamespaceId::public();
             let safeguards = Safeguards {
@@ -188,6 +199,9 @@ async fn bring_over(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    if options.writing.options().propose && !options.dry_run {
+        confirm_raised_level(client, !options.keys.yes).await?;
+    }
     if options.policy == Policy::AddKeys {
         return add_keys::run(bundle, safeguards, options, client, output).await;
     }

@@ -2,6 +2,7 @@
 
 use super::command::{NoteArgs, PublishArgs};
 use super::delivery::{Outcome, finish, note_grays};
+use super::import_mark::ImportMark;
 use super::target::{Target, check_options, content_of, described, name_of, read_content, show_diff};
 use crate::output::{Output, agrees, note};
 use anyhow::{Context, bail, ensure};
@@ -41,6 +42,8 @@ struct Change<'a> {
     format: String,
     /// The gray versions whose clients do not get a new main content.
     overriding: Vec<GrayRelease>,
+    /// That of the exported folder which the content is from.
+    mark: Option<ImportMark>,
 }
 
 impl<'a> Change<'a> {
@@ -72,15 +75,18 @@ impl<'a> Change<'a> {
             base,
             revision,
             overriding,
+            mark: None,
         })
     }
 
     fn check(&self, content: &str) -> anyhow::Result<()> {
         // Before the syntax: stars are no valid YAML, and that error would advise --no-check.
-        if !self.options.allow_mask
-            && let Err(mask) = check_masks(content_of(self.base.as_ref()), content)
-        {
-            bail!("{mask}; `muster config get` prints the real content (--allow-mask publishes the stars)");
+        match check_masks(content_of(self.base.as_ref()), content) {
+            Err(mask) if !self.options.allow_mask && mask.replaces_secret => {
+                bail!("{mask}; `muster config get` prints the real content (--allow-mask publishes the stars)");
+            }
+            Err(mask) if !self.options.allow_mask => note(mask),
+            _ => {}
         }
         // Clients that publish without a type get `text`, and applications go by the extension.
         let format = match (&*self.format, &self.options.format) {
@@ -165,6 +171,10 @@ impl<'a> Change<'a> {
             tags: options.tags.clone(),
             ..ConfigValue::default()
         };
+        let has_typed_note = !writing.note.is_empty();
+        if let Some(mark) = self.mark.as_ref().filter(|_| self.gray.is_none()) {
+            writing.note = mark.added_to(&writing.note);
+        }
         let writer = target.client.config_writer(&writing);
         let published = writer.publish(&target.key, &value, self.gray.as_ref(), self.revision);
         let published = published.await.map_err(|error| target.refused(error))?;
@@ -175,7 +185,7 @@ impl<'a> Change<'a> {
             return Ok(Outcome::proposed(published.proposal, diff));
         }
         let sentence = match (published.changed, &self.gray) {
-            (false, _) if writing.note.is_empty() => format!("{} is unchanged", target.key),
+            (false, _) if !has_typed_note => format!("{} is unchanged", target.key),
             (false, _) => format!("{} is unchanged, so the note is not kept", target.key),
             (true, None) => format!("published {}", target.key),
             (true, Some(gray)) => format!("published the gray version {} of {}", gray.name, target.key),
@@ -245,10 +255,12 @@ fn gray_of(options: &PublishArgs) -> Option<GrayRelease> {
 pub(super) async fn set(
     target: &Target<'_>,
     content: String,
+    mark: Option<ImportMark>,
     options: &PublishArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let change = Change::begin(target, options).await?;
+    let mut change = Change::begin(target, options).await?;
+    change.mark = mark;
     let outcome = change.publish(content, false, output).await?;
     change.finish(outcome, output).await
 }

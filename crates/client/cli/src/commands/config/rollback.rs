@@ -79,6 +79,11 @@ impl Plan {
         Ok(Self { steps, served, newest })
     }
 
+    fn changes_nothing(&self) -> bool {
+        let is_same = |step: &Step| matches!((&step.from, &step.to), (Some(now), Some(then)) if now.value == then.value && now.gray == then.gray);
+        self.steps.iter().all(is_same)
+    }
+
     fn main_step(&self) -> Option<&Step> {
         self.steps.iter().find(|step| step.gray.is_none())
     }
@@ -252,6 +257,11 @@ fn goal_of(arguments: &RollbackArgs, history: &ConfigHistory) -> Result<Rollback
         .ok_or(RollbackError::NoEarlierVersion)
 }
 
+async fn is_last_change_rollback(target: &Target<'_>) -> anyhow::Result<bool> {
+    let history = target.client.annotated_config_history(&target.key).await?;
+    Ok(history.writes.first().is_some_and(|it| it.rolled_back_to.is_some()))
+}
+
 pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &mut Output) -> anyhow::Result<()> {
     let Target { key, client } = target;
     let mut options = arguments.writing.options();
@@ -260,13 +270,30 @@ pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &m
     let history = client.config_history(key).await?;
     ensure!(history.is_kept, NO_HISTORY);
     let goal = goal_of(&arguments, &history).map_err(|error| anyhow!("{key} {error}"))?;
-    let number = match goal {
+    let mut number = match goal {
         RollbackTarget::Version(number) | RollbackTarget::VersionToAll(number) => Some(number),
         _ => None,
     };
+    let mut plan = Plan::new(target, served, &history, goal, options.end_gray).await?;
+    // The content before the deletion is the present one, so only a deletion would undo anything.
+    if arguments.version.is_none() && number.is_some() && plan.changes_nothing() {
+        ensure!(
+            !arguments.waiting.keep_gray && is_last_change_rollback(target).await?,
+            "nothing is undone, because {key} had the same content before its deletion; `muster config rollback {key} --delete` \
+             deletes it again"
+        );
+        (number, options.delete) = (None, true);
+        plan = Plan::new(
+            target,
+            plan.served,
+            &history,
+            RollbackTarget::LastChange,
+            options.end_gray,
+        )
+        .await?;
+    }
     // A protection allows this undo, and would refuse the bare number.
     options.keep_gray = arguments.waiting.keep_gray && arguments.version.is_none() && number.is_some();
-    let plan = Plan::new(target, served, &history, goal, options.end_gray).await?;
     let deletes = plan.main_step().is_some_and(|step| step.to.is_none());
     ensure!(
         deletes || !arguments.delete,

@@ -1,0 +1,124 @@
+//! Finds out whether `--server` names the cluster of a context that does not list that address.
+//!
+//! Invariant: the token of the context goes only to its own servers, and to the members that they name. What the other server says about
+//! itself can give the command the namespace of the context, and never its login.
+
+use crate::address::without_scheme;
+use crate::connection::{Connection, MEMBERS_WAIT};
+use futures_util::future::join;
+use std::net::SocketAddr;
+
+/// How the named servers relate to the cluster of a context.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Relation {
+    /// The servers of the context name them as members.
+    Members,
+    /// They say that they belong to it.
+    SameCluster,
+    Strangers,
+}
+
+/// What one side says. A side that does not answer, or refuses the login, says nothing.
+#[derive(Default)]
+struct Side {
+    servers: Vec<String>,
+    cluster_id: Option<String>,
+    /// Each is `host:port`.
+    members: Vec<String>,
+    /// The servers answer, but have no API below this prefix.
+    has_wrong_prefix: bool,
+}
+
+/// Asks each side with its own login.
+pub(crate) async fn relation(named: &Connection, of_context: &Connection) -> Relation {
+    let (named, of_context) = join(ask(named), ask(of_context)).await;
+    decide(&named, &of_context)
+}
+
+async fn ask(connection: &Connection) -> Side {
+    let mut side = Side {
+        servers: connection.server.clone(),
+        ..Side::default()
+    };
+    let Ok(client) = connection.client() else {
+        return side;
+    };
+    let asking = join(client.config_limits(), client.cluster_status());
+    let Ok((limits, status)) = tokio::time::timeout(MEMBERS_WAIT, asking).await else {
+        return side;
+    };
+    side.cluster_id = limits.ok().flatten().and_then(|limits| limits.cluster);
+    match status {
+        Ok(status) => side.members = status.members.into_iter().map(|it| it.client_address).collect(),
+        Err(error) => side.has_wrong_prefix = error.is_not_found(),
+    }
+    side
+}
+
+fn decide(named: &Side, context: &Side) -> Relation {
+    let ids = named.cluster_id.as_ref().zip(context.cluster_id.as_ref());
+    let has_same_id = ids.map(|(one, other)| one == other);
+    if named.has_wrong_prefix || has_same_id == Some(false) {
+        return Relation::Strangers;
+    }
+    let are_members = named.servers.iter().all(|server| context.has_member(server));
+    let uses_tls = |server: &String| server.starts_with("https://");
+    let loses_tls = context.servers.iter().any(uses_tls) && !named.servers.iter().all(uses_tls);
+    if are_members && !loses_tls {
+        return Relation::Members;
+    }
+    // The servers of the context can be down, which is a good reason to name another member.
+    let knows_context = context.servers.iter().any(|server| named.has_member(server));
+    if are_members || knows_context || has_same_id == Some(true) {
+        Relation::SameCluster
+    } else {
+        Relation::Strangers
+    }
+}
+
+impl Side {
+    fn has_member(&self, server: &str) -> bool {
+        // A remote cluster can have members on its own loopback.
+        let is_other_machine = is_loopback(server) && !self.servers.iter().all(|it| is_loopback(it));
+        !is_other_machine && self.members.iter().any(|member| member == without_scheme(server))
+    }
+}
+
+fn is_loopback(server: &str) -> bool {
+    let address = without_scheme(server);
+    address.starts_with("localhost:") || address.parse().is_ok_and(|it: SocketAddr| it.ip().is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The server, then the id of its cluster or `-`, and then its members.
+    fn side(text: &str) -> Side {
+        let words: Vec<_> = text.split(' ').map(str::to_owned).collect();
+        Side {
+            servers: words[..1].to_vec(),
+            cluster_id: words.get(1).filter(|id| *id != "-").cloned(),
+            members: words.into_iter().skip(2).collect(),
+            has_wrong_prefix: false,
+        }
+    }
+
+    #[test]
+    fn only_the_servers_of_a_context_can_vouch_for_a_member() {
+        for (named, context, expected) in [
+            ("b:1", "a:1 x a:1 b:1", Relation::Members),
+            ("https://b:1", "https://a:1 - a:1 b:1", Relation::Members),
+            ("127.0.0.1:2", "127.0.0.1:1 x 127.0.0.1:2", Relation::Members),
+            ("b:1", "https://a:1 x a:1 b:1", Relation::SameCluster),
+            ("b:1 x", "a:1 x a:1", Relation::SameCluster),
+            ("b:1 x a:1 b:1", "a:1", Relation::SameCluster),
+            ("b:1 y", "a:1 x a:1 b:1", Relation::Strangers),
+            ("127.0.0.1:1", "a:1 x 127.0.0.1:1", Relation::Strangers),
+            ("b:1 y b:1", "a:1", Relation::Strangers),
+            ("b:1", "a:1", Relation::Strangers),
+        ] {
+            assert_eq!(decide(&side(named), &side(context)), expected, "{named} and {context}");
+        }
+    }
+}
