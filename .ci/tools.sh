@@ -21,7 +21,7 @@ apt_install() {
 
 # What every run needs: network namespaces, Node.js, Python, and the crates.
 install_basics() {
-  need ip:iproute2 nft:nftables curl:curl node:nodejs npm:npm openssl:openssl || return
+  need ip:iproute2 nft:nftables curl:curl git:git jq:jq node:nodejs npm:npm openssl:openssl || return
   python3 -c 'import ensurepip, venv, yaml' 2> /dev/null || apt_install python3 python3-venv python3-yaml || return
   # For nodes whose clocks differ.
   ls /usr/lib/*/faketime/libfaketime.so.1 > /dev/null 2>&1 || apt_install libfaketime || return

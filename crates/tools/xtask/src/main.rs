@@ -76,7 +76,7 @@ Other tests:
   proof --short             two minutes of histories and power failures
 
 Release:
-  upgrade --record COMMIT   records the interfaces and the files of a release in tests/upgrade/releases
+  upgrade --record COMMIT   records the interfaces, files and scripts of a release in tests/upgrade/releases
   upgrade --record-sdk      records only the items of the SDK again, for all releases
   dist [--static]           builds the program for production, and packs it in target/dist-packages; with --static it runs
                             on every Linux, and the build needs musl-gcc and the musl target of rustup. It also builds for

@@ -17,7 +17,7 @@ struct Arguments {
     /// The folder with the program of each commit, as COMMIT/muster. Missing ones are built [default: target/releases]
     #[arg(long, value_name = "DIR")]
     programs: Option<PathBuf>,
-    /// Records the interfaces and the files of these commits instead
+    /// Records the interfaces, the files and the scripts of these commits instead
     #[arg(long, requires = "commits")]
     record: bool,
     /// Records only the items of the SDK again, from the source code of these commits
@@ -46,6 +46,10 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
         if !program.exists() && !arguments.record_sdk {
             build_release(commit, &program)?;
         }
+        if !arguments.record_sdk && !scripts_pass(commit, &program, arguments.record)? {
+            failed.push(commit.as_str());
+            continue;
+        }
         let mut releases = isolated(&built.join("releases"));
         releases.env("MUSTER_BIN", built.join("muster"));
         if arguments.record {
@@ -65,6 +69,14 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     }
     ensure!(failed.is_empty(), "failed for {}", failed.join(", "));
     Ok(())
+}
+
+/// Runs the scripts of a release with its own program. With `records`, a release without scripts gets today's.
+fn scripts_pass(commit: &str, program: &Path, records: bool) -> anyhow::Result<bool> {
+    let mut scripts = command("python3");
+    scripts.arg(root().join("tests/upgrade/scripts.py")).arg(program);
+    scripts.args([if records { "--record" } else { "--release" }, commit]);
+    Ok(scripts.status().context("the scripts need Python 3")?.success())
 }
 
 /// Returns a command that runs `program` in a new network namespace with only loopback, because released nodes have no egress allowlist.
