@@ -24,6 +24,8 @@ CONTRADICTIONS = HERE.parent.parent / "docs/upgrades.md"
 HELPERS = "helpers"
 SECONDS_MAX = 240
 AT_ONCE = 4
+# In memory, so that a busy disk causes no election.
+SCRATCH = "/dev/shm"
 
 
 class Result(NamedTuple):
@@ -53,7 +55,7 @@ def text_of(script: Path) -> tuple[bytes, ...]:
 
 def run(script: Path, program: Path) -> Result:
     begun = time.monotonic()
-    with tempfile.TemporaryDirectory() as scratch:
+    with tempfile.TemporaryDirectory(dir=SCRATCH) as scratch:
         home, work = Path(scratch, "home"), Path(scratch, "work")
         home.mkdir()
         work.mkdir()

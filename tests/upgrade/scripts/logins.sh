@@ -4,8 +4,7 @@
 . "$(dirname "$0")/helpers/lib.sh"
 
 printf only-for-tests > password
-guarded=(--set access.mode=enforced --set "access.first_admin_password_file=$PWD/password")
-for id in 1 2; do launch $((8838 + 10 * id)) --id $id --members 1@127.0.0.1:8848,2@127.0.0.1:8858 "${guarded[@]}"; done
+pair --set access.mode=enforced --set "access.first_admin_password_file=$PWD/password"
 python3 -c '
 import http.server
 class Stranger(http.server.BaseHTTPRequestHandler):
@@ -13,13 +12,11 @@ class Stranger(http.server.BaseHTTPRequestHandler):
         print(self.path, self.headers, flush=True)
         self.send_error(403)
 http.server.HTTPServer(("127.0.0.1", 8868), Stranger).serve_forever()' > stranger.txt 2>&1 &
-ready 8848
-ready 8858
 eventually curl http://127.0.0.1:8868
 muster context add prod --server 127.0.0.1:8848 -n prod
 eventually sh -c 'muster login nacos --context prod < password'
 export MUSTER_CONTEXT=prod
-# The login of the context alone, as after a login at another cluster with this address.
+# Leaves only the login of the context.
 token=$(awk '$1 == "@login2" && $4 == "prod" { print $5 }' "$HOME/.muster/tokens")
 sed -i '/ prod /!d' "$HOME/.muster/tokens"
 

@@ -3,10 +3,8 @@
 # shellcheck source=helpers/lib.sh
 . "$(dirname "$0")/helpers/lib.sh"
 
-for id in 1 2; do launch $((8838 + 10 * id)) --id $id --members 1@127.0.0.1:8848,2@127.0.0.1:8858; done
+node 8848
 node 8868
-ready 8848
-ready 8858
 muster context add test --server 127.0.0.1:8848 -n test
 muster context add prod --server 127.0.0.1:8848 -n prod
 muster context add other --server 127.0.0.1:8868 -n shop

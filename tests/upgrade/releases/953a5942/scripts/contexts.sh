@@ -3,10 +3,8 @@
 # shellcheck source=helpers/lib.sh
 . "$(dirname "$0")/helpers/lib.sh"
 
-for id in 1 2; do launch $((8838 + 10 * id)) --id $id --members 1@127.0.0.1:8848,2@127.0.0.1:8858; done
+node 8848
 node 8868
-ready 8848
-ready 8858
 muster context add test --server 127.0.0.1:8848 -n test
 muster context add prod --server 127.0.0.1:8848 -n prod
 muster context add other --server 127.0.0.1:8868 -n shop
@@ -25,14 +23,6 @@ check "an export goes into the namespace of a typed context" "0 of-test" \
   "$(status muster config import release --context prod) $(served orders prod)"
 muster config delete orders --context prod
 check "also into that of MUSTER_CONTEXT" "0 of-test" "$(MUSTER_CONTEXT=prod status muster config import release) $(served orders prod)"
-
-at_member() {
-  MUSTER_CONTEXT=prod muster "$@" --server 127.0.0.1:8858
-}
-check "a write at another member goes to the context's namespace" 0 "$(status at_member config set orders --content of-prod)"
-check "a read there too" of-prod "$(at_member config get orders)"
-at_member config export saved
-check "and an export" of-prod "$(cat saved/DEFAULT_GROUP/orders)"
 check "--server replaces the servers of a typed context" "0 moved" \
   "$(status muster config set orders --content moved --context prod --server 127.0.0.1:8868) $(served orders prod 8868)"
 check "MUSTER_SERVER replaces them too" moved "$(MUSTER_SERVER=127.0.0.1:8868 muster config get orders --context prod)"

@@ -37,6 +37,14 @@ node() {
   ready "$1"
 }
 
+# pair FLAG...: starts a cluster with the ports 8848 and 8858.
+pair() {
+  local flags=(--members '1@127.0.0.1:8848,2@127.0.0.1:8858' "$@")
+  launch 8848 --id 1 "${flags[@]}"
+  node 8858 --id 2 "${flags[@]}"
+  ready 8848
+}
+
 # served ID [NAMESPACE [PORT]]: prints the content that a client gets, or "nothing".
 served() {
   curl -fs "http://127.0.0.1:${3:-8848}/nacos/v1/cs/configs?group=DEFAULT_GROUP&dataId=$1&tenant=${2:-}" || echo nothing
