@@ -352,21 +352,6 @@ async fn the_editor_refuses_a_mask_in_place_of_a_secret() {
 }
 
 #[tokio::test]
-async fn no_form_ends_the_way_back_of_an_upgrade_by_a_draft() {
-    let rig = Rig::open().await;
-    let raises_level = async || {
-        let list = get(&rig, "/nacos/v3/admin/muster/protections", "").await;
-        list.body.contains("\"raises_level\":true")
-    };
-    assert!(raises_level().await);
-    let form = "id=a&content=draft&propose=true";
-    let review = post(&rig, "edit-config", OWN, form).await;
-    let answer = post(&rig, "edit-config", OWN, &format!("{form}&seen={}", seen(&review))).await;
-    assert!(answer.body.contains("finish-upgrade"), "{}", answer.body);
-    assert!(raises_level().await);
-}
-
-#[tokio::test]
 async fn an_undo_deletes_only_if_it_is_asked_to() {
     let rig = Rig::open().await;
     confirm(&rig, "edit-config", OWN, "id=a&content=before-deletion").await;

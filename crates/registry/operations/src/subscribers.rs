@@ -427,6 +427,10 @@ mod tests {
             None
         }
 
+        fn may_cache(&self, _: std::time::Instant) -> bool {
+            false
+        }
+
         fn show_changes_of(&self, _: &ServiceKey) {}
     }
 
