@@ -347,6 +347,8 @@ async fn the_editor_refuses_a_mask_in_place_of_a_secret() {
     let refused = post(&rig, "edit-config", OWN, "id=a&content=b:+1%0Apassword:+******").await;
     assert_eq!(refused.status, 400);
     assert!(refused.body.contains("Line 2 has the mask") && !refused.body.contains("name=\"seen\""));
+    let warned = post(&rig, "edit-config", OWN, "id=new&content=password:+******").await;
+    assert!(warned.body.contains("Line 1 has the mask") && warned.body.contains("name=\"seen\""));
 }
 
 #[tokio::test]

@@ -169,7 +169,7 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
 }
 
 #[test]
-fn a_typed_context_beats_the_variables_and_two_clusters_stop_a_write() {
+fn a_typed_context_beats_the_variables_and_a_write_warns_of_two_clusters() {
     let (prod, test) = (Process::start(&[]), Process::start(&[]));
     let mut user = User::at(&prod.http);
     user.expect(&[
@@ -184,16 +184,16 @@ fn a_typed_context_beats_the_variables_and_two_clusters_stop_a_write() {
         ),
         ("config delete a --context test", true, "", "context test"),
         (
-            &format!("config --server {} delete a --context test", prod.http),
-            false,
-            "",
-            "nothing is changed",
+            &format!("config --server {} set b --content b --context test", prod.http),
+            true,
+            "published",
+            "name only one cluster",
         ),
         ("config get a", true, "live", ""),
         ("whoami", true, "cluster: MUSTER_SERVER", ""),
     ]);
     user.variables.push(("MUSTER_CONTEXT", "test".to_owned()));
-    user.expect(&[("config delete a", false, "", "name only one cluster")]);
+    user.expect(&[("config delete b", true, "deleted", "name only one cluster")]);
     user.variables = vec![("MUSTER_CONTEXT", "prod".to_owned())];
     user.expect(&[
         (
@@ -447,22 +447,22 @@ fn every_form_of_a_name_leads_to_the_same_service_or_configuration() {
         ),
         ("service list -A", true, "\ndev        PAY@@payments  1", ""),
         (
-            "instance register public/api/v1 127.0.0.1:2 --persistent",
-            false,
-            "",
-            "public/DEFAULT_GROUP@@public/api/v1",
+            "instance register public/web/v1 127.0.0.1:2 --persistent",
+            true,
+            "in public/web/v1",
+            "write public/DEFAULT_GROUP@@public/web/v1",
         ),
         (
             "instance register DEFAULT_GROUP/new 127.0.0.1:2 --persistent",
-            false,
-            "",
-            "write public/DEFAULT_GROUP@@new",
+            true,
+            "in public/DEFAULT_GROUP/new",
+            "new service public/DEFAULT_GROUP@@new",
         ),
         (
             "instance register dev/PAY/new 127.0.0.1:2 --persistent",
-            false,
-            "",
-            "write dev/PAY@@new",
+            true,
+            "in dev/PAY/new",
+            "new service dev/PAY@@new",
         ),
         (
             "instance register dev/PAY/payments 127.0.0.1:2 --persistent",
