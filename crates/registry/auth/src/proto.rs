@@ -1,4 +1,4 @@
-// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: 6212d433adec2163
+// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: d898a98fffdd9cfc
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 

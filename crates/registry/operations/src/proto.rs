@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 5a6b4306931a7087
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 57c6f4cc245407c6
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
