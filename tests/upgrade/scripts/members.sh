@@ -3,7 +3,7 @@
 # shellcheck source=helpers/lib.sh
 . "$(dirname "$0")/helpers/lib.sh"
 
-pair
+pair --set access.mode=open
 muster context add prod --server 127.0.0.1:8848 -n prod
 export MUSTER_CONTEXT=prod
 eventually muster config set orders --content of-public -n public
