@@ -1,7 +1,7 @@
 //! Finds the stars of a masked content that somebody has copied, before they replace the secret.
 
 use crate::secrets::{MASK, mask};
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 /// Stands in for the stars. If [`mask`] hides it, the stars are in the place of a secret.
 const PROBE: &str = "MaskProbe0";
@@ -33,6 +33,12 @@ pub fn check_masks(old: &str, new: &str) -> Result<(), PastedMask> {
     for line in old.lines().filter(|line| has_mask(line)) {
         *stored.entry(line.trim()).or_default() += 1;
     }
+    let (masked_old, kept): (_, HashSet<_>) = (mask(old), new.lines().map(str::trim).collect());
+    let pairs = old.lines().map(str::trim).zip(masked_old.lines().map(str::trim));
+    let masks_of_lost_lines: HashSet<_> = pairs
+        .filter(|(line, _)| !kept.contains(line))
+        .map(|(_, it)| it)
+        .collect();
     let probed = mask(&new.replace(MASK, PROBE));
     let mut doubtful = None;
     for (line, (text, probed)) in (1..).zip(new.lines().map(str::trim).zip(probed.lines())) {
@@ -45,7 +51,8 @@ pub fn check_masks(old: &str, new: &str) -> Result<(), PastedMask> {
             continue;
         }
         let is_lost = |name: String| secrets_after.get(&name) < secrets_before.get(&name);
-        let replaces_secret = names_of_masks(text).any(is_lost);
+        // The counts miss a loss if the same edit adds another secret of that name.
+        let replaces_secret = masks_of_lost_lines.contains(text) || names_of_masks(text).any(is_lost);
         let found = PastedMask { line, replaces_secret };
         if replaces_secret {
             return Err(found);
@@ -131,6 +138,7 @@ mod tests {
                 "password: b\nlog:\n  password: '******'",
                 found(3, false),
             ),
+            ("db.password=a", "db.password=******\nredis.password=b", found(1, true)),
             ("password: a", "mask-token: '******'", found(1, false)),
             ("port: 1", "port: 1\npassword: '******'", found(2, false)),
         ] {

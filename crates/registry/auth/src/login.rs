@@ -253,7 +253,7 @@ impl Auth {
         // Many clients with the same password log in at once after a restart. The first one answers for all.
         let known = || match self.known_password_from(user, password, source) {
             Some(record) => Some(Comparison::Right(record.password_set_ms)),
-            None if attempts.is_known_wrong(comparison) => Some(Comparison::Wrong),
+            None if attempts.is_known_wrong(comparison) => Some(Comparison::NotMade),
             // Whoever has sent many guesses at once gets no more of them checked.
             None => self.must_wait(user, source).map(|_| Comparison::NotMade),
         };
@@ -264,6 +264,8 @@ impl Auth {
             Ok(Comparison::Right(set_ms)) => Ok(Some(set_ms)),
             Ok(Comparison::Wrong) => {
                 attempts.note_wrong(comparison);
+                // Each slow hash counts. Two passwords that displace each other in the table could otherwise take all threads.
+                attempts.forget_try(comparison.0, source, self.inner.clock.trusted_ms());
                 Ok(None)
             }
             Ok(Comparison::NotMade) => Ok(None),

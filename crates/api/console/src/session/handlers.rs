@@ -11,7 +11,7 @@ use crate::request::visit::{OPTIONS_COOKIE, Visit, page, see_other, visitor};
 use cookie::{Cookie, SameSite};
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
-use muster_auth::{AccountError, Auth, Credentials, LoginError, NO_TOKEN, Session};
+use muster_auth::{AccountError, Auth, Credentials, LoginError, NO_TOKEN, Request, Session};
 use muster_http::failure::Failure;
 use muster_http::login_cookies::own_name;
 use muster_http::nacos_error::sentence;
@@ -187,8 +187,12 @@ async fn set_password(call: &Visit) -> Result<(), Failure> {
         user,
         password: typed("old"),
     };
-    auth.identify(old, visitor.source, visitor.deadline).await?;
-    Ok(auth.set_password(&visitor, user, typed("new")).await?)
+    // This login decides, and not the session: a password that a rotation has kept logs in, but sets no new one.
+    let with_password = Request {
+        caller: auth.identify(old, visitor.source, visitor.deadline).await?,
+        ..visitor.clone()
+    };
+    Ok(auth.set_password(&with_password, user, typed("new")).await?)
 }
 
 pub(super) async fn set_options(call: Visit) -> Result<Reply, Failure> {

@@ -71,8 +71,17 @@ pub(super) async fn set_password(wanted: &PasswordArgs, client: &Client, output:
         output.show(&result, |_, output| Ok(output.line(&done)?))?;
     }
     if keeps {
+        // The same password again changes nothing, so the time can be that of an earlier rotation.
+        let kept = client
+            .logins(Some(name))
+            .await
+            .ok()
+            .and_then(|logins| logins.old_until_ms);
+        let until = kept
+            .map(|until_ms| format!(" until {}", time(until_ms)))
+            .unwrap_or_default();
         note(format!(
-            "the old logins of {} are kept; `muster user logins {name}` shows who still uses them, and `muster user end-old-logins \
+            "the old logins of {} are kept{until}; `muster user logins {name}` shows who still uses them, and `muster user end-old-logins \
              {name}` ends them",
             counted(running.len(), "running client")
         ));

@@ -123,6 +123,14 @@ impl Finding {
 pub(super) fn decide(finding: Finding, in_git: InGit) -> ChangedSide {
     match (finding, in_git) {
         (Finding::FileIsOutdated, _) => ChangedSide::OnlyCluster,
+        // Git does not show whether this checkout has seen a later revert to the stored content.
+        (
+            Finding::Imported {
+                is_same_user: false,
+                goes_back: true,
+            },
+            InGit::Yes,
+        ) => ChangedSide::ProbablyNotCluster,
         (Finding::Exported, _) | (_, InGit::Yes) => ChangedSide::NotCluster,
         (Finding::Foreign, _) => ChangedSide::Both,
         (
@@ -213,7 +221,8 @@ mod tests {
     fn git_tells_an_outdated_checkout_from_a_later_commit() {
         let [older, newer] = [false, true].map(|is_file_newer| InGit::No { is_file_newer });
         for (writes, file, in_git, expected) in [
-            ("e1 o2", "1", InGit::Yes, NotCluster),
+            ("e1 o2", "1", InGit::Yes, ProbablyNotCluster),
+            ("e1 o2", "3", InGit::Yes, NotCluster),
             ("e1 o2", "1", InGit::Shallow, ProbablyNotCluster),
             ("e1 o2", "1", InGit::Untracked, OtherCheckout),
             ("e1 o2", "3", InGit::Untracked, ProbablyNotCluster),

@@ -80,8 +80,11 @@ fn file_in(export: &Path, key: &ConfigKey) -> PathBuf {
 }
 
 /// Returns the mark of the exported folder in which `file` stands for `key`. To publish that file is to import it, and solves a conflict.
+///
+/// A content that is not committed gets no mark. It is a hotfix, which the unedited file of another checkout must not replace.
 pub(super) async fn mark_of_file(
     file: &Path,
+    content: &str,
     key: &ConfigKey,
     connection: &Connection,
     client: &Client,
@@ -91,7 +94,8 @@ pub(super) async fn mark_of_file(
     let baseline = Baseline::read(&export).ok()??;
     let is_its_file = file_in(&export, key) == file && baseline.namespaces().contains(&key.namespace);
     let is_same_cluster = is_its_file && Some(cluster_id(client).await.ok()??) == baseline.cluster;
-    is_same_cluster.then(|| mark_of(&baseline, connection))
+    let is_committed = || matches!(git::find(&file, content, 0), InGit::Yes | InGit::Untracked);
+    (is_same_cluster && is_committed()).then(|| mark_of(&baseline, connection))
 }
 
 /// Returns the export that `source` is, or of which it is a namespace or a group, and the path from there to `source`.

@@ -127,7 +127,7 @@ pub(super) async fn run(
     explain_refusals(&plan.report.steps, policy)?;
     // Whoever restores from an export must not believe that it has worked.
     ensure!(
-        !is_futile,
+        !is_futile || options.dry_run,
         "nothing is overwritten, because only the cluster has changed; --revert goes back to the files, and `muster config export` \
          brings the changes into them"
     );

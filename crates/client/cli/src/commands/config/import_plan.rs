@@ -247,14 +247,16 @@ impl<'a> Plan<'a> {
             if masks == Masks::Allowed || !is_written || !has_mask(&item.draft.content) {
                 continue;
             }
-            let stored = match client.config(&item.key(&NamespaceId::public()), false).await {
+            let (stored, may_hide_secret) = match client.config(&item.key(&NamespaceId::public()), false).await {
                 // An import needs only the permission to write.
-                Err(error) if error.is_denied() => None,
-                served => served?.main,
+                Err(error) if error.is_denied() => (None, step.effect == ImportEffect::Update),
+                served => (served?.main, false),
             };
             match check_masks(content_of(stored.as_ref()), &item.draft.content) {
                 Ok(()) => {}
-                Err(mask) if masks == Masks::Noted || !mask.replaces_secret => note(format!("{}: {mask}", step.key)),
+                Err(mask) if masks == Masks::Noted || !(mask.replaces_secret || may_hide_secret) => {
+                    note(format!("{}: {mask}", step.key))
+                }
                 Err(mask) => self.hold_back(
                     place,
                     ImportEffect::Invalid,

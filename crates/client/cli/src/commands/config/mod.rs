@@ -82,7 +82,7 @@ pub(crate) async fn run(
                 return publish::set(&target, content.unwrap_or_default(), None, &options, output).await;
             };
             let content = target::read_content(&file)?;
-            let mark = exported_folder::mark_of_file(&file, &target.key, connection, client).await;
+            let mark = exported_folder::mark_of_file(&file, &content, &target.key, connection, client).await;
             publish::set(&target, content, mark, &options, output).await
         }
         C::Edit { name, yes, options } => publish::edit(&target(name).await?, yes, &options, output).await,
