@@ -464,8 +464,12 @@ fn is_needed(node: &Node) -> bool {
 
 /// Sends a request to one member after the other until the leader has carried it out. The others refuse it at once.
 async fn ask_each_member(node: &Node, status: &Status, operation: Operation, deadline: Instant) {
-    let others = status.members.iter().map(|known| known.member.id);
-    for other in others.filter(|id| *id != node.local()) {
+    let known: Vec<_> = match &status.members[..] {
+        // The log has a vote, but no entry yet.
+        [] => node.config.founders.iter().map(|founder| founder.id).collect(),
+        members => members.iter().map(|known| known.member.id).collect(),
+    };
+    for other in known.into_iter().filter(|id| *id != node.local()) {
         if let Outcome::Member(_) = node.ask_member(other, operation.clone(), deadline).await {
             return;
         }

@@ -218,6 +218,29 @@ async fn a_rejoining_member_does_not_take_an_old_membership_for_the_newest() {
     cluster.stop().await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_rejoining_member_with_a_vote_and_no_entry_asks_the_founders() {
+    let mut cluster = Cluster::started(3).await;
+    let (away, leader) = cluster.remove_crashed_follower().await;
+    let folder = cluster.data_dir(away);
+    let identity = Identity::load(&*cluster.disk(away), &folder).unwrap().unwrap();
+    cluster.replace_disk(away);
+    let log = RaftLog::open(LogConfig::new(folder.join("log")), cluster.disk(away), Box::new(|_| {})).unwrap();
+    let vote = Vote {
+        term: 1,
+        leader,
+        committed: false,
+    };
+    synced(|done| log.save_vote(vote, done)).await;
+    log.close();
+    identity.store(&*cluster.disk(away), &folder).unwrap();
+    mark_as_rejoining(&cluster, away);
+
+    cluster.start(away).await;
+    cluster.voters(leader, &[1, 2, 3]).await;
+    cluster.stop().await;
+}
+
 /// The log of a cluster that has grown from one member begins with a membership of that member alone.
 #[tokio::test(start_paused = true)]
 async fn the_first_member_does_not_elect_itself_while_it_gets_its_log_again() {

@@ -155,7 +155,7 @@ impl Cluster {
 
     /// Gives a stopped member an empty disk.
     pub(crate) fn replace_disk(&mut self, id: u64) {
-        self.disks.remove(&id).unwrap();
+        self.disks.insert(id, FaultyDisk::new(id)).unwrap();
     }
 
     pub(crate) async fn start(&mut self, id: u64) {
