@@ -352,7 +352,7 @@ impl Accounts {
             return RefreshToken::Refused;
         }
 
-        let have_credentials_changed = record.epoch != client.epoch || !self.has_valid_password(&record);
+        let have_credentials_changed = record.epoch != client.epoch || !self.has_valid_password(record);
         if held.expires <= now || have_credentials_changed {
             return RefreshToken::Ended;
         }
