@@ -3,11 +3,11 @@
 //! Only administrators may do this, in every mode: otherwise anybody could prepare an account for the time when access control is
 //! enforced.
 
-use crate::accounts::{Grant, ImportedUser, User};
+use crate::accounts::{Grant, ImportedUser, User, read_user};
 use crate::auth::Auth;
 use crate::authorizations::Authorization;
 use crate::people::NO_PASSWORD;
-use crate::records::UserRecord;
+use crate::records::{UserRecord, user_key};
 use crate::rotation::{NewPassword, OldLogins};
 use crate::{AccountError, AuditEvent, Outcome, table};
 use muster_model::{AuditAction, Caller, Principal};
@@ -183,6 +183,22 @@ impl Auth {
     /// Sets a new password. All tokens of the user become invalid. Users who have a password may change it.
     pub async fn set_password(&self, request: &Request, name: &str, password: &str) -> Result<(), AccountError> {
         self.change_password(request, name, password, OldLogins::End).await
+    }
+
+    /// Ends the old passwords of a user, and their tokens. Does nothing if there are none.
+    pub async fn end_old_logins(&self, request: &Request, name: &str) -> Result<(), AccountError> {
+        let ended = async {
+            self.check_owner(request, name)?;
+            table::change(&self.inner.accounts.persistent, request.deadline, |draft| {
+                let mut user = read_user(draft, name)?;
+                if !std::mem::take(&mut user.kept).is_empty() {
+                    draft.put(user_key(name), &user);
+                }
+                Ok(())
+            })
+            .await
+        };
+        self.recorded(request, AuditAction::EndLogins, name.to_owned(), ended.await)
     }
 
     /// As [`Auth::set_password`], with a choice of what becomes of the logins.

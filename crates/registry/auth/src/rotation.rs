@@ -5,14 +5,13 @@
 //!
 //! Invariant: a token or an open stream is accepted exactly while the password that it comes from logs in.
 
-use crate::accounts::{Accounts, read_user};
+use crate::accounts::Accounts;
 use crate::auth::Auth;
 use crate::hashing::Busy;
 use crate::people::is_own_hash;
-use crate::records::{KeptPasswordRecord, PasswordRecord, UserRecord, password_key, user_key};
-use crate::table::{self, Draft};
-use crate::{AccountError, Request, password};
-use muster_model::AuditAction;
+use crate::records::{KeptPasswordRecord, PasswordRecord, UserRecord, password_key};
+use crate::table::Draft;
+use crate::{AccountError, password};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -169,22 +168,6 @@ impl Auth {
             same_as: same_as.map_err(|Busy| AccountError::Busy)?,
             old_logins,
         })
-    }
-
-    /// Ends the old passwords of a user, and their tokens. Does nothing if there are none.
-    pub async fn end_old_logins(&self, request: &Request, name: &str) -> Result<(), AccountError> {
-        let ended = async {
-            self.check_owner(request, name)?;
-            table::change(&self.inner.accounts.persistent, request.deadline, |draft| {
-                let mut user = read_user(draft, name)?;
-                if !std::mem::take(&mut user.kept).is_empty() {
-                    draft.put(user_key(name), &user);
-                }
-                Ok(())
-            })
-            .await
-        };
-        self.recorded(request, AuditAction::EndLogins, name.to_owned(), ended.await)
     }
 
     /// Returns when the last old password of a user ends, in milliseconds since the epoch. `None` if none is kept.
