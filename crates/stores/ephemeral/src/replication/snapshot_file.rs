@@ -18,7 +18,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-const WRITE_EVERY: Duration = Duration::from_secs(5);
+/// A change after a quiet time is saved within this time. Subscribers have it already, and a power failure would take them back (G7).
+const CHECK_EVERY: Duration = Duration::from_millis(100);
+/// The pause after a write is so many times as long as the write, because Raft needs the same disk.
+const PAUSE_FACTOR: u32 = 50;
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(5);
 pub(crate) const FILE: &str = "ephemeral.warm";
 const CHANGES_END: &str = ".changes.warm";
 /// Writing a file costs about as much as this many records in it.
@@ -37,25 +42,43 @@ pub(crate) enum RestoreScope {
 }
 
 pub(crate) async fn run(node: Arc<Node>) {
+    let clock = node.store.hybrid.clock();
+    let mut pause = Duration::ZERO;
     loop {
+        let wait = match pause.is_zero() {
+            true => clock.tick(CHECK_EVERY),
+            false => tokio::time::sleep(pause),
+        };
         tokio::select! {
             () = node.tasks.shutdown().begun() => return,
-            () = node.store.hybrid.clock().tick(WRITE_EVERY) => {}
+            () = wait => {}
         }
-        write(&node).await;
+        let began = clock.now();
+        pause = match write(&node).await {
+            Outcome::Unchanged => Duration::ZERO,
+            Outcome::Written => ((clock.now() - began) * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX),
+            Outcome::NotWritten => PAUSE_MAX,
+        };
     }
 }
 
+pub(crate) enum Outcome {
+    Unchanged,
+    Written,
+    /// The write has failed, or the node keeps no file.
+    NotWritten,
+}
+
 /// Writes a file if the store has changed since the last time.
-pub(crate) async fn write(node: &Arc<Node>) {
+pub(crate) async fn write(node: &Arc<Node>) -> Outcome {
     let Some(dir) = node.config.snapshot_dir.clone() else {
-        return;
+        return Outcome::NotWritten;
     };
     // The lock goes along, because the work goes on if the caller stops waiting.
     let mut saved = node.saved.clone().lock_owned().await;
     let writes = node.store.writes();
     if !node.is_ready() || writes == saved.writes {
-        return;
+        return Outcome::Unchanged;
     }
     let node = node.clone();
     let written = muster_runtime::blocking(move || {
@@ -65,8 +88,14 @@ pub(crate) async fn write(node: &Arc<Node>) {
     })
     .await;
     match written.unwrap_or_else(|panicked| Err(Error::Io(panicked.into()))) {
-        Ok(()) => metrics::SNAPSHOTS_WRITTEN.inc(),
-        Err(error) => warn("could not write the snapshot file of the ephemeral store", &error),
+        Ok(()) => {
+            metrics::SNAPSHOTS_WRITTEN.inc();
+            Outcome::Written
+        }
+        Err(error) => {
+            warn("could not write the snapshot file of the ephemeral store", &error);
+            Outcome::NotWritten
+        }
     }
 }
 

@@ -87,3 +87,16 @@ async fn an_instance_whose_removal_is_forgotten_does_not_come_back_and_a_stop_le
     assert_eq!(files(&disk), 1);
     assert_eq!(restarted(node, &disk).await.ports(&s)[0], 3);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_change_after_a_quiet_time_survives_a_power_loss_a_moment_later() {
+    let (s, disk) = (service("a"), FaultyDisk::new(1));
+    let mut node = ready_node(&disk).await;
+    for port in 1..=4 {
+        seconds(1 + u64::from(port)).await;
+        node.store.register(&s, instance(port)).unwrap();
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        node = restarted(node, &disk).await;
+        assert_eq!(node.ports(&s), Vec::from_iter(1..=port));
+    }
+}
