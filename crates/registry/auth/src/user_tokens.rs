@@ -236,7 +236,10 @@ impl Auth {
             refresh: record.allows(REFRESH_TOKEN).then_some(record.refresh_seconds),
         };
         // Two logins cannot share a refresh token that can be used once: the second use would look like that of a copy.
-        let is_shared = record.is_opaque && !record.rotates();
+        let can_share = record.is_opaque && !record.rotates();
+        // Tokens end with their password, so a login with one password would replace the shared tokens of the other.
+        let has_one_password = self.old_logins_end_ms(&wanted.user).is_none();
+        let is_shared = can_share && has_one_password;
         let (accounts, id) = (&self.inner.accounts, wanted.new_id(is_shared));
         let authorized = accounts.authorize(&id, &wanted, lives, code, deadline).await?;
         let authorized = authorized.ok_or_else(|| self.refuse_copy(client, &wanted.user))?;

@@ -136,6 +136,20 @@ async fn a_user_who_logs_in_for_a_client_lets_it_do_what_the_scope_allows() {
 }
 
 #[tokio::test]
+async fn a_login_with_the_new_password_leaves_the_shared_tokens_of_a_kept_one() {
+    let portal = Portal::stored().await;
+    let (old, member) = (portal.login().await, &portal.member);
+    let (admin, keep) = (member.admin(), crate::OldLogins::Keep(Duration::from_secs(3_600)));
+    member.auth.change_password(&admin, "ann", "new", keep).await.unwrap();
+    let new = portal.exchange(&portal.code(None, "new").await.unwrap()).await.unwrap();
+    portal.login().await;
+    for token in [old, new] {
+        assert!(portal.accepts(&token).await);
+        portal.refresh(&token, None).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn a_code_is_for_one_client_with_its_secret_for_a_minute() {
     let portal = Portal::stored().await;
     let code = portal.code(None, "pw").await.unwrap();
