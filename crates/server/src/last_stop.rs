@@ -28,7 +28,8 @@ impl LastStop {
         }
     }
 
-    pub(crate) fn has_left_majority(&self) -> bool {
+    /// Also true for a new data folder.
+    pub(crate) fn may_have_left_majority(&self) -> bool {
         !self.file.exists()
     }
 
@@ -49,7 +50,8 @@ impl LastStop {
         let written = muster_runtime::blocking(move || match leaves_majority {
             true if file.exists() => std::fs::remove_file(file),
             true => Ok(()),
-            false => std::fs::write(file, ""),
+            // Synced, because the file matters most after a power failure.
+            false => std::fs::File::create(file)?.sync_all(),
         });
         if let Err(error) = written.await.map_err(io::Error::from).flatten() {
             tracing::warn!(%error, file = %self.file.display(), "cannot record whether a majority goes on without this node");

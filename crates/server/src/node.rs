@@ -229,7 +229,7 @@ impl Node {
         };
         let core = Core::start(settings, world).await?;
         let last_stop = LastStop::in_folder(&settings.data_dir);
-        if last_stop.has_left_majority() && !settings.force_open {
+        if last_stop.may_have_left_majority() && !settings.force_open {
             core.naming.standing().note_left_majority();
         }
         core.auth

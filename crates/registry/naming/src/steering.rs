@@ -24,7 +24,7 @@ enum Verdict {
     Withhold(&'static str),
     /// The mark is only a suspicion. Nacos lists such an instance as healthy, too.
     ShowHealthy,
-    Leave,
+    Unchanged,
 }
 
 /// Callers can filter by cluster name, so a client that may still live needs working instances in its own `cluster`.
@@ -34,10 +34,10 @@ fn judge(doubt: Doubt, cluster: Counts, has_working: bool, settings: &ServiceSet
     match doubt {
         Doubt::Unanswered if are_too_few => Verdict::ShowHealthy,
         Doubt::Unanswered => Verdict::Withhold("its client does not answer"),
-        Doubt::Overdue if are_too_few => Verdict::Leave,
+        Doubt::Overdue if are_too_few => Verdict::Unchanged,
         Doubt::Overdue => Verdict::Withhold("its heartbeats are overdue"),
         Doubt::Held if has_working => Verdict::Withhold("its lease has ended"),
-        Doubt::Held => Verdict::Leave,
+        Doubt::Held => Verdict::Unchanged,
     }
 }
 
@@ -57,7 +57,7 @@ pub(crate) fn steer(content: &mut Content, doubts: &[(usize, Doubt)]) {
         match judge(doubt, clusters[&instance.cluster], has_working, &content.settings) {
             Verdict::Withhold(reason) => withheld.push((instance.key.clone(), instance.kind, reason.to_owned())),
             Verdict::ShowHealthy => Arc::make_mut(&mut content.instances[at]).healthy = true,
-            Verdict::Leave => {}
+            Verdict::Unchanged => {}
         }
     }
     content.withheld = std::mem::take(&mut content.withheld).and(withheld);
