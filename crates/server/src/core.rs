@@ -205,6 +205,7 @@ impl Core {
                 std::future::pending::<()>().await;
             }
         }
+        let is_empty = self.ephemeral.services().is_empty();
         // A member in doubt first waits 10 s for missing voters, and the election follows.
         let for_doubt = self.consensus.status().in_doubt.then(|| leader_wait / 2);
         let give_up = self.clock.now() + leader_wait + for_doubt.unwrap_or_default();
@@ -235,6 +236,9 @@ impl Core {
             tokio::time::sleep(LOOK_EVERY).await;
         }
         self.naming.refresh_switches();
+        if is_empty {
+            self.naming.standing().note_started_empty();
+        }
         Loaded(self)
     }
 

@@ -65,6 +65,22 @@ async fn java_registers_beats_subscribes_and_leaves() {
 }
 
 #[tokio::test]
+async fn only_the_java_library_keeps_its_list_at_a_cluster_that_has_just_started_empty() {
+    let rig = Rig::open().await;
+    rig.bed.naming.standing().note_started_empty();
+    let subscribe = "GET /nacos/v1/ns/instance/list?serviceName=svc&udpPort=51234";
+    let script = "Host: h\r\nUser-Agent: Nacos-Java-Client:v1.4.6\r\n";
+    for (head, status) in [(JAVA_HEAD, 304), (script, 200), (GO_HEAD, 200), (NODE_HEAD, 200)] {
+        assert_eq!(send(&rig, subscribe, head, "").await.status, status, "{head}");
+    }
+    for method in ["POST", "DELETE"] {
+        let change = format!("{method} /nacos/v1/ns/instance?serviceName=svc&ip=10.0.0.1&port=80");
+        send(&rig, &change, JAVA_HEAD, "").await.is(200, "ok");
+        assert_eq!(send(&rig, subscribe, JAVA_HEAD, "").await.status, 200, "{method}");
+    }
+}
+
+#[tokio::test]
 async fn java_logs_in_with_the_name_in_the_query_and_the_password_in_the_body() {
     let rig = Rig::open().await;
     let head = "Host: h\r\nContent-Type: application/x-www-form-urlencoded\r\n";

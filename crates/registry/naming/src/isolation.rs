@@ -1,19 +1,26 @@
-//! What a node without a majority keeps from its subscribers, because they may know more than the node (G7).
+//! What a node keeps from its subscribers while they may know more than the node (G7): without a majority, or just after it has lost its data.
 
 use muster_model::ServiceSnapshot;
 use parking_lot::Mutex;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// After a node has found a majority again, it lacks instances until it has compared its store with theirs. It does so every 2 s.
 const CAUGHT_UP_AFTER: Duration = Duration::from_secs(5);
+/// In this time, running providers have registered again. It is three intervals of their heartbeats.
+const REFILLED_AFTER: Duration = Duration::from_secs(15);
 
 /// The history of this node's contact with a majority.
 #[derive(Default)]
 pub(crate) struct Isolation {
     /// The node has started without a majority, and has not caught up with one since.
     is_alone_since_start: AtomicBool,
+    /// Whether `period` is set. Each UDP push asks, and must not take a lock that all services share.
+    has_period: AtomicBool,
     period: Mutex<Option<Period>>,
+    /// When the node started, if its cluster had no ephemeral instance. A new cluster cannot tell whether it replaces a lost one.
+    started_empty: OnceLock<Instant>,
 }
 
 /// A time without a majority, until the node has caught up.
@@ -29,16 +36,22 @@ impl Isolation {
         self.note(false, now);
     }
 
+    pub(crate) fn note_started_empty(&self, now: Instant) {
+        self.started_empty.get_or_init(|| now);
+    }
+
     /// Notes whether the node reaches a majority. Returns whether that ends an isolation, so that pushes may be waiting.
     pub(crate) fn note(&self, has_quorum: bool, now: Instant) -> bool {
         let mut period = self.period.lock();
         if !has_quorum {
             let began = period.map_or(now, |period| period.began);
             *period = Some(Period { began, last_alone: now });
+            self.has_period.store(true, Ordering::Release);
             return false;
         }
         let has_ended = period.take_if(|it| now >= it.last_alone + CAUGHT_UP_AFTER).is_some();
         if has_ended {
+            self.has_period.store(false, Ordering::Release);
             self.is_alone_since_start.store(false, Ordering::Release);
         }
         has_ended
@@ -50,15 +63,28 @@ impl Isolation {
 
     /// Whether a list may be empty only because this node has started alone, and has never heard of the service's instances.
     pub(crate) fn may_be_unknown(&self, list: &ServiceSnapshot) -> bool {
-        list.instances.is_empty() && list.trace.is_none() && self.is_alone_since_start()
+        was_always_empty(list) && self.is_alone_since_start()
+    }
+
+    /// Whether a list may be empty only because the cluster has lost its disks, and the providers have not registered again yet.
+    pub(crate) fn may_refill(&self, list: &ServiceSnapshot, now: Instant) -> bool {
+        was_always_empty(list) && self.started_empty.get().is_some_and(|at| now < *at + REFILLED_AFTER)
     }
 
     /// See [`muster_push::Snapshots::may_mislead`].
     pub(crate) fn may_mislead(&self, list: &ServiceSnapshot, polled: Option<Instant>) -> bool {
+        if !self.has_period.load(Ordering::Acquire) {
+            return false;
+        }
         // If this node is the last one, each subscriber soon polls it. The others get their lists from the majority.
         let polls_elsewhere = |polled| self.period.lock().is_some_and(|period| polled < period.began);
         self.may_be_unknown(list) || polled.is_some_and(polls_elsewhere)
     }
+}
+
+/// Whether the list is empty, and this node has seen no instance leave it.
+fn was_always_empty(list: &ServiceSnapshot) -> bool {
+    list.instances.is_empty() && list.trace.is_none()
 }
 
 #[cfg(test)]
@@ -84,6 +110,18 @@ mod tests {
         assert!(isolation.note(true, now + CAUGHT_UP_AFTER));
         isolation.note(false, now + CAUGHT_UP_AFTER);
         assert!(!isolation.may_mislead(&empty, None));
+    }
+
+    #[test]
+    fn a_cluster_that_starts_empty_expects_instances_for_three_heartbeats() {
+        let (isolation, now) = (Isolation::default(), Clock::system().now());
+        let mut empty = ServiceSnapshot::new(service("s"), 1, []);
+        assert!(!isolation.may_refill(&empty, now));
+        isolation.note_started_empty(now);
+        assert!(isolation.may_refill(&empty, now + Duration::from_secs(14)));
+        assert!(!isolation.may_refill(&empty, now + Duration::from_secs(15)));
+        empty.trace = Some(trace(1));
+        assert!(!isolation.may_refill(&empty, now), "its last instance has left");
     }
 
     #[test]

@@ -55,6 +55,11 @@ impl StandingTracker {
         self.model.isolation.note_started_alone(self.now());
     }
 
+    /// Notes that neither the other members nor the disk had an ephemeral instance.
+    pub fn note_started_empty(&self) {
+        self.model.isolation.note_started_empty(self.now());
+    }
+
     /// Notes that a majority may have gone on after the last stop of this node. See [`Facts::awaits_majority`].
     pub fn note_left_majority(&self) {
         self.has_left_majority.store(true, Ordering::Release);
@@ -68,6 +73,11 @@ impl StandingTracker {
     /// Whether `list` may be empty only because this node has started without a majority.
     pub fn may_be_unknown(&self, list: &ServiceSnapshot) -> bool {
         self.model.isolation.may_be_unknown(list)
+    }
+
+    /// Whether `list` may be empty only because the cluster has just lost its disks.
+    pub fn may_refill(&self, list: &ServiceSnapshot) -> bool {
+        self.model.isolation.may_refill(list, self.now())
     }
 
     /// Notes that the shutdown has begun.

@@ -58,13 +58,22 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     };
     let is_subscription = query.push_port.is_some();
     let (snapshot, list) = snapshot_and_answer(call, query)?;
-    if is_subscription && call.naming.standing().may_be_unknown(&snapshot) && call.library().retries_in_background {
-        // The subscriber keeps the list that it has. If it has none, this is as good as an empty list.
+    if is_subscription && should_keep_own_list(call, &snapshot) {
         return Ok(Reply::empty(StatusCode::NOT_MODIFIED));
     }
     Ok(Reply::rendered_json(
         call.server.listings.count_cached(call.peer.ip(), list)?,
     ))
+}
+
+/// Whether a subscriber may know instances that this node has not heard of, and would lose them to an empty list.
+fn should_keep_own_list(call: &Call<'_>, snapshot: &ServiceSnapshot) -> bool {
+    let standing = call.naming.standing();
+    if standing.may_be_unknown(snapshot) {
+        return call.library().retries_in_background;
+    }
+    // Each new cluster comes here, so a first lookup must not fail. Scripts borrow the agent of a library, but do not send this header.
+    standing.may_refill(snapshot) && call.library().accepts_not_modified && call.header("request-module").is_some()
 }
 
 /// The list as JSON. Subscribes the client if it asks for that.

@@ -43,6 +43,8 @@ pub struct Library {
     pub repeats_long_polls: bool,
     /// Follows at least eight redirects of a `GET`.
     pub follows_redirects: bool,
+    /// Keeps its list after the status 304. In a first lookup, that is an empty list and no error.
+    pub accepts_not_modified: bool,
     /// Lets its caller choose any timeout for a long poll, and gives up soon after it.
     pub needs_exact_timeout: bool,
     /// Never writes `null` or `PUBLIC` for the default namespace.
@@ -98,6 +100,7 @@ const UNKNOWN: Library = Library {
     retries_in_background: false,
     repeats_long_polls: false,
     follows_redirects: false,
+    accepts_not_modified: false,
     needs_exact_timeout: false,
     names_namespaces_literally: false,
     announces_subscriptions: false,
@@ -126,6 +129,7 @@ const NACOS: Library = Library {
 };
 
 const JAVA: Library = Library {
+    accepts_not_modified: true,
     follows_redirects: true,
     renews_on_time: true,
     may_cache_lists: true,
@@ -142,6 +146,7 @@ const JAVA: Library = Library {
 
 /// Node's library for naming uses the agent of Java 1.0.0.
 const NODE: Library = Library {
+    accepts_not_modified: false,
     follows_redirects: false,
     ..JAVA
 };

@@ -21,7 +21,7 @@ const AGENTS: &[(&[&str], &str)] = &[
             "Nacos-Java-Client:v2.4.3",
             "Nacos-Java-Client:v3.2.1",
         ],
-        "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls follows_redirects \
+        "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls follows_redirects accepts_not_modified \
          renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
     ),
     (
