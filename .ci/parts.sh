@@ -28,7 +28,7 @@ run_tests() {
   step verify .ci/isolate cargo xtask verify --without-lints
   step cluster .ci/isolate cargo xtask marked gate
   step tutorial .ci/isolate tests/tutorial/run.py "$muster"
-  step readme .ci/isolate tests/tutorial/run.py "$muster" docs/udp-pushes.md README.md
+  step readme .ci/isolate tests/tutorial/run.py "$muster" docs/features/udp-pushes.md README.md
   step releases tests/upgrade/scripts.py "$muster"
   together real_clients oauth_and_dns
 }

@@ -363,7 +363,7 @@ def check_application():
 
 
 def check_scaling_without_permission() -> None:
-    """Scales from three nodes to two while the API refuses their hook, and follows the advice in docs/nodes.md."""
+    """Scales from three nodes to two while the API refuses their hook, and follows the advice in docs/operations/nodes.md."""
     pod = get("pod/muster-2")["metadata"]["uid"]
     run("kubectl", "delete", "rolebinding", "muster")
     run("kubectl", "scale", "statefulset/muster", "--replicas=2")

@@ -25,7 +25,7 @@ x-environment: &environment
   MUSTER_MEMBERS: 1@node1:8848,2@node2:8848,3@node3:8848
   MUSTER_PEER__CLUSTER_KEY: /etc/muster/key/cluster.key
   # Everybody who can connect may do everything. The ports below are open to this machine only. For other machines, remove this line,
-  # and create users as in docs/access-control.md.
+  # and create users as in docs/operations/access-control.md.
   MUSTER_ACCESS__MODE: open
   # To use TLS for clients, put the certificate and the key into the folder ./tls and add "./tls:/etc/muster/tls:ro" to the volumes of
   # each node. MUSTER_TLS__HTTP "off" keeps HTTP unencrypted. Without it, the health check must use https and --cacert.
@@ -33,7 +33,7 @@ x-environment: &environment
   # MUSTER_TLS__KEY: /etc/muster/tls/tls.key
   # MUSTER_TLS__HTTP: "off"
   # To encrypt the data, add "FOLDER:/etc/muster/storage:ro" to the volumes of each node. The folder belongs on another disk than the
-  # data, and has a file storage.key that user 8848 can read. See docs/encryption.md.
+  # data, and has a file storage.key that user 8848 can read. See docs/features/encryption.md.
   # MUSTER_STORAGE__KEY_FILE: /etc/muster/storage/storage.key
 
 services:

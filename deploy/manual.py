@@ -56,7 +56,7 @@ def main() -> None:
     logging.basicConfig()
     menu = read_menu()
     listed = {Path(path) for pages in menu.values() for path in pages.values()}
-    current = {page for page in INDEX.parent.glob("*.md") if not has_moved(page)}
+    current = {page for page in INDEX.parent.rglob("*.md") if not has_moved(page) and page.parent.name != "adr"}
     if missing := current - listed - {INDEX}:
         sys.exit(f"{INDEX} lacks {', '.join(sorted(map(str, missing)))}")
     with tempfile.TemporaryDirectory() as name:

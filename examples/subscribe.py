@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""subscribe.py SERVICE HOST:PORT prints each new list of a service. A login goes into MUSTER_TOKEN. See docs/udp-pushes.md."""
+"""subscribe.py SERVICE HOST:PORT prints each new list of a service. A login goes into MUSTER_TOKEN. See docs/features/udp-pushes.md."""
 
 import gzip
 import json

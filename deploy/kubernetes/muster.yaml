@@ -170,7 +170,7 @@ spec:
           env:
             - { name: NODE_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: NODE_ADDRESSES, valueFrom: { fieldRef: { fieldPath: status.podIPs } } }
-            # Clients have to log in. docs/kubernetes.md shows how to create the first administrator.
+            # Clients have to log in. docs/guide/kubernetes.md shows how to create the first administrator.
             # For a running fleet, begin with the value observe.
             - { name: MUSTER_ACCESS__MODE, value: enforced }
             - { name: MUSTER_DATA_DIR, value: /var/lib/muster }

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. The section "Alerts" of docs/runbook.md says what to do for each of them.
+# Alert rules for Prometheus. The section "Alerts" of docs/operations/runbook.md says what to do for each of them.
 groups:
   - name: muster
     rules:

@@ -34,7 +34,7 @@ class Stack:
     libraries: str
     provider: Arguments
     callers: dict[str, Arguments]
-    # minReadySeconds, and the sleep in preStop, of docs/kubernetes.md.
+    # minReadySeconds, and the sleep in preStop, of docs/guide/kubernetes.md.
     recipe_seconds: int
 
 

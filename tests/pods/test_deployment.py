@@ -1,4 +1,4 @@
-"""Replaces all providers of applications under steady calls, with the recipe of docs/kubernetes.md.
+"""Replaces all providers of applications under steady calls, with the recipe of docs/guide/kubernetes.md.
 
 The test does what the kubelet and a Deployment do. One node follows the pods and the other does not, and each has its own callers.
 """

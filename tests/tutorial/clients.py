@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the programs of "Read and watch a configuration" in docs/clients.md with the real clients, and checks what they print.
+"""Runs the programs of "Read and watch a configuration" in docs/reference/client-examples.md with the real clients, and checks what they print.
 
 Usage: .ci/isolate tests/tutorial/clients.py PROGRAM [Examples.test_LANGUAGE ...]
 
@@ -20,7 +20,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "testkit"))
 from testkit import WAIT_SECONDS, Case
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE = ROOT / "docs/clients.md"
+PAGE = ROOT / "docs/reference/client-examples.md"
 CLIENTS = ROOT / "tests/compat/.cache"
 TASK = "Read and watch a configuration"
 NODES = ("127.0.0.1:8848", "127.0.0.1:8858", "127.0.0.1:8868")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the commands of pages, and checks that they print what the page shows.
 
-Usage: run.py PROGRAM [PAGE...]. The default is docs/tutorial.md. The ports of `muster dev` must be free.
+Usage: run.py PROGRAM [PAGE...]. The default is docs/guide/tutorial.md. The ports of `muster dev` must be free.
 
 Each block `console terminal=N` belongs to one terminal. Terminal 4 runs one command after the other, and each of the others runs one
 command until the end. A command with `&` keeps printing into its terminal. The lines that a block shows must appear in their order.
@@ -103,7 +103,7 @@ def follow(text: str, folder: Path, terminals: dict[str, list[Job]]) -> int:
 
 def main() -> None:
     program = Path(sys.argv[1]).resolve()
-    pages = sys.argv[2:] or ["docs/tutorial.md"]
+    pages = sys.argv[2:] or ["docs/guide/tutorial.md"]
     terminals: dict[str, list[Job]] = {}
     with tempfile.TemporaryDirectory() as folder:
         os.environ.update(PATH=f"{program.parent}{os.pathsep}{os.environ['PATH']}", HOME=folder)

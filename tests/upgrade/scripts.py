@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the scripts that the manual of each release has taught, and today's, with a program.
 
-A check may fail only if docs/upgrades.md lists it as a contradiction, and then it must. Each script has its own namespaces for the network
+A check may fail only if docs/operations/upgrades.md lists it as a contradiction, and then it must. Each script has its own namespaces for the network
 and for processes, so it reaches only loopback, and its nodes end with it.
 """
 
@@ -20,7 +20,7 @@ from typing import NamedTuple
 HERE = Path(__file__).resolve().parent
 TODAY = HERE / "scripts"
 RELEASES = HERE / "releases"
-CONTRADICTIONS = HERE.parent.parent / "docs/upgrades.md"
+CONTRADICTIONS = HERE.parent.parent / "docs/operations/upgrades.md"
 HELPERS = "helpers"
 SECONDS_MAX = 240
 AT_ONCE = 4

@@ -77,10 +77,10 @@ enum Top {
         /// The folder for the pages
         folder: PathBuf,
     },
-    /// Print the page docs/settings.md
+    /// Print the page docs/reference/settings.md
     #[command(hide = true)]
     ConfigPage,
-    /// Print the page docs/command-reference.md
+    /// Print the page docs/reference/command-reference.md
     #[command(hide = true)]
     CommandsPage,
 }

@@ -13,7 +13,7 @@ fullnameOverride: ""
 nodes: 3
 
 # New pods join the cluster, and pods above a reduced number leave it. For this, the chart creates a role that lets the pods read the
-# number of replicas. With false, you add and remove nodes yourself, see docs/runbook.md.
+# number of replicas. With false, you add and remove nodes yourself, see docs/operations/runbook.md.
 scaling: true
 
 # The image that deploy/Dockerfile builds.
@@ -32,7 +32,7 @@ adminSecret: ""
 # runs, too. `helm uninstall` keeps the secrets, as it keeps the disks.
 generateSecrets: false
 
-# Lists that follow pods: "off", observe or "on". See docs/kubernetes.md. The chart lets the nodes list and watch the pods of these
+# Lists that follow pods: "off", observe or "on". See docs/guide/kubernetes.md. The chart lets the nodes list and watch the pods of these
 # namespaces, which must exist. Empty: of all namespaces.
 pods:
   mode: "off"
@@ -64,17 +64,17 @@ ingress:
 tlsSecret: ""
 
 # A secret with the file storage.key, which encrypts the disks of the nodes and the backups. After a change of the secret, restart the
-# pods. See docs/encryption.md.
+# pods. See docs/features/encryption.md.
 storageKeySecret: ""
 
 # An existing PersistentVolumeClaim for scheduled backups, which all nodes can mount (ReadWriteMany).
 backupClaim: ""
 
-# With enforced, clients have to log in. For a running fleet, begin with observe. docs/access-control.md describes both, and how to create
+# With enforced, clients have to log in. For a running fleet, begin with observe. docs/operations/access-control.md describes both, and how to create
 # the first administrator.
 access: enforced
 
-# More settings, as environment variables. docs/settings.md describes them. Write "off" in quotes, because YAML reads off as false. For
+# More settings, as environment variables. docs/reference/settings.md describes them. Write "off" in quotes, because YAML reads off as false. For
 # example:
 #   MUSTER_NAMING__METADATA_CHARS_MAX: 4096
 # The Service and the NetworkPolicy get the ports of MUSTER_DNS__LISTEN, MUSTER_EUREKA__LISTEN and MUSTER_COLLECTOR__GRPC_LISTEN.
@@ -87,7 +87,7 @@ extraVolumeMounts: []
 podLabels: {}
 podAnnotations: {}
 
-# CPU and memory of each node, in the format of Kubernetes. docs/sizing.md shows how much a node needs. Empty: requests
+# CPU and memory of each node, in the format of Kubernetes. docs/operations/sizing.md shows how much a node needs. Empty: requests
 # of 100m and 256Mi, and no limits.
 resources: {}
 

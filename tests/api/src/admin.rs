@@ -1,4 +1,4 @@
-//! The admin API, as described in `docs/admin-api.md`.
+//! The admin API, as described in `docs/reference/admin-api.md`.
 
 use super::rig::Rig;
 use bytes::Bytes;

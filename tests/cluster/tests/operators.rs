@@ -344,7 +344,7 @@ async fn muster_at(server: &str, arguments: &[&str]) -> (bool, String) {
     (output.status.success(), String::from_utf8_lossy(&text).into_owned())
 }
 
-/// G13 in `docs/guarantees.md`.
+/// G13 in `docs/reference/guarantees.md`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_instance_is_safe_to_stop_only_when_every_subscriber_on_every_node_has_acknowledged() {
     let cluster = cluster(3).await.unwrap();

@@ -21,7 +21,7 @@ class Measure(Enum):
     STEPS_BACK = "steps back"
 
     def noise(self, at_nacos: float) -> float:
-        """Returns how much more muster may have. docs/bad-days.md gives the reasons."""
+        """Returns how much more muster may have. docs/reference/bad-days.md gives the reasons."""
         match self:
             case Measure.SHORT_LISTS:
                 return 1 + at_nacos / 4

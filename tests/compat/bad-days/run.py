@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Plays ordinary mishaps with real Java clients against muster and Nacos, and fails where muster is worse.
 
-docs/bad-days.md describes the scenes and the method. It needs root, JDK 17, Maven, nft, nginx with its module `stream`, and MariaDB.
+docs/reference/bad-days.md describes the scenes and the method. It needs root, JDK 17, Maven, nft, nginx with its module `stream`, and MariaDB.
 """
 
 import argparse
@@ -27,7 +27,7 @@ from sides import COMPAT
 from stage import Site, Stage
 
 SIDES = ("nacos", "muster")
-PAGE = COMPAT.parents[1] / "docs/bad-days.md"
+PAGE = COMPAT.parents[1] / "docs/reference/bad-days.md"
 
 
 def play(site: Site, scene: Scene) -> Recording:

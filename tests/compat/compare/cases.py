@@ -8,7 +8,7 @@ from string import Template
 
 @dataclass(frozen=True)
 class Explanation:
-    """The parts of an answer that may differ, and the first cell of the row of docs/differences.md that says why."""
+    """The parts of an answer that may differ, and the first cell of the row of docs/reference/differences.md that says why."""
 
     parts: tuple[str, ...]
     row: str

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Sends the same requests to muster and to real Nacos and Eureka servers. Lists each difference that docs/differences.md does not explain."""
+"""Sends the same requests to muster and to real Nacos and Eureka servers. Lists each difference that docs/reference/differences.md does not explain."""
 
 import argparse
 import base64
@@ -28,7 +28,7 @@ from cases import Case, Explanation, Step
 from testkit import Answer, send
 
 HERE = Path(__file__).resolve().parent
-PAGE = HERE.parents[2] / "docs/differences.md"
+PAGE = HERE.parents[2] / "docs/reference/differences.md"
 LOGS = servers.COMPAT / ".cache/compare"
 # Each version of the HTTP API is compared with the Nacos that has introduced it. The build of 1.4 has no logins.
 NACOS = {"v1": "1.4.1", "v2": "2.2.4", "v3": "3.1.0", "v1-login": "2.2.4", "v3-login": "3.1.0"}
@@ -166,13 +166,13 @@ def main() -> int:
     parser.add_argument("--bin", type=Path, help="the program muster")
     parser.add_argument("--case", default="", help="only the cases whose names contain this text")
     parser.add_argument("--port", type=int, help="use the real server that runs at this port of 127.0.0.1, for one target")
-    parser.add_argument("--check", action="store_true", help="start nothing, and only check that docs/differences.md has the rows")
+    parser.add_argument("--check", action="store_true", help="start nothing, and only check that docs/reference/differences.md has the rows")
     options = parser.parse_args()
     if set(options.targets) - set(TARGETS) or (options.port and len(options.targets) != 1) or not (options.bin or options.check):
         parser.error(f"needs --bin, and targets of {', '.join(TARGETS)}; only one with --port")
     problems = missing_rows()
     for one in problems:
-        print(f"{one.place}: docs/differences.md has no row {one.row!r}")
+        print(f"{one.place}: docs/reference/differences.md has no row {one.row!r}")
     count = len(problems)
     for target in [] if options.check else options.targets or TARGETS:
         chosen = [case for case in cases_of(target) if options.case in case.name]

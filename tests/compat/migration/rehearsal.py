@@ -32,7 +32,7 @@ from programs import CACHE, HERE, Judge, Program
 from sides import COMPAT, Side, servers
 from testkit import eventually, send
 
-GUIDE = COMPAT.parents[1] / "docs/migrate-from-nacos.md"
+GUIDE = COMPAT.parents[1] / "docs/guide/migrate-from-nacos.md"
 ACTIONS = ("kill", "stop_database", "start_database", "start_nacos", "set_members", "cut_off", "heal", "lead_to", "start_muster")
 
 

@@ -149,11 +149,11 @@ mod tests {
 
     #[test]
     fn the_manual_lists_exactly_the_codes() {
-        let page = include_str!("../../../../docs/error-codes.md");
+        let page = include_str!("../../../../docs/reference/error-codes.md");
         let rows: Vec<_> = page.lines().filter(|line| line.starts_with("| `")).collect();
         for (code, meaning) in ErrorKind::CODES {
             let row = format!("| `{code}` | {meaning} |");
-            assert!(rows.contains(&&*row), "docs/error-codes.md lacks: {row}");
+            assert!(rows.contains(&&*row), "docs/reference/error-codes.md lacks: {row}");
         }
         assert_eq!(rows.len(), ErrorKind::CODES.len());
     }

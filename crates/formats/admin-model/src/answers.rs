@@ -1,6 +1,6 @@
 //! The answers of muster's own HTTP API.
 
-#![allow(missing_docs, reason = "docs/admin-answers.md explains the fields")]
+#![allow(missing_docs, reason = "docs/reference/admin-answers.md explains the fields")]
 
 pub use crate::spread::Tolerance;
 use serde::{Deserialize, Serialize};

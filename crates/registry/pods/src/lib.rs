@@ -1,4 +1,4 @@
-//! Withholds instances whose Kubernetes pods are not ready or are terminating (docs/kubernetes.md, docs/adr/036-pods.md).
+//! Withholds instances whose Kubernetes pods are not ready or are terminating (docs/guide/kubernetes.md, docs/adr/036-pods.md).
 //!
 //! ```text
 //! API server ──list, watch──> Pod ──> Table ──changed addresses──> naming marks their services

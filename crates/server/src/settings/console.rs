@@ -6,7 +6,7 @@ use muster_console::ClusterLabel;
 const NAME_CHARS_MAX: usize = 64;
 
 section! {
-    /// How the [console](console.md#tell-clusters-apart) shows which cluster it belongs to. Use the same on all nodes.
+    /// How the [console](../operations/console.md#tell-clusters-apart) shows which cluster it belongs to. Use the same on all nodes.
     ConsoleSettings {
         /// The name in the header, in the title of the tab and in each confirmation, such as `production`. Default: `cluster_name` if
         /// you have set it, or else the address of the console.

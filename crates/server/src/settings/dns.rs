@@ -7,7 +7,7 @@ use muster_runtime::SourceShare;
 use std::net::SocketAddr;
 
 section! {
-    /// The DNS server, for programs without a client library. See [DNS](dns.md).
+    /// The DNS server, for programs without a client library. See [DNS](../features/dns.md).
     DnsSettings {
         /// The address for queries over UDP and TCP, such as `10.0.0.1:8600`. On a machine with several addresses, name one: with
         /// `0.0.0.0`, an answer can come from another address than the client has asked. Unset: DNS is off.

@@ -5,7 +5,7 @@ use muster_operations::drain_times::CALLER_CACHE_MAX;
 use std::time::Duration;
 
 section! {
-    /// What [drains](drains.md) assume about callers. Use the same on all nodes.
+    /// What [drains](../operations/drains.md) assume about callers. Use the same on all nodes.
     DrainsSettings {
         /// How long the load balancers of callers in Java cache a list: the longest `spring.cloud.loadbalancer.cache.ttl` of your
         /// applications. A drain waits for this time after such a caller has the new list. 0: no caller has a cache.

@@ -23,7 +23,7 @@ section! {
         /// knows.
         authority: Option<PathBuf> = None,
         /// The id of the console as a client of the issuer. With it, people can
-        /// [sign in to the console](access-control.md#sign-in-with-an-identity-provider) there.
+        /// [sign in to the console](../operations/access-control.md#sign-in-with-an-identity-provider) there.
         client_id: Option<String> = None,
         /// A file with the secret of that client. Unset: it is a public client.
         client_secret_file: Option<PathBuf> = None,

@@ -14,7 +14,7 @@ const RULES_MAX: usize = 100;
 const DAY_SECONDS: u64 = 86_400;
 
 section! {
-    /// The [login through an LDAP directory](ldap.md), such as OpenLDAP or Active Directory. Use the same settings on all nodes.
+    /// The [login through an LDAP directory](../features/ldap.md), such as OpenLDAP or Active Directory. Use the same settings on all nodes.
     LdapSettings {
         /// The servers, separated by spaces or commas, such as `ldaps://dc1.example ldaps://dc2.example`. With `ldap://`, the node uses
         /// StartTLS. Unset: only local users log in with a password.

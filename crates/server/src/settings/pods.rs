@@ -20,7 +20,7 @@ pub enum PodsMode {
 }
 
 section! {
-    /// Lists that follow the pods of [Kubernetes](kubernetes.md#deploy-without-failed-calls). Use the same on all nodes.
+    /// Lists that follow the pods of [Kubernetes](../guide/kubernetes.md#deploy-without-failed-calls). Use the same on all nodes.
     PodsSettings {
         /// `on`: clients do not get an instance while its pod is not ready or is terminating. `observe`: `muster doctor` only shows
         /// such instances. `off`: the node does not connect to Kubernetes.
@@ -31,7 +31,7 @@ section! {
         /// The namespaces of Kubernetes whose pods are watched. Empty: all.
         namespaces: Vec<String> = Vec::new(),
         /// The namespaces of muster whose applications run in the watched Kubernetes. Instances in other namespaces are never withheld.
-        /// Set it if [another Kubernetes](kubernetes.md#several-kubernetes-clusters) has the same pod network. Empty: all.
+        /// Set it if [another Kubernetes](../guide/kubernetes.md#several-kubernetes-clusters) has the same pod network. Empty: all.
         service_namespaces: Vec<String> = Vec::new(),
     }
 }

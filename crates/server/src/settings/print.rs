@@ -1,4 +1,4 @@
-//! Prints the settings: the current ones for `--print-config`, and the description of all for `docs/settings.md`.
+//! Prints the settings: the current ones for `--print-config`, and the description of all for `docs/reference/settings.md`.
 
 use super::backup::BackupSettings;
 use super::console::ConsoleSettings;
@@ -119,7 +119,7 @@ pub fn print_effective(settings: &Settings, layers: &Layers) -> String {
     page
 }
 
-/// Returns the page `docs/settings.md`.
+/// Returns the page `docs/reference/settings.md`.
 pub fn config_page() -> String {
     let tree = tree(&Settings::default());
     let issuer = serde_json::to_value(IssuerSettings::default()).expect("settings hold texts, numbers and lists");
@@ -237,8 +237,11 @@ mod tests {
 
     #[test]
     fn docs_config_md_is_current() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/settings.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/settings.md");
         let kept = std::fs::read_to_string(path).unwrap_or_default();
-        assert!(kept == config_page(), "docs/settings.md is old: run cargo xtask docs");
+        assert!(
+            kept == config_page(),
+            "docs/reference/settings.md is old: run cargo xtask docs"
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! Declares a section of the settings with its defaults and its documentation.
 
-/// A key of a section, for `docs/settings.md`.
+/// A key of a section, for `docs/reference/settings.md`.
 pub(crate) struct Field {
     pub(crate) name: &'static str,
     /// The lines of the doc comment.
@@ -8,7 +8,7 @@ pub(crate) struct Field {
 }
 
 /// Declares a section as a struct, with a default for each field. The doc comments also become the page
-/// `docs/settings.md`.
+/// `docs/reference/settings.md`.
 macro_rules! section {
     (
         $(#[doc = $about:literal])*

@@ -6,7 +6,7 @@ use muster_outbound::{Client, Options};
 use std::path::PathBuf;
 
 section! {
-    /// TLS to [other sites](sites.md).
+    /// TLS to [other sites](../features/sites.md).
     SitesSettings {
         /// A PEM file with the authorities that sign their certificates. Unset: the authorities of this machine.
         authority: Option<PathBuf> = None,

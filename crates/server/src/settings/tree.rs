@@ -130,7 +130,7 @@ section! {
         requests_per_second_max: u32 = 0,
         /// The networks without these limits, as CIDR blocks. Add the addresses of proxies and gateways through which many
         /// clients connect. Failed logins from there count for each user separately. By default the programs of this machine, but not
-        /// a [sidecar](proxies.md#sidecars-and-other-proxies-on-the-machine).
+        /// a [sidecar](../operations/proxies.md#sidecars-and-other-proxies-on-the-machine).
         exempt: Vec<String> = muster_runtime::Locality::local_networks(),
         /// The proxies that tell the addresses of their clients, as CIDR blocks. Each must add to `X-Forwarded-For`, or use the PROXY
         /// protocol: otherwise its clients can choose their addresses. Audit, limits and lists then have the client. The proxies
@@ -168,7 +168,7 @@ section! {
         /// The address for gRPC clients. Default: the address of `listen` with its port + 1000, which is where clients
         /// connect. If you change it, set `nacos.server.grpc.port.offset` in the clients.
         listen: Option<SocketAddr> = None,
-        /// Accept gRPC at the address of `listen`, too, with the same TLS and limits. See [one port](clients.md#one-port). Default: yes,
+        /// Accept gRPC at the address of `listen`, too, with the same TLS and limits. See [one port](client-examples.md#one-port). Default: yes,
         /// unless `grpc.listen` names another IP address than `listen`, or `[tls]` demands less of gRPC clients than of HTTP clients.
         on_main_port: Option<bool> = None,
         /// The most open connections. Each client has one. Further connections are closed at once.
@@ -303,7 +303,7 @@ section! {
 }
 
 section! {
-    /// [Encryption](encryption.md) of the data folder.
+    /// [Encryption](../features/encryption.md) of the data folder.
     StorageSettings {
         /// A file outside of `data_dir` with keys of `muster key new`, one in each line. The first encrypts, and all decrypt. A first line
         /// `none` goes back to plain files. A start rewrites the files that have another key. Unset: the files are plain.
@@ -394,7 +394,7 @@ section! {
 }
 
 section! {
-    /// The collector of traces. Clients send the spans of Zipkin, OpenTelemetry and SkyWalking to the main port. See [collector](traces-of-services.md).
+    /// The collector of traces. Clients send the spans of Zipkin, OpenTelemetry and SkyWalking to the main port. See [collector](../features/traces-of-services.md).
     CollectorSettings {
         /// Whether this node stores traces.
         enabled: bool = false,
@@ -414,7 +414,7 @@ section! {
 }
 
 section! {
-    /// A server of yours that gets the changes of instances and configurations. See [events](events.md#webhook). Use the same on all nodes.
+    /// A server of yours that gets the changes of instances and configurations. See [events](../features/events.md#webhook). Use the same on all nodes.
     WebhookSettings {
         /// A file with the URL of the server, such as `https://hooks.example/muster`. It is in a file because such a URL is often a
         /// secret. Unset: nothing is sent.
@@ -423,7 +423,7 @@ section! {
         authority: Option<PathBuf> = None,
         /// A file with a key that signs the requests.
         key_file: Option<PathBuf> = None,
-        /// `json` for your own program, or `slack`, `dingtalk`, `wecom` or `feishu` for plain messages to a [chat](events.md#chats).
+        /// `json` for your own program, or `slack`, `dingtalk`, `wecom` or `feishu` for plain messages to a [chat](../features/events.md#chats).
         format: String = "json".to_owned(),
         /// Whose changes are sent: any of `instance`, `config` and `proposal`.
         kinds: Vec<String> = vec!["instance".to_owned()],
@@ -447,7 +447,7 @@ section! {
 }
 
 section! {
-    /// Distributed tracing. Without the address of a collector it is off. See [tracing](traces-of-muster.md).
+    /// Distributed tracing. Without the address of a collector it is off. See [tracing](../features/traces-of-muster.md).
     TracingSettings {
         /// The address of a collector that takes Zipkin's format, version 2, such as `http://zipkin.example:9411`.
         zipkin: Option<String> = None,

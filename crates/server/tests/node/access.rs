@@ -97,7 +97,7 @@ fn run_as_written(commands: &str, node: &Process, folder: &Path) -> String {
 
 #[test]
 fn access_control_is_turned_on_for_running_clients_with_the_steps_of_the_documentation() {
-    let page = include_str!("../../../../docs/access-control.md");
+    let page = include_str!("../../../../docs/operations/access-control.md");
     let (_, steps) = page
         .split_once("## Turn on access control for running clients")
         .unwrap();

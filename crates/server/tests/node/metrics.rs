@@ -38,7 +38,7 @@ fn every_metric_of_the_page_the_alert_rules_and_the_dashboard_exists_from_the_st
         .filter(|line| !line.starts_with('#'))
         .flat_map(names)
         .collect();
-    for path in ["docs/metrics.md", "deploy/prometheus/rules.yaml", DASHBOARD] {
+    for path in ["docs/reference/metrics.md", "deploy/prometheus/rules.yaml", DASHBOARD] {
         let text = file(path);
         let named = names(&text);
         let missing: Vec<_> = named
@@ -59,7 +59,7 @@ fn every_panel_of_the_dashboard_has_a_query() {
 
 #[test]
 fn the_runbook_says_what_to_do_for_each_alert() {
-    let (rules, runbook) = (file("deploy/prometheus/rules.yaml"), file("docs/runbook.md"));
+    let (rules, runbook) = (file("deploy/prometheus/rules.yaml"), file("docs/operations/runbook.md"));
     let alerts = rules.lines().filter_map(|line| line.trim().strip_prefix("- alert: "));
     let alerts: Vec<&str> = alerts.collect();
     let missing: Vec<_> = alerts

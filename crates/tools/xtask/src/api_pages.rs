@@ -13,7 +13,7 @@ Paths start with the configured prefix (`/nacos`). **Bold** parameters are requi
 `/nacos/openapi.json` also has limits, examples, answers and errors. See also the [differences from Nacos](differences.md) and the
 [admin API](admin-api.md).
 
-The [permissions](access-control.md#permissions) `naming:read` and `naming:write` are `r` and `w` for the service or configuration.
+The [permissions](../operations/access-control.md#permissions) `naming:read` and `naming:write` are `r` and `w` for the service or configuration.
 `admin:read` and `admin:write` are `r` and `w` for `cluster`. `authenticated` needs only a login, and `public` needs none.
 ";
 
@@ -21,7 +21,7 @@ const ADMIN_INTRODUCTION: &str = "\
 # Admin API
 
 These calls are specific to muster. Parameters are sent in the query or in a form, and **bold** ones are required. Other pages explain the
-[answers](admin-answers.md), the [events](events.md), and the [permissions](http-api.md).
+[answers](admin-answers.md), the [events](../features/events.md), and the [permissions](http-api.md).
 ";
 
 /// One method at one path.
@@ -38,7 +38,7 @@ struct Parameter<'a> {
     description: &'a str,
 }
 
-/// Returns the page `docs/http-api.md`.
+/// Returns the page `docs/reference/http-api.md`.
 pub(crate) fn nacos(document: &Value) -> String {
     let mut lines = vec![GENERATED.to_owned(), NACOS_INTRODUCTION.to_owned()];
     let mut missing = Vec::new();
@@ -64,7 +64,7 @@ pub(crate) fn nacos(document: &Value) -> String {
     lines.join("\n") + "\n"
 }
 
-/// Returns the page `docs/admin-api.md`.
+/// Returns the page `docs/reference/admin-api.md`.
 pub(crate) fn admin(document: &Value) -> String {
     let mut parts = vec![format!("{GENERATED}\n{}", ADMIN_INTRODUCTION.trim_end())];
     let mut types = Types::of(document);

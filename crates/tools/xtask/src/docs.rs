@@ -20,14 +20,17 @@ pub(crate) fn run(check: bool) -> anyhow::Result<()> {
     )?;
     let document = serde_json::from_str(&document).context("openapi.json")?;
     let pages = [
-        ("docs/http-api.md", api_pages::nacos(&document)),
-        ("docs/admin-api.md", api_pages::admin(&document)),
-        ("docs/settings.md", output(Command::new(&program).arg("config-page"))?),
+        ("docs/reference/http-api.md", api_pages::nacos(&document)),
+        ("docs/reference/admin-api.md", api_pages::admin(&document)),
         (
-            "docs/command-reference.md",
+            "docs/reference/settings.md",
+            output(Command::new(&program).arg("config-page"))?,
+        ),
+        (
+            "docs/reference/command-reference.md",
             output(Command::new(&program).arg("commands-page"))?,
         ),
-        ("docs/metrics.md", metrics_page::page()?),
+        ("docs/reference/metrics.md", metrics_page::page()?),
     ];
     write(&pages, check, "cargo xtask docs")?;
     manual::check(&root())

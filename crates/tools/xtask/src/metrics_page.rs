@@ -1,4 +1,4 @@
-//! Writes `docs/metrics.md` from the names and help texts in the `metrics.rs` files of the crates.
+//! Writes `docs/reference/metrics.md` from the names and help texts in the `metrics.rs` files of the crates.
 
 use anyhow::{Context, anyhow};
 use proc_macro2::{TokenStream, TokenTree};

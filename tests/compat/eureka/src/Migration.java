@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
 
 /**
  * Two Eureka servers that know each other, and clients that know only these two. One server after the other ends for good, and its name
- * leads to a node from then on, as docs/migrate-from-eureka.md describes. Nobody notices.
+ * leads to a node from then on, as docs/features/migrate-from-eureka.md describes. Nobody notices.
  */
 public final class Migration {
     private static final String NAME = "compat-migration-" + System.getenv("COMPAT_RUN");

@@ -81,7 +81,7 @@ fn instance(input: &mut Unstructured<'_>) -> Result<Instance> {
     Ok(instance)
 }
 
-/// The variants of the protection threshold, as documented in `docs/differences.md`.
+/// The variants of the protection threshold, as documented in `docs/reference/differences.md`.
 #[derive(Clone, Copy, PartialEq)]
 enum Rules {
     /// Disabled instances count. A threshold of 0 protects a service without healthy instances, even if nobody has set it.

@@ -289,7 +289,7 @@ impl Stage {
         self.take_over_and_go_back().await
     }
 
-    /// The steps of docs/sites.md.
+    /// The steps of docs/features/sites.md.
     async fn take_over_and_go_back(&self) -> Result<()> {
         self.at(WEST).sites.unfollow("east", None).await?;
         seconds(1).await;

@@ -19,7 +19,7 @@ fn sources(folder: &Path, into: &mut String) {
 #[test]
 fn every_guarantee_has_a_command_and_its_filter_selects_tests() {
     let root = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let page = fs::read_to_string(root.join("docs/guarantees.md")).unwrap();
+    let page = fs::read_to_string(root.join("docs/reference/guarantees.md")).unwrap();
     let mut tests = String::new();
     sources(&root.join("tests/cluster/tests"), &mut tests);
     let guarantees: Vec<_> = page.split("\n## G").skip(1).collect();

@@ -62,7 +62,9 @@ pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfa
         add_oauth(&mut all, &api).await?;
     }
     add_grpc(&mut all, &standalone.node.grpc_address()).await?;
-    let page = std::fs::read_to_string(source.join("docs/metrics.md"))?;
+    // The second path is that of the releases up to 0.5.0.
+    let page = std::fs::read_to_string(source.join("docs/reference/metrics.md"))
+        .or_else(|_| std::fs::read_to_string(source.join("docs").join("metrics.md")))?;
     let served = standalone.api().send("GET /metrics").await?.ok()?;
     metrics::add(&mut all, &served.body, &page)?;
     Ok(all)

@@ -6,7 +6,7 @@ use regex_lite::Regex;
 /// Labels whose values are not the same in every version or run.
 const OPEN_LABELS: [&str; 3] = ["le", "route", "version"];
 
-/// Adds the type and the labels of each metric in `served`, the answer of `/metrics`. `page` is docs/metrics.md: it also has those
+/// Adds the type and the labels of each metric in `served`, the answer of `/metrics`. `page` is docs/reference/metrics.md: it also has those
 /// that a node serves only after an event.
 pub(super) fn add(all: &mut Interfaces, served: &str, page: &str) -> anyhow::Result<()> {
     let listed = Regex::new(r"(?m)^\| `(muster_\w+)` \| (\w+)")?;

@@ -1,4 +1,4 @@
-//! Programs and settings that connect an application to this cluster. `docs/clients.md` has the same ones for `muster dev`.
+//! Programs and settings that connect an application to this cluster. `docs/reference/client-examples.md` has the same ones for `muster dev`.
 //!
 //! People copy them into programs and shells, so they contain no text that could be code.
 
@@ -357,7 +357,7 @@ mod tests {
 
     #[test]
     fn the_examples_are_those_of_the_documentation() {
-        let documented = include_str!("../../../../../docs/clients.md");
+        let documented = include_str!("../../../../../docs/reference/client-examples.md");
         for library in Library::ALL {
             let example = dev().example(library);
             assert!(documented.contains(&format!("\n{example}\n```")), "{example}");

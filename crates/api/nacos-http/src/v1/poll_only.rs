@@ -5,7 +5,7 @@ use serde::Serialize;
 
 #[derive(Clone, Copy, Serialize)]
 pub(super) struct PollOnly {
-    /// For programs. `docs/udp-pushes.md` lists the values.
+    /// For programs. `docs/features/udp-pushes.md` lists the values.
     pub(super) reason: &'static str,
     message: &'static str,
 }

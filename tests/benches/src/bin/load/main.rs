@@ -1,7 +1,7 @@
 //! Puts load on muster, and on other servers with the same protocols.
 //!
 //! ```text
-//! cargo xtask bench all persistent configs                runs parts beside their peers, and writes docs/performance.md
+//! cargo xtask bench all persistent configs                runs parts beside their peers, and writes docs/reference/performance.md
 //! cargo xtask bench fleet                                 a large fleet at three nodes, for half an hour
 //! cargo xtask bench load run beat --servers 127.0.0.1:8848 --pids $(pgrep -d, -f 'muster server')
 //! cargo xtask bench load beside register --protocol grpc  compares muster, r-nacos and a constant answer
@@ -72,7 +72,7 @@ struct Command {
 
 #[derive(Subcommand)]
 enum What {
-    /// Run benchmarks beside their peers, and write their figures into docs/performance.md
+    /// Run benchmarks beside their peers, and write their figures into docs/reference/performance.md
     All(all::All),
     /// Simulate a large fleet at three nodes, of which one is killed and started again
     Fleet(fleet::Fleet),

@@ -1,10 +1,10 @@
-//! Writes the figures of a part into docs/performance.md, between `<!-- NAME -->` and `<!-- end -->`.
+//! Writes the figures of a part into docs/reference/performance.md, between `<!-- NAME -->` and `<!-- end -->`.
 
 use anyhow::{Context, Result};
 use serde_json::Value;
 use std::path::Path;
 
-const PAGE: &str = "docs/performance.md";
+const PAGE: &str = "docs/reference/performance.md";
 
 /// A heading, and the JSON pointer to the figure in each row.
 pub(crate) type Column = (&'static str, &'static str);
@@ -44,8 +44,8 @@ pub(crate) fn write(
         let named = &all[..=drawn + usize::from(labels.is_some())];
         let bar = |row: &Value| Some((cells(row, named).join(" · "), row.pointer(pointer)?.as_f64()?));
         let bars: Vec<_> = rows.iter().filter_map(bar).collect();
-        std::fs::create_dir_all("docs/plots")?;
-        muster_benches::plot::bars(&Path::new("docs").join(&file), title, head, &bars)?;
+        std::fs::create_dir_all("docs/reference/plots")?;
+        muster_benches::plot::bars(&Path::new("docs/reference").join(&file), title, head, &bars)?;
         text += &format!("\n![{title}]({file})\n");
     }
     let page = std::fs::read_to_string(PAGE).context(PAGE)?;

@@ -82,7 +82,7 @@ fn in_a_rolling_deployment_a_subscriber_gets_less_than_from_nacos_and_no_later()
     let mut world = subscribed(&keys);
     for one in churn(&mut world, &keys, &[(&large, 2_000, 50)]) {
         assert_rate(&[one], CLIENT_RATE, 2_000);
-        // Nacos sends 1.4 MB/s, and a removal takes up to 710 ms (docs/performance.md).
+        // Nacos sends 1.4 MB/s, and a removal takes up to 710 ms (docs/reference/performance.md).
         assert!(
             one.bytes_per_second < 1_400_000 && one.longest_wait_ms <= 650,
             "{one:?}"
