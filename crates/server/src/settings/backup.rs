@@ -4,7 +4,7 @@ use super::section::section;
 use std::path::{Path, PathBuf, absolute};
 
 section! {
-    /// Scheduled [backups](../operations/runbook.md#back-up-the-data).
+    /// Scheduled [backups](../operations/backups.md).
     BackupSettings {
         /// An existing folder outside of `data_dir`. Nodes can share it. A backup leaves twice `raft.disk_reserve_bytes` free on
         /// its disk. If the folder cannot be written, the node serves and reports that. Unset: this node writes no backups.

@@ -31,7 +31,7 @@ section! {
         /// The namespaces of Kubernetes whose pods are watched. Empty: all.
         namespaces: Vec<String> = Vec::new(),
         /// The namespaces of muster whose applications run in the watched Kubernetes. Instances in other namespaces are never withheld.
-        /// Set it if [another Kubernetes](../guide/kubernetes.md#several-kubernetes-clusters) has the same pod network. Empty: all.
+        /// Set it if [another Kubernetes](pods.md#several-kubernetes-clusters) has the same pod network. Empty: all.
         service_namespaces: Vec<String> = Vec::new(),
     }
 }
