@@ -27,7 +27,7 @@ lint_rust() {
 run_tests() {
   step verify .ci/isolate cargo xtask verify --without-lints
   step cluster .ci/isolate cargo xtask marked gate
-  step tutorial .ci/isolate tests/tutorial/run.py "$muster"
+  step tutorial .ci/isolate tests/tutorial/run.py "$muster" docs/guide/tutorial.md docs/guide/configurations.md
   step readme .ci/isolate tests/tutorial/run.py "$muster" docs/features/udp-pushes.md README.md
   step releases tests/upgrade/scripts.py "$muster"
   together real_clients oauth_and_dns

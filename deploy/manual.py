@@ -43,7 +43,11 @@ def copy_sources(folder: Path) -> None:
                 continue
             copy = folder / file.resolve().relative_to(ROOT)
             copy.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(file, copy)
+            if file.suffix == ".md":
+                # The mark is for tests/tutorial/run.py. With it, MkDocs would not recognize the block of code.
+                copy.write_text(re.sub(r"(?m)^```console terminal=\d$", "```console", file.read_text()))
+            else:
+                shutil.copyfile(file, copy)
 
 
 def anchor(heading: str, separator: str) -> str:
