@@ -43,7 +43,11 @@ def copy_sources(folder: Path) -> None:
                 continue
             copy = folder / file.resolve().relative_to(ROOT)
             copy.parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(file, copy)
+            if file.suffix == ".md":
+                # The mark is for tests/tutorial/run.py. With it, MkDocs would not recognize the block of code.
+                copy.write_text(re.sub(r"(?m)^```console terminal=\d$", "```console", file.read_text()))
+            else:
+                shutil.copyfile(file, copy)
 
 
 def anchor(heading: str, separator: str) -> str:
@@ -56,7 +60,7 @@ def main() -> None:
     logging.basicConfig()
     menu = read_menu()
     listed = {Path(path) for pages in menu.values() for path in pages.values()}
-    current = {page for page in INDEX.parent.glob("*.md") if not has_moved(page)}
+    current = {page for page in INDEX.parent.rglob("*.md") if not has_moved(page) and page.parent.name != "adr"}
     if missing := current - listed - {INDEX}:
         sys.exit(f"{INDEX} lacks {', '.join(sorted(map(str, missing)))}")
     with tempfile.TemporaryDirectory() as name:
