@@ -91,6 +91,15 @@ enum RefreshToken {
     Replayed,
 }
 
+/// Which requests of one client and user get the same tokens.
+#[derive(Clone, Copy)]
+pub(crate) enum Sharing {
+    Never,
+    ByScope,
+    /// While an old password is kept. Tokens end with their password, so a login with one would replace the tokens of the other.
+    ByScopeAndPassword,
+}
+
 impl AuthorizationRecord {
     fn expires(&self) -> u64 {
         let tokens = [&self.access, &self.refresh].into_iter().flatten();
@@ -106,7 +115,7 @@ impl AuthorizationRecord {
     }
 
     /// Returns a new id. If the tokens are shared, requests for the same scope and audiences get the same id.
-    pub(crate) fn new_id(&self, is_shared: bool) -> String {
+    pub(crate) fn new_id(&self, sharing: Sharing) -> String {
         let hash = |parts: &[&str]| {
             let mut context = digest::Context::new(&digest::SHA256);
             for part in parts {
@@ -116,9 +125,14 @@ impl AuthorizationRecord {
             hex(&context.finish().as_ref()[..16])
         };
         let holder = hash(&[&self.client, &self.user]);
-        let own = match is_shared {
-            true => hash(&[&self.scope, &self.audiences.join(" ")]),
-            false => hex(&random::<16>()),
+        let own = match sharing {
+            Sharing::ByScope => hash(&[&self.scope, &self.audiences.join(" ")]),
+            Sharing::ByScopeAndPassword => hash(&[
+                &self.scope,
+                &self.audiences.join(" "),
+                &self.password_set_ms.to_string(),
+            ]),
+            Sharing::Never => hex(&random::<16>()),
         };
         format!("{holder}{own}")
     }

@@ -4,7 +4,7 @@
 
 use crate::access_token::{self, AccessClaims, PublicKey};
 use crate::auth::{Auth, Unknown};
-use crate::authorizations::Lifetimes;
+use crate::authorizations::{Lifetimes, Sharing};
 use crate::clients::{AUDIENCE, WORDS_BYTES_MAX, is_word};
 use crate::grant_types::{CLIENT_CREDENTIALS, GRANT_TYPES, PASSWORD};
 use crate::password::{hex, random};
@@ -151,7 +151,7 @@ impl Auth {
         }
         self.inner.seal_keys.ensure(wanted.began_ms, deadline).await?;
         let (id, lives) = (
-            wanted.new_id(true),
+            wanted.new_id(Sharing::ByScope),
             Lifetimes {
                 access: Some(record.token_seconds),
                 refresh: None,

@@ -2,7 +2,7 @@
 //! tokens of the user, and later the refresh token for new ones.
 
 use crate::auth::Auth;
-use crate::authorizations::{Lifetimes, SentRefresh, UsedCode, new_code_id};
+use crate::authorizations::{Lifetimes, SentRefresh, Sharing, UsedCode, new_code_id};
 use crate::grant_types::{AUTHORIZATION_CODE, PASSWORD, REFRESH_TOKEN};
 use crate::oauth::sorted;
 use crate::records::{AuthorizationRecord, ClientRecord, UserRecord};
@@ -236,11 +236,13 @@ impl Auth {
             refresh: record.allows(REFRESH_TOKEN).then_some(record.refresh_seconds),
         };
         // Two logins cannot share a refresh token that can be used once: the second use would look like that of a copy.
-        let can_share = record.is_opaque && !record.rotates();
-        // Tokens end with their password, so a login with one password would replace the shared tokens of the other.
-        let has_one_password = self.old_logins_end_ms(&wanted.user).is_none();
-        let is_shared = can_share && has_one_password;
-        let (accounts, id) = (&self.inner.accounts, wanted.new_id(is_shared));
+        let is_shared = record.is_opaque && !record.rotates();
+        let sharing = match (is_shared, self.old_logins_end_ms(&wanted.user)) {
+            (false, _) => Sharing::Never,
+            (true, None) => Sharing::ByScope,
+            (true, Some(_)) => Sharing::ByScopeAndPassword,
+        };
+        let (accounts, id) = (&self.inner.accounts, wanted.new_id(sharing));
         let authorized = accounts.authorize(&id, &wanted, lives, code, deadline).await?;
         let authorized = authorized.ok_or_else(|| self.refuse_copy(client, &wanted.user))?;
         self.tokens_of(client, &id, &authorized, wanted.scope)

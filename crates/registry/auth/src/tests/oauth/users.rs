@@ -142,7 +142,7 @@ async fn a_login_with_the_new_password_leaves_the_shared_tokens_of_a_kept_one() 
     let (admin, keep) = (member.admin(), crate::OldLogins::Keep(Duration::from_secs(3_600)));
     member.auth.change_password(&admin, "ann", "new", keep).await.unwrap();
     let new = portal.exchange(&portal.code(None, "new").await.unwrap()).await.unwrap();
-    portal.login().await;
+    assert_eq!(portal.login().await.token, portal.login().await.token);
     for token in [old, new] {
         assert!(portal.accepts(&token).await);
         portal.refresh(&token, None).await.unwrap();
