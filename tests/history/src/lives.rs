@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 /// The description of the fault that kills all nodes begins with this.
 pub const KILL_OF_ALL: &str = "kill -9 of all";
-/// Nodes save their instances every 5 s, and need time to write them.
+/// Nodes save their instances at least every 5 s, and need time to write them.
 const SAVED_WITHIN_US: Time = 6_000_000;
 
 /// The time limits of the guarantees.

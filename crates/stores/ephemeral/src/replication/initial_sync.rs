@@ -35,6 +35,8 @@ const UNREACHABLE_WAIT_MS: u64 = 3_000;
 const FILES_WAIT_MS: u64 = 3_000;
 /// How long a node waits for a majority. A running node counts as cut off after the same time.
 const MAJORITY_WAIT_MS: u64 = 10_000;
+/// After this time, the living clients have registered at a node that has started alone. It is the interval of Eureka's heartbeats.
+const REGISTERED_AGAIN_MS: u64 = 30_000;
 
 pub(crate) fn serve(node: &Arc<Node>) {
     node.serve(Route::EphemeralSnapshot, send_batch);
@@ -42,7 +44,7 @@ pub(crate) fn serve(node: &Arc<Node>) {
 
 fn send_batch(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Bytes, HandlerError> {
     let request: SnapshotRequest = messages::decode(body)?;
-    let stage = node.stage();
+    let stage = reported_stage(node);
     let mut response = SnapshotResponse {
         stage: stage as u32,
         ..SnapshotResponse::default()
@@ -53,6 +55,16 @@ fn send_batch(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Bytes, H
         response.last = last;
     }
     Ok(messages::encode(&response))
+}
+
+/// The stage that loading members are told. A node that has just started alone has only its file, which can be much older than theirs.
+/// If it said `Ready`, they would not read their own.
+fn reported_stage(node: &Node) -> Stage {
+    let is_recent = |opened: &MonotonicMs| node.clock.now().since_ms(*opened) < REGISTERED_AGAIN_MS;
+    match node.stage() {
+        Stage::Ready if node.opened_alone.get().is_some_and(is_recent) => Stage::FromFile,
+        stage => stage,
+    }
 }
 
 /// The other members, as one round of requests has found them.
@@ -210,6 +222,9 @@ async fn load(node: &Arc<Node>) {
             }
             Step::ReadFileAndServe => {
                 read_file(node).await;
+                if !progress.has_majority() {
+                    node.opened_alone.get_or_init(|| node.clock.now());
+                }
                 return become_ready(node, &progress);
             }
             Step::Serve => return become_ready(node, &progress),

@@ -68,6 +68,8 @@ pub(crate) struct Node {
     pub(crate) peers: Peers,
     pub(crate) loading: watch::Sender<Loading>,
     stage: AtomicU8,
+    /// When this node began to serve its own file, because it had reached no majority.
+    pub(crate) opened_alone: std::sync::OnceLock<MonotonicMs>,
     pub(crate) expiry: AtomicBool,
     pub(crate) draining: AtomicBool,
     pub(crate) brake: Brake,
@@ -128,6 +130,7 @@ impl Node {
             store: Store::new(transport.local(), hybrid, config.instances_max, config.tombstone_kept),
             config,
             disk,
+            opened_alone: std::sync::OnceLock::new(),
             clock,
             membership,
             transport,

@@ -329,3 +329,28 @@ async fn a_node_loads_each_time_it_is_added_to_the_group() {
         eventually("it is not ready", Duration::from_secs(1), || !joiner.is_ready()).await;
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_starts_early_hides_the_files_of_the_others_only_after_clients_had_time_to_register() {
+    for (ahead_s, expected) in [(15, vec![1]), (60, vec![])] {
+        let (network, disk, s) = (Network::new(), FaultyDisk::new(1), service("a"));
+        let start_one = |id| start_on(Arc::new(disk.mount()), &network, id, 3, with_file(Path::new("/"), id));
+        let before = [1, 2].map(start_one);
+        seconds(8).await;
+        before[0].store.register(&s, instance(1)).unwrap();
+        seconds(6).await;
+        for node in before {
+            node.kill(&network);
+        }
+
+        let early = start_one(3);
+        seconds(ahead_s).await;
+        assert!(early.is_ready());
+        let late = [1, 2].map(start_one);
+        seconds(10).await;
+        for node in late.iter().chain([&early]) {
+            assert!(node.is_ready());
+            assert_eq!(node.ports(&s), expected, "at {} after {ahead_s} s", node.id);
+        }
+    }
+}
