@@ -105,7 +105,7 @@ pub(super) async fn import_users(
 
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct Rotation {
-    /// whether all other keys end now, with all tokens that they have signed
+    /// whether to revoke the earlier signing keys at once, which makes their tokens invalid
     #[serde(default)]
     ends_others: bool,
 }

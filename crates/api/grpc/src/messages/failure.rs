@@ -9,7 +9,7 @@ use muster_wire::grpc::{ERROR_RESPONSE, RequestError, coded_error_response, erro
 use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_long};
 
 pub(super) const BAD_REQUEST: i32 = 400;
-/// Java clients of 3.x log in again after this code.
+/// Java clients from 2.5 on log in again after this code.
 const DENIED: i32 = 403;
 pub(super) const NOT_FOUND: i32 = 404;
 pub(super) const CONFLICT: i32 = 409;

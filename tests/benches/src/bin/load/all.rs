@@ -283,7 +283,8 @@ const PARTS: &[Part] = &[
             ),
         ],
         label: "call",
-        columns: CALLS,
+        // Without the rate, which the part `calls` gives.
+        columns: &[SERVER, CALLS[2], CALLS[3]],
         plot: None,
     },
     Part {

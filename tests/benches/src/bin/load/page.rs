@@ -35,7 +35,16 @@ pub(crate) fn write(
         text += &format!("| {} |\n", cells(row, &all).join(" | "));
     }
     let [command, machine] = ["command", "machine"].map(|field| cell(&result[field]));
-    text += &format!("\n`cargo xtask bench all {command}` on {machine}.\n");
+    let page = std::fs::read_to_string(PAGE).context(PAGE)?;
+    // The method, before the first table, names the usual machine.
+    let is_usual = page
+        .split("<!--")
+        .next()
+        .is_some_and(|method| method.contains(&machine));
+    text += &match is_usual {
+        true => format!("\n`cargo xtask bench all {command}`\n"),
+        false => format!("\n`cargo xtask bench all {command}` on {machine}.\n"),
+    };
     for skipped in result["skipped"].as_array().into_iter().flatten() {
         text += &format!("{} was not installed.\n", cell(skipped));
     }
@@ -48,7 +57,6 @@ pub(crate) fn write(
         muster_benches::plot::bars(&Path::new("docs/reference").join(&file), title, head, &bars)?;
         text += &format!("\n![{title}]({file})\n");
     }
-    let page = std::fs::read_to_string(PAGE).context(PAGE)?;
     let begin = format!("<!-- {name} -->\n");
     let (before, rest) = page
         .split_once(&begin)
