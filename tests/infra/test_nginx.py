@@ -2,6 +2,7 @@
 
 import re
 import socket
+import subprocess
 import threading
 
 from rig import HERE, MUSTER, Rig
@@ -19,6 +20,9 @@ class Nginx(Rig):
         text = (HERE / "../../deploy/proxies/nginx.conf").read_text().replace("10.0.0.3:8848", third)
         text = re.sub(r"10\.0\.0\.\d:8848", self.address, text).replace("443 ssl", f"127.0.0.1:{self.port + 1}")
         text = re.sub(r"ssl_certificate.*", "", text)
+        self.start_nginx(text)
+
+    def start_nginx(self, text: str) -> None:
         folders = " ".join(f"{name}_temp_path {name};" for name in ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"])
         whole = f"daemon off; master_process off; pid pid; events {{}} http {{ {folders} access_log off;\n{text} }}"
         settings = self.write("nginx.conf", whole)
@@ -59,3 +63,20 @@ class Nginx(Rig):
         deleted = [send(self.port + 1, "DELETE", path).status for path in paths]
         stored = [send(self.port, "GET", path).status for path in paths]
         self.assertEqual(set(zip(deleted, stored, strict=True)), {(200, 404), (502, 200)})
+
+    def test_a_refused_request_does_not_make_an_nginx_with_default_max_fails_shut_the_node_out(self) -> None:
+        settings = self.write("muster.toml", "[config_store]\nentries_max = 1\n")
+        self.start("full", MUSTER, *node_arguments(self.address, "data"), "--config", settings)
+        self.ready()
+        proxy = f"127.0.0.1:{self.port + 1}"
+        # Nothing listens at the second address.
+        nodes = f"upstream nodes {{ server {self.address}; server 127.0.0.1:{self.port + 10}; }}"
+        location = "location / { proxy_pass http://nodes; proxy_next_upstream error timeout http_503; }"
+        self.start_nginx(f"{nodes} server {{ listen {proxy}; {location} }}")
+        self.assertEqual(self.publish(0), 200)
+        for _ in range(3):
+            command = [MUSTER, "config", "set", "b", "--content", "x", "--server", proxy]
+            refused = subprocess.run(command, capture_output=True, text=True, check=False)
+            self.assertNotEqual(refused.returncode, 0)
+            self.assertIn("limit", refused.stderr)
+            self.assertEqual(send(self.port + 1, "GET", f"{CONFIGS}?dataId=a0&group=G").status, 200)

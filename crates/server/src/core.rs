@@ -205,7 +205,6 @@ impl Core {
                 std::future::pending::<()>().await;
             }
         }
-        let is_empty = self.ephemeral.services().is_empty();
         // A member in doubt first waits 10 s for missing voters, and the election follows.
         let for_doubt = self.consensus.status().in_doubt.then(|| leader_wait / 2);
         let give_up = self.clock.now() + leader_wait + for_doubt.unwrap_or_default();
@@ -236,9 +235,6 @@ impl Core {
             tokio::time::sleep(LOOK_EVERY).await;
         }
         self.naming.refresh_switches();
-        if is_empty {
-            self.naming.standing().note_started_empty();
-        }
         Loaded(self)
     }
 

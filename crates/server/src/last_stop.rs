@@ -47,11 +47,14 @@ impl LastStop {
     /// Records what is true if the process ends now. A failure is only logged, because the node works without the file.
     async fn record(&self, leaves_majority: bool) {
         let file = self.file.clone();
-        let written = muster_runtime::blocking(move || match leaves_majority {
-            true if file.exists() => std::fs::remove_file(file),
-            true => Ok(()),
-            // Synced, because the file matters most after a power failure.
-            false => std::fs::File::create(file)?.sync_all(),
+        let written = muster_runtime::blocking(move || {
+            match leaves_majority {
+                true if file.exists() => std::fs::remove_file(&file)?,
+                false if !file.exists() => std::fs::write(&file, "")?,
+                _ => return Ok(()),
+            }
+            // The record matters most after a power failure.
+            file.parent().map_or(Ok(()), muster_runtime::system::sync_folder)
         });
         if let Err(error) = written.await.map_err(io::Error::from).flatten() {
             tracing::warn!(%error, file = %self.file.display(), "cannot record whether a majority goes on without this node");

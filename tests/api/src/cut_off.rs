@@ -124,9 +124,9 @@ async fn libraries_of_eureka_are_sent_on_and_scripts_are_not() {
         "status":"UP","port":{"$":80,"@enabled":"true"},"dataCenterInfo":{"name":"MyOwn"}}}"#;
     assert_eq!(eureka(&rig, "POST", "ORDERS", instance).await, 204);
     assert_eq!(eureka(&rig, "PUT", "ORDERS/one", "").await, 200);
-    assert_eq!(eureka(&rig, "PUT", "ORDERS/one?lastDirtyTimestamp=1", "").await, 503);
+    assert_eq!(eureka(&rig, "PUT", "ORDERS/one?lastDirtyTimestamp=1", "").await, 421);
     assert_eq!(eureka(&rig, "GET", "delta", "").await, 200);
-    let of_node = b"PUT /eureka/apps/ORDERS/one HTTP/1.1\r\nHost: h:8848\r\naccept-encoding: gzip, deflate\r\ncontent-length: 0\r\n\r\n";
+    let of_node = b"PUT /eureka/apps/ORDERS/one HTTP/1.1\r\nHost: 127.0.0.1:8848\r\naccept-encoding: gzip, deflate\r\ncontent-length: 0\r\n\r\n";
     assert_eq!(rig.raw(of_node).await.status, 503);
 }
 

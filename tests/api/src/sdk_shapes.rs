@@ -65,9 +65,8 @@ async fn java_registers_beats_subscribes_and_leaves() {
 }
 
 #[tokio::test]
-async fn only_the_java_library_keeps_its_list_at_a_cluster_that_has_just_started_empty() {
+async fn only_the_java_library_keeps_its_list_at_a_node_that_has_just_started() {
     let rig = Rig::open().await;
-    rig.bed.naming.standing().note_started_empty();
     let subscribe = "GET /nacos/v1/ns/instance/list?serviceName=svc&udpPort=51234";
     let script = "Host: h\r\nUser-Agent: Nacos-Java-Client:v1.4.6\r\n";
     for (head, status) in [(JAVA_HEAD, 304), (script, 200), (GO_HEAD, 200), (NODE_HEAD, 200)] {

@@ -2,6 +2,7 @@
 
 use crate::cut_off::Dispensable;
 use crate::failure::Failure;
+use crate::proxied::{Way, shows_proxy};
 use crate::reply::Reply;
 use crate::stage::Stage;
 use bytes::Bytes;
@@ -15,12 +16,6 @@ use muster_wire::{Form, Library, Refusal, agent_text, v1, v2};
 use std::hash::Hash;
 use std::net::SocketAddr;
 use std::ops::Deref;
-
-/// Headers that a proxy adds. The sender of such a request is somebody else than the connection says.
-const OF_PROXIES: [&str; 3] = ["forwarded", "via", "x-real-ip"];
-/// Istio before 1.10 and Linkerd before 2.11 connect from 127.0.0.1, and add no `X-Forwarded-For`. Istio's Envoy adds
-/// `X-Forwarded-Proto`, and Linkerd adds `l5d-client-id`.
-const PREFIXES_OF_PROXIES: [&str; 3] = ["x-forwarded-", "x-envoy-", "l5d-"];
 
 /// A request that has passed the permission check of its endpoint.
 pub struct CheckedRequest<'a> {
@@ -113,33 +108,26 @@ impl CheckedRequest<'_> {
     pub fn substitute(&self, answer: Dispensable) -> Reply {
         // Libraries name the port of a node. Without further settings, nginx names its group of servers instead.
         let names_port = self.header("host").is_some_and(|host| host.contains(':'));
-        answer.substitute(self.shows_proxy() || !names_port)
+        answer.substitute(if names_port { self.way() } else { Way::Proxied })
     }
 
     /// Returns the redirect of a read, if another node may have newer data. `redirects.rs` has the reason.
     pub fn redirect_read(&self) -> Option<Reply> {
         let is_last_resort = self.naming.conduct().serves_as_last_resort()
             && self.library().follows_redirects
-            && self.may_have_balancer();
+            && self.way() != Way::Direct;
         self.server
             .redirects
             .of(self.uri, is_last_resort, self.context.received)
     }
 
-    fn may_have_balancer(&self) -> bool {
-        let view = self.naming.membership().view();
-        let mut own = view.members.iter().filter(|seen| seen.member.id == view.local);
-        let names_this_node = own.any(|seen| self.header("host") == Some(&*seen.member.client_address));
-        self.shows_proxy() || !names_this_node
+    fn way(&self) -> Way {
+        Way::of(self.version, self.headers, self.naming)
     }
 
     /// Whether the request shows that it has passed a proxy.
     pub(crate) fn shows_proxy(&self) -> bool {
-        let is_of_proxies = |name: &str| {
-            OF_PROXIES.contains(&name) || PREFIXES_OF_PROXIES.iter().any(|prefix| name.starts_with(prefix))
-        };
-        // With its defaults, nginx adds no header, but it uses this version.
-        self.version == hyper::Version::HTTP_10 || self.headers.keys().any(|name| is_of_proxies(name.as_str()))
+        shows_proxy(self.version, self.headers)
     }
 
     /// The client library that sent the request.

@@ -9,6 +9,7 @@
 //!
 //! Handlers know when these hold, and then call [`send_on`](crate::call::CheckedRequest::send_on).
 
+use crate::proxied::Way;
 use crate::reply::Reply;
 use hyper::StatusCode;
 use hyper::header::{CONNECTION, HeaderValue};
@@ -81,10 +82,15 @@ impl Dispensable {
     }
 
     /// What the client gets in place of the answer.
-    pub(crate) fn substitute(self, is_behind_proxy: bool) -> Reply {
+    pub(crate) fn substitute(self, way: Way) -> Reply {
         // Java's long poll and Node's renewal take the next address only after a server error. Behind a proxy, any repetition can reach
         // another node.
-        let needs_server_error = matches!(self, Self::LongPoll | Self::EurekaRenewal) && !is_behind_proxy;
+        let needs_server_error = match self {
+            // A long poll is a POST, which a hidden nginx does not count.
+            Self::LongPoll => way != Way::Proxied,
+            Self::EurekaRenewal => way == Way::Direct,
+            Self::Beat | Self::EurekaDelta => false,
+        };
         let status = match needs_server_error {
             true => StatusCode::SERVICE_UNAVAILABLE,
             // nginx, HAProxy and Envoy do not count this status against a server.
@@ -183,7 +189,7 @@ mod tests {
     #[test]
     fn no_proxy_gets_a_server_error() {
         for answer in Dispensable::ALL {
-            assert_eq!(answer.substitute(true).status, 421, "{answer:?}");
+            assert_eq!(answer.substitute(Way::Proxied).status, 421, "{answer:?}");
         }
     }
 

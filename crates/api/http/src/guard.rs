@@ -13,7 +13,7 @@ use crate::reply::{CONTENT_SECURITY, Reply, ReplyBody, outcome_of};
 use crate::routes::{BorrowingHandler, Handling, Target};
 use crate::sender::{Sender, identify, sent_token};
 use crate::stage::{Node, Stage};
-use crate::{login_cookies, unsupported, upload};
+use crate::{login_cookies, proxied, unsupported, upload};
 use axum::middleware::Next;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -170,10 +170,14 @@ impl Guard {
             tracing::error!(path = head.uri.path(), "a handler panicked");
             self.refuse(api, &head, Failure::Panicked)
         });
-        let reply = self.counted(api, &head, peer.ip(), reply);
+        let mut reply = self.counted(api, &head, peer.ip(), reply);
         let seconds = self.stage.clock.now().saturating_duration_since(at).as_secs_f64();
         let metrics = routed.map_or(&self.unknown, Route::metrics);
         metrics.record(outcome_of(reply.status), seconds);
+        let is_probe = |route: &Route| matches!(route.endpoint().handler, HandlerKind::Always);
+        if reply.status == StatusCode::SERVICE_UNAVAILABLE && !routed.is_ok_and(is_probe) {
+            reply.status = proxied::status_of_refusal(&self.stage, &head, client.peer.ip());
+        }
         // The answer to HEAD has no body.
         let is_endless = reply.is_endless() && head.method != Method::HEAD;
         let mut response = reply.into_http();

@@ -38,6 +38,7 @@ pub mod metrics;
 pub mod nacos_error;
 pub mod openapi;
 pub mod origins;
+mod proxied;
 mod redirects;
 pub mod reply;
 pub mod routes;

@@ -11,7 +11,7 @@
 //! this node ──probe──► a node with a majority ──proof──► this node ──onward──► a node with a majority, which answers
 //! ```
 //!
-//! Invariant: every read gets its answer, and no proxy sees a failure. The URL carries the state of a read, as in `redirected=probe-2`.
+//! Invariant: no node refuses a read, and no proxy sees a failure. The URL carries the state of a read, as in `redirected=probe-2`.
 
 use crate::reply::Reply;
 use hyper::header::{CONNECTION, HeaderValue, LOCATION};
@@ -25,6 +25,8 @@ const PARAMETER: &str = "redirected=";
 const HOPS_MAX: u32 = 8;
 /// A probe stops looking for this node after so many redirects, so that some are left for its way to the majority.
 const PROBE_HOPS_MAX: u32 = 5;
+/// After a probe has found no majority, the next ones end after so many redirects, because each can wait for a dead machine.
+const DOUBTFUL_HOPS_MAX: u32 = 2;
 
 /// A proof outlasts several probes, because the balancer does not bring each of them back.
 const PROOF_LASTS: Duration = Duration::from_secs(10);
@@ -82,8 +84,10 @@ impl Evidence {
             (self.last_proof, self.probes_since_proof) = (Some(now), 0);
         }
         let is_proven = self.last_proof.is_some_and(|at| now < at + PROOF_LASTS);
+        let has_probed_in_vain = !is_proven && self.probes_since_proof > 1;
         match trail {
             Some((_, hops)) if hops >= HOPS_MAX => None,
+            Some((Purpose::Probe, hops)) if has_probed_in_vain && hops >= DOUBTFUL_HOPS_MAX => None,
             Some((Purpose::Probe, hops)) => Some((Purpose::Probe, hops + 1)),
             Some((Purpose::Proof | Purpose::Onward, hops)) => Some((Purpose::Onward, hops + 1)),
             None if self.take_probe(is_proven, now) => Some((Purpose::Probe, 1)),
@@ -178,6 +182,7 @@ mod tests {
         let is_probe = |second: &u64| read(&node, repeat(false), start + Duration::from_secs(*second)) != (0, false);
         let probes: Vec<_> = (0..200).filter(is_probe).collect();
         assert_eq!(probes, [0, 2, 6, 14, 30, 62, 126, 190]);
+        assert_eq!(read(&node, repeat(false), start + Duration::from_secs(254)), (2, false));
     }
 
     #[test]

@@ -19,6 +19,8 @@ use tokio::time::Instant;
 
 /// The `User-Agent` of this library. Servers push by UDP only to agents that they know.
 pub const AGENT: &str = concat!("muster-sdk:v", env!("CARGO_PKG_VERSION"));
+/// The most attempts at an address that answers 421: one for each node behind a usual proxy.
+const MISDIRECTED_ATTEMPTS: usize = 3;
 
 /// The largest answer that is read. It has room for more than 1,000,000 short instances.
 const ANSWER_BYTES_MAX: usize = 256 << 20;
@@ -145,7 +147,7 @@ impl Servers {
             let index = (first + offset) % addresses.len();
             let address = &addresses[index];
             let server = address.text.clone();
-            match self.try_one(address, &call, headers).await {
+            match self.try_address(address, &call, headers).await {
                 Attempt::Answered(status, body) if status.is_success() => {
                     self.preferred.store(index, Ordering::Relaxed);
                     return Ok(Answer { server, body });
@@ -201,10 +203,7 @@ impl Servers {
         let mut tried = Vec::new();
         for address in self.addresses().iter() {
             let server = address.text.clone();
-            let exchange = async {
-                let request = self.request(address, &call)?;
-                self.http.request(request).await.map_err(|error| explain(&error))
-            };
+            let exchange = self.send_past_refusals(address, &call);
             match tokio::time::timeout(call.timeout, exchange).await {
                 Ok(Ok(response)) if response.status().is_success() => return Ok((server, response.into_body())),
                 Ok(Ok(response)) if response.status() == StatusCode::SERVICE_UNAVAILABLE => {
@@ -221,6 +220,18 @@ impl Servers {
             }
         }
         Err(Error::Unreachable { tried })
+    }
+
+    /// As [`Self::try_address`], without reading the answer.
+    async fn send_past_refusals(&self, server: &Address, call: &Call<'_>) -> Result<hyper::Response<Incoming>, String> {
+        for _ in 0..MISDIRECTED_ATTEMPTS {
+            let sent = self.http.request(self.request(server, call)?);
+            let response = sent.await.map_err(|error| explain(&error))?;
+            if response.status() != StatusCode::MISDIRECTED_REQUEST {
+                return Ok(response);
+            }
+        }
+        Err("not available".to_owned())
     }
 
     fn request(&self, server: &Address, call: &Call<'_>) -> Result<Request<Full<Bytes>>, String> {
@@ -248,6 +259,18 @@ impl Servers {
             call.content.clone()
         };
         request.body(Full::new(body)).map_err(|error| error.to_string())
+    }
+
+    /// Behind a proxy, a node refuses with 421 instead of 503, so that the proxy keeps using it. A repetition can reach another node.
+    async fn try_address(&self, server: &Address, call: &Call<'_>, headers: &[(&'static str, HeaderValue)]) -> Attempt {
+        let mut refusal = Bytes::new();
+        for _ in 0..MISDIRECTED_ATTEMPTS {
+            match self.try_one(server, call, headers).await {
+                Attempt::Answered(StatusCode::MISDIRECTED_REQUEST, body) => refusal = body,
+                other => return other,
+            }
+        }
+        Attempt::Answered(StatusCode::SERVICE_UNAVAILABLE, refusal)
     }
 
     async fn try_one(&self, server: &Address, call: &Call<'_>, headers: &[(&'static str, HeaderValue)]) -> Attempt {

@@ -1,4 +1,4 @@
-//! What a node keeps from its subscribers while they may know more than the node (G7): without a majority, or just after it has lost its data.
+//! What a node keeps from its subscribers while they may know more than the node (G7): without a majority, or just after a start.
 
 use muster_model::ServiceSnapshot;
 use parking_lot::Mutex;
@@ -19,8 +19,7 @@ pub(crate) struct Isolation {
     /// Whether `period` is set. Each UDP push asks, and must not take a lock that all services share.
     has_period: AtomicBool,
     period: Mutex<Option<Period>>,
-    /// When the node started, if its cluster had no ephemeral instance. A new cluster cannot tell whether it replaces a lost one.
-    started_empty: OnceLock<Instant>,
+    started: OnceLock<Instant>,
 }
 
 /// A time without a majority, until the node has caught up.
@@ -36,8 +35,8 @@ impl Isolation {
         self.note(false, now);
     }
 
-    pub(crate) fn note_started_empty(&self, now: Instant) {
-        self.started_empty.get_or_init(|| now);
+    pub(crate) fn note_started(&self, now: Instant) {
+        self.started.get_or_init(|| now);
     }
 
     /// Notes whether the node reaches a majority. Returns whether that ends an isolation, so that pushes may be waiting.
@@ -63,12 +62,13 @@ impl Isolation {
 
     /// Whether a list may be empty only because this node has started alone, and has never heard of the service's instances.
     pub(crate) fn may_be_unknown(&self, list: &ServiceSnapshot) -> bool {
-        was_always_empty(list) && self.is_alone_since_start()
+        is_empty_without_cause(list) && self.is_alone_since_start()
     }
 
-    /// Whether a list may be empty only because the cluster has lost its disks, and the providers have not registered again yet.
+    /// Whether a list may be empty only because its providers have not registered again yet. A node that starts cannot tell whether the
+    /// cluster has lost its disks, or the last changes before a power failure.
     pub(crate) fn may_refill(&self, list: &ServiceSnapshot, now: Instant) -> bool {
-        was_always_empty(list) && self.started_empty.get().is_some_and(|at| now < *at + REFILLED_AFTER)
+        is_empty_without_cause(list) && self.started.get().is_some_and(|at| now < *at + REFILLED_AFTER)
     }
 
     /// See [`muster_push::Snapshots::may_mislead`].
@@ -82,8 +82,8 @@ impl Isolation {
     }
 }
 
-/// Whether the list is empty, and this node has seen no instance leave it.
-fn was_always_empty(list: &ServiceSnapshot) -> bool {
+/// Whether the list is empty, and no change of a store has caused it, such as a deregistration.
+fn is_empty_without_cause(list: &ServiceSnapshot) -> bool {
     list.instances.is_empty() && list.trace.is_none()
 }
 
@@ -113,11 +113,11 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_that_starts_empty_expects_instances_for_three_heartbeats() {
+    fn a_node_that_starts_expects_instances_for_three_heartbeats() {
         let (isolation, now) = (Isolation::default(), Clock::system().now());
         let mut empty = ServiceSnapshot::new(service("s"), 1, []);
         assert!(!isolation.may_refill(&empty, now));
-        isolation.note_started_empty(now);
+        isolation.note_started(now);
         assert!(isolation.may_refill(&empty, now + Duration::from_secs(14)));
         assert!(!isolation.may_refill(&empty, now + Duration::from_secs(15)));
         empty.trace = Some(trace(1));

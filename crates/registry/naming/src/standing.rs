@@ -46,6 +46,7 @@ impl StandingTracker {
 
     /// Notes that the node has loaded its data and opened its APIs.
     pub fn note_started(&self) {
+        self.model.isolation.note_started(self.now());
         self.has_started.store(true, Ordering::Release);
         self.publish();
     }
@@ -53,11 +54,6 @@ impl StandingTracker {
     /// Notes that the node has loaded only the data on its disk, because it reaches no majority.
     pub fn note_started_alone(&self) {
         self.model.isolation.note_started_alone(self.now());
-    }
-
-    /// Notes that neither the other members nor the disk had an ephemeral instance.
-    pub fn note_started_empty(&self) {
-        self.model.isolation.note_started_empty(self.now());
     }
 
     /// Notes that a majority may have gone on after the last stop of this node. See [`Facts::awaits_majority`].
@@ -75,7 +71,7 @@ impl StandingTracker {
         self.model.isolation.may_be_unknown(list)
     }
 
-    /// Whether `list` may be empty only because the cluster has just lost its disks.
+    /// Whether `list` may be empty only because its providers have not registered again since the start.
     pub fn may_refill(&self, list: &ServiceSnapshot) -> bool {
         self.model.isolation.may_refill(list, self.now())
     }

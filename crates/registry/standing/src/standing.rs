@@ -141,7 +141,12 @@ impl Conduct {
 
     /// Whether the node serves although another node may have newer data. It then redirects reads through their load balancer.
     pub fn serves_as_last_resort(self) -> bool {
-        self.serves() && self.probes != Probes::Preferred
+        self.serves() && self.probes != Probes::Preferred && !self.is_leaving()
+    }
+
+    /// Whether the node shuts down, and still answers.
+    pub fn is_leaving(self) -> bool {
+        self.grpc_clients == Clients::Drained
     }
 }
 

@@ -108,7 +108,7 @@ fn of_raft(id: u64, told: &NodeReport) -> Vec<String> {
         let mut reasons = status.reasons.clone();
         reasons.retain(|reason| status.faults.iter().all(|fault| fault.text != *reason));
         problems.push(format!(
-            "member {id} does not serve clients: {}. See \"A node does not become ready\" in the runbook",
+            "member {id} is not ready: {}. See \"A node does not become ready\" in the runbook",
             reasons.join("; ")
         ));
     }

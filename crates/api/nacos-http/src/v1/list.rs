@@ -70,9 +70,10 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
 fn should_keep_own_list(call: &Call<'_>, snapshot: &ServiceSnapshot) -> bool {
     let standing = call.naming.standing();
     if standing.may_be_unknown(snapshot) {
+        // A first lookup of Go or Node can then fail, but it would have found no instance either.
         return call.library().retries_in_background;
     }
-    // Each new cluster comes here, so a first lookup must not fail. Scripts borrow the agent of a library, but do not send this header.
+    // Each start comes here, so a first lookup must not fail. Scripts borrow the agent of a library, but do not send this header.
     standing.may_refill(snapshot) && call.library().accepts_not_modified && call.header("request-module").is_some()
 }
 

@@ -90,6 +90,8 @@ pub struct Library {
     // The admin API
     /// Expects an undo to delete a configuration that the last change has created again, and has no parameter to say so.
     pub expects_undo_to_delete: bool,
+    /// Repeats a request after the status 421, and then treats that status as 503.
+    pub repeats_misdirected: bool,
 }
 
 /// Scripts, and libraries that are not listed. Nothing is expected of them that Nacos does not expect.
@@ -120,6 +122,7 @@ const UNKNOWN: Library = Library {
     retries_renewals: false,
     fetches_deltas_apart: false,
     expects_undo_to_delete: false,
+    repeats_misdirected: false,
 };
 
 /// What all of Nacos's libraries have in common.
@@ -196,6 +199,14 @@ const HYPERF: Library = Library {
     ..NACOS
 };
 
+const MUSTER_BEFORE_0_6: [&str; 5] = [
+    "muster-sdk:v0.1.",
+    "muster-sdk:v0.2.",
+    "muster-sdk:v0.3.",
+    "muster-sdk:v0.4.",
+    "muster-sdk:v0.5.",
+];
+
 const MUSTER: Library = Library {
     renews_on_time: true,
     needs_grouped_names: true,
@@ -250,7 +261,11 @@ impl Library {
                 expects_undo_to_delete: true,
                 ..MUSTER
             },
-            _ if begins("muster-sdk") => &MUSTER,
+            _ if MUSTER_BEFORE_0_6.into_iter().any(begins) => &MUSTER,
+            _ if begins("muster-sdk") => &Self {
+                repeats_misdirected: true,
+                ..MUSTER
+            },
             _ if begins("Nacos-Go-Client") => &GO,
             // Version 1.0.0 has this spelling. It is not known to hide failures.
             _ if begins("Nacos-go-Client") => &Self {

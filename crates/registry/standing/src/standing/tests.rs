@@ -72,10 +72,7 @@ fn each_thing_is_done_in_exactly_these_standings() {
     assert_eq!(all(|it| it.probes == Probes::Preferred), [Serving]);
     assert_eq!(all(Conduct::is_ready), [Serving, Unconfirmed, CutOff]);
     assert_eq!(all(Conduct::serves), [Serving, Unconfirmed, CutOff, Rejoining, Leaving]);
-    assert_eq!(
-        all(Conduct::serves_as_last_resort),
-        [Unconfirmed, CutOff, Rejoining, Leaving]
-    );
+    assert_eq!(all(Conduct::serves_as_last_resort), [Unconfirmed, CutOff, Rejoining]);
     assert_eq!(all(|it| it.requests == Requests::Beats), [Behind, BehindAndCutOff]);
     let with_old_data = [Starting, Behind, BehindAndCutOff, UnfitAndBehind];
     assert_eq!(all(|it| !it.authorizes), with_old_data);

@@ -242,7 +242,7 @@ fn each_problem_is_one_sentence_with_its_member() {
     for (problems, said) in [
         (
             with(Box::new(|told| told.status.ready = false)),
-            "member 2 does not serve clients",
+            "member 2 is not ready",
         ),
         (
             with(Box::new(|told| told.status.quorum = false)),

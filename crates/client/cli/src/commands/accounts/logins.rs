@@ -178,6 +178,7 @@ pub fn named_clients(clients: &[&RunningClient]) -> String {
         app => format!("{app} at {}", client.address),
     };
     let mut names: Vec<_> = clients.iter().map(name).collect();
+    names.sort();
     names.dedup();
     if names.len() > NAMED_MAX {
         names.splice(NAMED_MAX.., ["...".to_owned()]);
