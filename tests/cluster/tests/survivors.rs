@@ -17,6 +17,11 @@ async fn with_data() -> Cluster {
     let (address, config) = (cluster.address(1), [KEY[0], KEY[1], ("content", "newest")]);
     let published = cluster.http().post(&address, CONFIGS, &config).await;
     published.unwrap().ok().unwrap();
+    // A lone node serves only the entries that its log marks as committed. That mark is written with a later entry, or after 20 ms.
+    for port in 1..=5 {
+        let later = Spec::persistent("later", "10.2.0.1", port);
+        cluster.v1(1).register(&later).await.unwrap().ok().unwrap();
+    }
     cluster
 }
 
