@@ -190,7 +190,20 @@ impl ConfigCommand {
             C::Rollback { arguments, .. } => arguments.writing.note.propose && !arguments.dry_run,
             C::Promote { arguments, .. } => arguments.writing.note.propose && !arguments.dry_run,
             C::Rollout { note, .. } | C::End { note, .. } | C::Delete { note, .. } => note.propose,
-            _ => false,
+            // `bring_over` asks for these two, at the cluster that they write to.
+            C::Import { .. } | C::Clone { .. } => false,
+            C::List { .. }
+            | C::Get { .. }
+            | C::Diff { .. }
+            | C::History { .. }
+            | C::Watch { .. }
+            | C::Status { .. }
+            | C::Protect { .. }
+            | C::Unprotect { .. }
+            | C::Protections
+            | C::Proposal { .. }
+            | C::Export { .. }
+            | C::Compare { .. } => false,
         }
     }
 
