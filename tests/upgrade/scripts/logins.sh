@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Uses the login of a context at another member of its cluster.
+# Logs in with a context, and names another member of its cluster.
 # shellcheck source=helpers/lib.sh
 . "$(dirname "$0")/helpers/lib.sh"
 
@@ -16,13 +16,14 @@ eventually curl http://127.0.0.1:8868
 muster context add prod --server 127.0.0.1:8848 -n prod
 eventually sh -c 'muster login nacos --context prod < password'
 export MUSTER_CONTEXT=prod
+muster config set orders --content of-prod --server 127.0.0.1:8858
+check "another member gets the last login and the namespace of the context" of-prod "$(muster config get orders --server 127.0.0.1:8858)"
+
 # Leaves only the login of the context.
 token=$(awk '$1 == "@login2" && $4 == "prod" { print $5 }' "$HOME/.muster/tokens")
 sed -i '/ prod /!d' "$HOME/.muster/tokens"
-
-muster config set orders --content of-prod --server 127.0.0.1:8858
-check "another member gets the login and the namespace of the context" of-prod "$(muster config get orders --server 127.0.0.1:8858)"
-check "a stranger gets neither" "1 0" "$(status muster config get orders --server 127.0.0.1:8868) $(grep -cF "$token" stranger.txt || true)"
+check "a member's name alone does not get the context's token" 1 "$(status muster config get orders --server 127.0.0.1:8858)"
+check "nor does a stranger" "1 0" "$(status muster config get orders --server 127.0.0.1:8868) $(grep -cF "$token" stranger.txt || true)"
 
 muster user create ann < password
 muster role add developers ann

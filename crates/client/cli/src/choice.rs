@@ -242,7 +242,7 @@ impl<'c> Cluster<'c> {
         }
     }
 
-    /// The option `source` names other servers of the context's cluster. The settings of the context count, but not yet its login.
+    /// The option `source` names other servers of the context's cluster. The settings of the context count, but not its login.
     fn beside(context: NamedContext<'c>, addresses: Addresses, source: Source) -> Self {
         Self {
             context: Some(context),

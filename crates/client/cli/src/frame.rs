@@ -7,7 +7,7 @@ use crate::context_file::Contexts;
 use crate::namespace_ids;
 use crate::options::Options;
 use crate::output::{self, ask_or_warn, note};
-use crate::same_cluster::{Relation, relation};
+use crate::same_cluster::is_same_cluster;
 use crate::tokens::Logins;
 use std::process::ExitCode;
 
@@ -102,16 +102,10 @@ async fn choose_with_servers(mut options: Options, contexts: &Contexts, logins: 
     prefixes.dedup();
     for prefix in prefixes {
         options.prefix = Some(prefix);
-        let mut together = choose(&options, contexts, logins, Unlisted::SameCluster)?;
-        let named = &mut together.connection;
-        match relation(named, &of_context).await {
-            Relation::Strangers => continue,
-            Relation::Members if named.token.is_none() => {
-                (named.token, named.sources.login) = (of_context.token, of_context.sources.login);
-            }
-            Relation::Members | Relation::SameCluster => {}
+        let together = choose(&options, contexts, logins, Unlisted::SameCluster)?;
+        if is_same_cluster(&together.connection, &of_context).await {
+            return Ok(together);
         }
-        return Ok(together);
     }
     Ok(apart)
 }

@@ -1,22 +1,12 @@
 //! Finds out whether `--server` names the cluster of a context that does not list that address.
 //!
-//! Invariant: the token of the context goes only to its own servers, and to the members that they name. What the other server says about
-//! itself can give the command the namespace of the context, and never its login.
+//! Invariant: the answer can give the command the namespace of the context, and never its login. Two clusters can have the same member
+//! names, and a server tells the id of its cluster only after it has got a token.
 
 use crate::address::without_scheme;
 use crate::connection::{Connection, MEMBERS_WAIT};
 use futures_util::future::join;
 use std::net::SocketAddr;
-
-/// How the named servers relate to the cluster of a context.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Relation {
-    /// The servers of the context name them as members.
-    Members,
-    /// They say that they belong to it.
-    SameCluster,
-    Strangers,
-}
 
 /// What one side says. A side that does not answer, or refuses the login, says nothing.
 #[derive(Default)]
@@ -30,7 +20,7 @@ struct Side {
 }
 
 /// Asks each side with its own login.
-pub(crate) async fn relation(named: &Connection, of_context: &Connection) -> Relation {
+pub(crate) async fn is_same_cluster(named: &Connection, of_context: &Connection) -> bool {
     let (named, of_context) = join(ask(named), ask(of_context)).await;
     decide(&named, &of_context)
 }
@@ -55,25 +45,16 @@ async fn ask(connection: &Connection) -> Side {
     side
 }
 
-fn decide(named: &Side, context: &Side) -> Relation {
+fn decide(named: &Side, context: &Side) -> bool {
     let ids = named.cluster_id.as_ref().zip(context.cluster_id.as_ref());
     let has_same_id = ids.map(|(one, other)| one == other);
     if named.has_wrong_prefix || has_same_id == Some(false) {
-        return Relation::Strangers;
+        return false;
     }
     let are_members = named.servers.iter().all(|server| context.has_member(server));
-    let uses_tls = |server: &String| server.starts_with("https://");
-    let loses_tls = context.servers.iter().any(uses_tls) && !named.servers.iter().all(uses_tls);
-    if are_members && !loses_tls {
-        return Relation::Members;
-    }
     // The servers of the context can be down, which is a good reason to name another member.
     let knows_context = context.servers.iter().any(|server| named.has_member(server));
-    if are_members || knows_context || has_same_id == Some(true) {
-        Relation::SameCluster
-    } else {
-        Relation::Strangers
-    }
+    are_members || knows_context || has_same_id == Some(true)
 }
 
 impl Side {
@@ -105,18 +86,18 @@ mod tests {
     }
 
     #[test]
-    fn only_the_servers_of_a_context_can_vouch_for_a_member() {
+    fn a_cluster_is_recognized_by_its_id_or_else_by_its_members() {
         for (named, context, expected) in [
-            ("b:1", "a:1 x a:1 b:1", Relation::Members),
-            ("https://b:1", "https://a:1 - a:1 b:1", Relation::Members),
-            ("127.0.0.1:2", "127.0.0.1:1 x 127.0.0.1:2", Relation::Members),
-            ("b:1", "https://a:1 x a:1 b:1", Relation::SameCluster),
-            ("b:1 x", "a:1 x a:1", Relation::SameCluster),
-            ("b:1 x a:1 b:1", "a:1", Relation::SameCluster),
-            ("b:1 y", "a:1 x a:1 b:1", Relation::Strangers),
-            ("127.0.0.1:1", "a:1 x 127.0.0.1:1", Relation::Strangers),
-            ("b:1 y b:1", "a:1", Relation::Strangers),
-            ("b:1", "a:1", Relation::Strangers),
+            ("b:1", "a:1 x a:1 b:1", true),
+            ("https://b:1", "https://a:1 - a:1 b:1", true),
+            ("127.0.0.1:2", "127.0.0.1:1 x 127.0.0.1:2", true),
+            ("b:1", "https://a:1 x a:1 b:1", true),
+            ("b:1 x", "a:1 x a:1", true),
+            ("b:1 x a:1 b:1", "a:1", true),
+            ("b:1 y", "a:1 x a:1 b:1", false),
+            ("127.0.0.1:1", "a:1 x 127.0.0.1:1", false),
+            ("b:1 y b:1", "a:1", false),
+            ("b:1", "a:1", false),
         ] {
             assert_eq!(decide(&side(named), &side(context)), expected, "{named} and {context}");
         }
