@@ -9,11 +9,6 @@ node 8848 --id 1 --members 1@127.0.0.1:8848
 level() {
   muster cluster status -o json | jq .feature_level.cluster
 }
-form() {
-  curl -sS -H 'Origin: http://127.0.0.1:8848' http://127.0.0.1:8848/nacos/ui/edit-config --data "id=draft&content=new&propose=true$1"
-}
-seen=$(form '' | sed -n 's/.*name="seen" value="\([^"]*\)".*/\1/p')
-check "no form of the console ends the way back" "1 5" "$(form "&seen=$seen" | grep -c finish-upgrade) $(level)"
 check "a person who says no keeps the way back" "1 5" \
   "$(echo n | status script -qec 'muster config set draft --content new --propose' /dev/null) $(level)"
 muster config set draft --content new --propose 2> warning

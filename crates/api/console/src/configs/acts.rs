@@ -5,7 +5,7 @@ use super::options::{SideEffects, WriteParams};
 use super::parts::{
     ConfigParams, audience, frame, gray_named, key_fields, link_in, link_to, may_write, page, rule_kinds,
 };
-use super::proposing::{ConfirmButton, Outcome, check_may_change, finish};
+use super::proposing::{ConfirmButton, Outcome, check_may_change};
 use super::rollback;
 use super::selection::{selected_keys, selector};
 use crate::html::Texts;
@@ -134,7 +134,7 @@ impl Question {
     /// A protection lets a writer take a way back alone. Only the store can tell which act is one, so it gets a dry run.
     async fn outcome(&self, call: &Visit) -> Result<Outcome, Failure> {
         let of_edit = Outcome::of(call, [&self.key]);
-        if !of_edit.is_proposal() || !may_write(call, &self.key) {
+        if !matches!(of_edit, Outcome::Proposal { .. }) || !may_write(call, &self.key) {
             return Ok(of_edit);
         }
         let store = self.options.dry_run_store(call)?;
@@ -158,7 +158,9 @@ impl Question {
         let outcome = self.outcome(call).await?;
         let store = self.options.store(call, &outcome)?;
         self.write(call, &store).await?;
-        finish(call, &store, &link_to("config", &self.key, &[])).await
+        self.options
+            .finish(call, &store, &link_to("config", &self.key, &[]))
+            .await
     }
 
     async fn show(&self, call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
@@ -372,7 +374,9 @@ pub(crate) async fn delete(call: Visit, Params(options): Params<WriteParams>) ->
     let removal = async {
         let store = options.store(&call, &Outcome::of(&call, &keys))?;
         store.remove_all(&call.context, &keys).await?;
-        finish(&call, &store, &link_in("configs", &namespace, &[])).await
+        options
+            .finish(&call, &store, &link_in("configs", &namespace, &[]))
+            .await
     };
     match removal.await {
         Ok(reply) => Ok(reply),

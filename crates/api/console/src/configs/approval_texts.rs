@@ -16,6 +16,7 @@ texts! {
     propose "Propose" "提交审批"
     your_proposal "What you propose" "将要提交审批的变更"
     publish_in_emergency "Publish as an emergency" "紧急发布"
+    proposal_raises_level "This proposal raises the feature level of the cluster. After that, no node can go back to a version before 0.5.0. Propose it anyway?" "此申请会提升集群的功能级别，之后任何节点都无法回退到 0.5.0 之前的版本。仍要提交吗？"
     rule_may_be_proposed "Protected: a smaller share takes effect at once, and so does a larger share of an approved version while the main version is unchanged. Any other change becomes a proposal." "配置受保护：缩小比例，或在正式版本未变时扩大已批准版本的比例，会立即生效。其他调整将提交审批。"
 
     proposal "Proposal" "变更申请"

@@ -7,7 +7,7 @@ use super::parts::{
     ConfigParams, audience, author, code, editor_script, find_gray, frame, gray_named, link_in, link_to, page, path,
     rule_kinds,
 };
-use super::proposing::{ConfirmButton, Outcome, check_may_change, finish};
+use super::proposing::{ConfirmButton, Outcome, check_may_change};
 use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
@@ -312,7 +312,7 @@ impl Review {
             }
             None => store.publish(context, &self.key, &self.draft, expect).await?,
         };
-        finish(call, &store, &link_to("config", &self.key, &[])).await
+        options.finish(call, &store, &link_to("config", &self.key, &[])).await
     }
 
     fn render(&self, call: &Visit, texts: Texts, typed: &EditorForm) -> Markup {

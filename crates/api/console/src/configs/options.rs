@@ -1,12 +1,13 @@
 //! The fields that all forms that publish share: the note, and the consent to what a publication also does.
 
-use super::parts::audience;
+use super::parts::{audience, link_to_proposal};
 use super::proposing::Outcome;
 use crate::html::Texts;
-use crate::request::visit::Visit;
+use crate::request::visit::{Visit, see_other};
 use maud::{Markup, html};
 use muster_config::{Gray, NOTE_CHARS_MAX, Rollback, Store, WriteMode, WriteOptions};
 use muster_http::failure::Failure;
+use muster_http::reply::Reply;
 use muster_model::{ConfigDraft, ConfigKey, ErrorKind};
 use muster_wire::Refusal;
 use schemars::JsonSchema;
@@ -25,6 +26,8 @@ pub(crate) struct WriteParams {
     pub(super) exceed_history: bool,
     /// The button has said that it proposes. So nothing is published, even if the protection was removed since.
     propose: bool,
+    /// The page has said that the proposal raises the feature level.
+    raise_level: bool,
     /// The digest that an administrator confirms as an emergency. It takes the place of `seen`.
     emergency: Option<String>,
 }
@@ -50,14 +53,20 @@ impl WriteParams {
         self.mode(outcome) == WriteMode::Propose
     }
 
-    /// Returns the store that writes with these options. Pass it to [`finish`](super::proposing::finish) after the writes.
-    pub(super) fn store(&self, call: &Visit, outcome: &Outcome) -> Result<Store, Failure> {
-        // No page offers a proposal below the feature level of approvals, so no page has asked for the end of the way back.
-        if self.proposes(outcome) && call.configs.approval_raises_level() {
-            let text =
-                "a proposal would end the way back to the earlier release; run `muster cluster finish-upgrade` first";
+    /// Ends the writes of `store`. Leads to the proposal if they have become one, and otherwise to the page `published`.
+    pub(super) async fn finish(&self, call: &Visit, store: &Store, published: &str) -> Result<Reply, Failure> {
+        if self.propose && self.emergency.is_none() && !self.raise_level && call.configs.approval_raises_level() {
+            let text = "nothing is proposed yet; confirm that the proposal raises the feature level";
             return Err(Refusal::Rule(ErrorKind::UpgradeNeeded.with(text)).into());
         }
+        Ok(match store.submit(&call.context).await? {
+            Some(id) => see_other(&link_to_proposal(&id)),
+            None => see_other(published),
+        })
+    }
+
+    /// Returns the store that writes with these options. Pass it to [`Self::finish`] after the writes.
+    pub(super) fn store(&self, call: &Visit, outcome: &Outcome) -> Result<Store, Failure> {
         Ok(call.configs.with_options(WriteOptions {
             mode: self.mode(outcome),
             note: self.note.clone(),

@@ -2,15 +2,14 @@
 //!
 //! This only chooses the handle. The store enforces the protections, so a wrong choice ends in a refusal or a proposal.
 
-use super::parts::{link_to_proposal, may_write};
+use super::parts::may_write;
 use super::protections::{reviewers_of, visible_protections};
 use crate::html::Texts;
-use crate::request::visit::{Visit, see_other};
+use crate::request::visit::Visit;
 use maud::{Markup, html};
-use muster_config::{Privilege, Store};
+use muster_config::Privilege;
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
-use muster_http::reply::Reply;
 use muster_model::{ConfigKey, Resource};
 
 /// What confirming a form does.
@@ -20,6 +19,8 @@ pub(super) enum Outcome {
     Proposal {
         reviewers: Vec<String>,
     },
+    /// A proposal that raises the feature level, which ends the way back to the earlier release.
+    FirstProposal,
     /// It depends on the rule of a gray release, which the visitor has yet to type.
     DependsOnRule,
 }
@@ -37,6 +38,10 @@ pub(super) struct ConfirmButton<'a> {
 impl Outcome {
     /// That of changing these configurations. One protected configuration makes a proposal of all, so that they are published together.
     pub(super) fn of<'k>(call: &Visit, keys: impl IntoIterator<Item = &'k ConfigKey>) -> Self {
+        // Below that level nothing is protected, so only the form can ask for a proposal.
+        if call.form.verbatim("propose") == Some("true") && call.configs.approval_raises_level() {
+            return Self::FirstProposal;
+        }
         let keys: Vec<_> = keys.into_iter().collect();
         if !call.configs.any_needs_proposal(&call.context, &keys) {
             return Self::Publication;
@@ -46,7 +51,7 @@ impl Outcome {
     }
 
     pub(super) fn is_proposal(&self) -> bool {
-        matches!(self, Self::Proposal { .. })
+        matches!(self, Self::Proposal { .. } | Self::FirstProposal)
     }
 
     /// Tells the visitor beforehand.
@@ -54,6 +59,7 @@ impl Outcome {
         match self {
             Self::Publication => html! {},
             Self::Proposal { reviewers } => html! { p.note.warn { (texts.will_be_proposed(&reviewers.join(", "))) } },
+            Self::FirstProposal => html! { p.note.warn role="alert" { (texts.proposal_raises_level()) } },
             Self::DependsOnRule => html! { p.note.warn { (texts.rule_may_be_proposed()) } },
         }
     }
@@ -64,22 +70,16 @@ impl Outcome {
         } else {
             button.verb
         };
-        let offers_emergency = *self != Self::Publication && Privilege::OverrideProtections.is_held(&call.context);
+        let is_protected = matches!(self, Self::Proposal { .. } | Self::DependsOnRule);
+        let offers_emergency = is_protected && Privilege::OverrideProtections.is_held(&call.context);
         html! {
             button.main .bad[button.is_risky] name="seen" value=(button.digest) autofocus[button.has_focus] { (verb) }
             // Second, because the Enter key presses the first button.
             @if offers_emergency { button.ill name="emergency" value=(button.digest) { (texts.publish_in_emergency()) } }
             @if self.is_proposal() { input type="hidden" name="propose" value="true"; }
+            @if *self == Self::FirstProposal { input type="hidden" name="raise_level" value="true"; }
         }
     }
-}
-
-/// Ends the writes of `store`. Leads to the proposal if they have become one, and otherwise to the page `published`.
-pub(super) async fn finish(call: &Visit, store: &Store, published: &str) -> Result<Reply, Failure> {
-    Ok(match store.submit(&call.context).await? {
-        Some(id) => see_other(&link_to_proposal(&id)),
-        None => see_other(published),
-    })
 }
 
 /// Whether pages offer to change a configuration that the visitor may read. A proposal needs no permission to write.

@@ -4,7 +4,7 @@ use super::difference::{difference, draft_of, reveal_button};
 use super::keys::KeyPage;
 use super::options::WriteParams;
 use super::parts::{frame, link_in, namespaces, page, path};
-use super::proposing::{ConfirmButton, Outcome, check_may_change, finish};
+use super::proposing::{ConfirmButton, Outcome, check_may_change};
 use super::selection::{selected, selected_keys, selector};
 use crate::html::Texts;
 use crate::html::bars::short_id;
@@ -316,7 +316,7 @@ impl TransferParams {
             .first()
             .map_or(self.namespace(call)?, |step| step.key.namespace.clone());
         let list = link_in("configs", &into, &[("written", &written.len().to_string())]);
-        finish(call, store, &list).await
+        self.options.finish(call, store, &list).await
     }
 
     fn render(&self, call: &Visit, source: Source<'_>, review: &Markup) -> Result<Reply, Failure> {
