@@ -1,8 +1,12 @@
-//! A folder that was exported from this cluster. Its import replaces only versions that the folder has had.
+//! A folder that was exported from this cluster. It gathers the facts for the rule in [`checkout`](super::checkout).
 
-use super::changed_side::{ChangedSide, InGit, Version, Writer, decide, examine};
-use super::git;
-use super::import_mark::ImportMark;
+use super::checkout::changed_side::{ChangedSide, base, decide};
+use super::checkout::git::{self, FileCommit};
+use super::checkout::import_mark::ImportMark;
+use super::checkout::kept_change::KeptChange;
+use super::checkout::receipts::Receipts;
+use super::checkout::seen::{Ancestry, Checkout, Commit, Version, Writer};
+use super::lists::all_of;
 use crate::connection::{Connection, Rank};
 use crate::output::{ask_or_warn, note};
 use crate::tokens::Claims;
@@ -11,8 +15,8 @@ use md5::{Digest, Md5};
 use muster_config_files::{BASELINE_FILE, Baseline, Fingerprint, Item, Limits, METADATA_FILE, read_folder};
 use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
 use muster_sdk::configs::{AnnotatedWrite, ConfigOperation, ConfigVersion};
-use muster_sdk::{Client, Error};
-use std::collections::BTreeSet;
+use muster_sdk::{Client, ConfigFilter, Error};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The most histories in which an older server is searched for an exported version.
@@ -25,6 +29,10 @@ pub(super) struct ExportedFolder {
     /// An import into another namespace is a copy, about which the baseline says nothing.
     namespaces: BTreeSet<NamespaceId>,
     mark: ImportMark,
+    ancestry: Option<Ancestry>,
+    /// The head, if it has the whole folder as it is.
+    commit: Option<Commit>,
+    receipts: Option<Receipts>,
     /// Whether the user goes back to the export on purpose.
     pub(super) reverts: bool,
 }
@@ -63,9 +71,46 @@ pub(super) async fn main_versions(key: &ConfigKey, client: &Client) -> Result<Ve
     Ok(writes)
 }
 
-fn mark_of(baseline: &Baseline, connection: &Connection) -> ImportMark {
-    let claims = connection.token.as_deref().and_then(Claims::of);
-    ImportMark::new(&baseline.folder, &claims.map(|claims| claims.sub).unwrap_or_default())
+/// Returns the [`Version::number`] of the exported version, or of the version before it if the history has dropped it.
+fn number_of_export(revision: u64, fingerprint: Fingerprint, history: &[AnnotatedWrite]) -> u64 {
+    let mut oldest_first = history.iter().rev().map(|it| &it.write);
+    // A replaced version no longer has its own revision, but that of the write which has replaced it.
+    let replaced_before = oldest_first
+        .clone()
+        .take_while(|it| !it.is_current && it.written.revision <= revision)
+        .count();
+    let is_kept = oldest_first
+        .nth(replaced_before)
+        .is_some_and(|it| fingerprint_of(&it.written) == fingerprint);
+    replaced_before as u64 + u64::from(is_kept)
+}
+
+/// Compares the file with what has changed in the cluster since `base`.
+async fn kept_change(
+    item: &Item,
+    base: Option<&Version>,
+    history: &[AnnotatedWrite],
+    client: &Client,
+) -> Result<KeptChange, Error> {
+    let Some(stored) = history.first().map(|it| &it.write).filter(|it| it.is_current) else {
+        return Ok(KeptChange::Missing);
+    };
+    if !has_details_of(&stored.written, &item.draft) {
+        return Ok(KeptChange::Missing);
+    }
+    let fingerprint = base.and_then(|it| it.fingerprint);
+    let mut published = history
+        .iter()
+        .map(|it| &it.write)
+        .filter(|it| it.operation != ConfigOperation::Removed);
+    let in_history = published.find(|it| Some(fingerprint_of(&it.written)) == fingerprint);
+    let Some(base) = in_history.filter(|it| !it.is_current) else {
+        return Ok(KeptChange::Rewritten);
+    };
+    let key = item.key(&NamespaceId::public());
+    let base = client.config_version(&key, base.written.version).await?.value;
+    let stored = client.config_version(&key, stored.written.version).await?.value;
+    Ok(KeptChange::of(&base.content, &stored.content, &item.draft.content))
 }
 
 /// Returns the file of a configuration in an export of one namespace, or of all.
@@ -79,23 +124,15 @@ fn file_in(export: &Path, key: &ConfigKey) -> PathBuf {
     }
 }
 
-/// Returns the mark of the exported folder in which `file` stands for `key`. To publish that file is to import it, and solves a conflict.
-///
-/// A content that is not committed gets no mark. It is a hotfix, which the unedited file of another checkout must not replace.
-pub(super) async fn mark_of_file(
-    file: &Path,
-    content: &str,
-    key: &ConfigKey,
-    connection: &Connection,
-    client: &Client,
-) -> Option<ImportMark> {
+/// Returns the mark of the exported folder in which `file` stands for `key`. To publish that file solves a conflict.
+pub(super) async fn mark_of_file(file: &Path, key: &ConfigKey, client: &Client) -> Option<ImportMark> {
     let file = file.canonicalize().ok()?;
     let (export, _) = enclosing_export(file.parent()?)?;
     let baseline = Baseline::read(&export).ok()??;
     let is_its_file = file_in(&export, key) == file && baseline.namespaces().contains(&key.namespace);
     let is_same_cluster = is_its_file && Some(cluster_id(client).await.ok()??) == baseline.cluster;
-    let is_committed = || matches!(git::find(&file, content, 0), InGit::Yes | InGit::Untracked);
-    (is_same_cluster && is_committed()).then(|| mark_of(&baseline, connection))
+    let (folder, name) = (file.parent()?, file.file_name()?.to_str()?);
+    is_same_cluster.then(|| ImportMark::of_file(&baseline.folder, git::commit_of(folder, name)))
 }
 
 /// Returns the export that `source` is, or of which it is a namespace or a group, and the path from there to `source`.
@@ -207,10 +244,16 @@ impl ExportedFolder {
         if let Some(exported) = of_part {
             namespaces.retain(|it| *it == exported);
         }
+        let claims = connection.token.as_deref().and_then(Claims::of);
+        let user = claims.map(|claims| claims.sub).unwrap_or_default();
+        let commit = git::commit_of(&path, ".");
         Ok(Some(Self {
+            mark: ImportMark::of_import(&baseline.folder, &user, commit),
+            ancestry: git::ancestry(&path),
+            commit,
+            receipts: Receipts::load(&path, &baseline),
             path,
             namespaces,
-            mark: mark_of(&baseline, connection),
             baseline,
             reverts,
         }))
@@ -244,7 +287,9 @@ impl ExportedFolder {
     async fn is_last_import(&self, key: &ConfigKey, file: &ConfigDraft, client: &Client) -> bool {
         // The plan of the import reports a failure.
         let history = main_versions(key, client).await.unwrap_or_default();
-        let last = history.iter().find(|it| self.mark.has_same_folder(&it.note));
+        let last = history
+            .iter()
+            .find(|it| matches!(self.mark.read(&it.note), (Writer::Import { .. }, _)));
         last.is_some_and(|it| it.write.written.md5 == md5_of(&file.content))
     }
 
@@ -252,7 +297,7 @@ impl ExportedFolder {
     pub(super) fn marked(&self, typed: &str) -> String {
         let marked = self.mark.added_to(typed);
         if !marked.starts_with(typed.trim()) {
-            note("the note is shortened to make room for the id of the folder");
+            note("the note is shortened to make room for the mark of the folder");
         }
         marked
     }
@@ -274,43 +319,97 @@ impl ExportedFolder {
     ) -> anyhow::Result<ChangedSide> {
         let (key, file) = (item.key(&NamespaceId::public()), &item.draft);
         let exported = self.baseline.version_of(&key).map(|(revision, fingerprint)| Version {
-            revision,
+            number: number_of_export(revision, fingerprint, history),
             fingerprint: Some(fingerprint),
             equals_file: self.baseline.is_unedited(&key, Fingerprint::of(file)),
-            writer: Writer::Other,
+            ..Version::default()
         });
-        let md5 = md5_of(&file.content);
-        let version_of = |it: &AnnotatedWrite| {
-            let written = Some(&it.write.written).filter(|_| it.write.operation != ConfigOperation::Removed);
-            Version {
-                revision: it.write.written.revision,
-                fingerprint: written.map(fingerprint_of),
-                equals_file: written.is_some_and(|written| written.md5 == md5 && has_details_of(written, file)),
-                writer: self.writer_of(it),
-            }
-        };
-        let finding = examine(exported, &Vec::from_iter(history.iter().map(version_of)));
+        // Git need not be asked about a configuration that nobody has written since the export.
+        let newest = history.first().map(|it| &it.write.written);
+        if newest.map(|it| (it.revision, fingerprint_of(it))) == self.baseline.version_of(&key) {
+            return Ok(ChangedSide::NotCluster);
+        }
 
-        let stored = history.first().map(|it| &it.write).filter(|it| it.is_current);
-        // Git knows only the content, so it cannot vouch for a colleague's change of the details.
-        let in_git = match stored.filter(|it| finding.needs_git() && has_details_of(&it.written, file)) {
-            Some(stored) => {
-                let stored = client.config_version(&key, stored.written.version).await?;
-                git::find(&file_in(&self.path, &key), &stored.value.content, stored.modified_ms)
-            }
-            None => InGit::Untracked,
+        let md5 = md5_of(&file.content);
+        let log = self
+            .ancestry
+            .as_ref()
+            .and_then(|_| git::log(&file_in(&self.path, &key)));
+        let last_commit = log.iter().flatten().next();
+        let is_committed = self.commit.is_some() || last_commit.is_some_and(|it| it.md5 == md5);
+        let ancestry = self.ancestry.as_ref().filter(|_| is_committed || log.is_some());
+        let oldest_first = history.iter().rev().map(|it| &it.write.written);
+        let checkout = Checkout {
+            ancestry,
+            commit: ancestry.filter(|_| is_committed).map(|it| it.head),
+            receipt: self
+                .receipts
+                .as_ref()
+                .and_then(|it| it.get(&key, oldest_first.map(|it| (it.version, it.modified_ms)))),
         };
-        Ok(decide(finding, in_git))
+        let numbered = (1..=history.len() as u64).rev().zip(history);
+        let versions =
+            Vec::from_iter(numbered.map(|(number, it)| self.version_of(number, it, file, &md5, log.as_deref())));
+        let base = base(exported.as_ref(), &versions, &checkout);
+        let change = kept_change(item, base, history, client).await?;
+        Ok(decide(exported.as_ref(), &versions, &checkout, change))
     }
 
-    fn writer_of(&self, version: &AnnotatedWrite) -> Writer {
-        if version.rolled_back_to.is_some() {
-            Writer::Rollback
-        } else if self.mark.has_same_folder(&version.note) {
-            let is_same_user = self.mark.has_same_user(&version.note);
-            Writer::Import { is_same_user }
-        } else {
-            Writer::Other
+    fn version_of(
+        &self,
+        number: u64,
+        it: &AnnotatedWrite,
+        file: &ConfigDraft,
+        file_md5: &str,
+        log: Option<&[FileCommit]>,
+    ) -> Version {
+        let written = &it.write.written;
+        let exists = it.write.operation != ConfigOperation::Removed;
+        let has_same_details = exists && has_details_of(written, file);
+        let (writer, commit) = match it.rolled_back_to {
+            Some(_) => (Writer::Rollback, None),
+            None => self.mark.read(&it.note),
+        };
+        // The log has only contents, so it cannot vouch for a colleague's change of the details.
+        let commits = log
+            .filter(|_| has_same_details)
+            .map(|log| log.iter().filter(|it| it.md5 == written.md5));
+        Version {
+            number,
+            time_s: written.modified_ms / 1_000,
+            fingerprint: exists.then(|| fingerprint_of(written)),
+            equals_file: has_same_details && written.md5 == file_md5,
+            writer,
+            commit,
+            committed_s: commits.map(|commits| commits.map(|it| it.time_s).collect()),
         }
+    }
+
+    /// Remembers the stored versions that equal their files. An import needs neither the permission to read nor a home folder, so a
+    /// failure is no error.
+    pub(super) async fn keep_receipts(self, items: &[Item], client: &Client) {
+        let Some(mut receipts) = self.receipts else {
+            return;
+        };
+        let files: BTreeMap<_, _> = items
+            .iter()
+            .map(|it| (it.key(&NamespaceId::public()), &it.draft))
+            .collect();
+        let used: BTreeSet<_> = files.keys().map(|key| key.namespace.clone()).collect();
+        for namespace in self.namespaces.intersection(&used) {
+            for stored in all_of(namespace, &ConfigFilter::default(), client)
+                .await
+                .unwrap_or_default()
+            {
+                if let Ok(key) = ConfigKey::parse(namespace.as_str(), &stored.group, &stored.id)
+                    && let Some(file) = files.get(&key)
+                    && stored.md5 == md5_of(&file.content)
+                    && has_details_of(&stored, file)
+                {
+                    receipts.put(&key, stored.version, stored.modified_ms, self.commit);
+                }
+            }
+        }
+        let _ = receipts.write();
     }
 }

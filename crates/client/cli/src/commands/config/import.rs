@@ -101,6 +101,9 @@ pub(super) async fn run(
     if is_written {
         write(&namespaces, &mut plan, ends_grays, &writer, client).await?;
     }
+    if let Some(folder) = safeguards.folder.filter(|_| !options.dry_run) {
+        folder.keep_receipts(&items, client).await;
+    }
     let context_option = safeguards
         .to_context
         .as_ref()

@@ -1,6 +1,6 @@
 //! What an import does with each configuration: the plan of the servers, without what the command holds back.
 
-use super::changed_side::ChangedSide;
+use super::checkout::changed_side::ChangedSide;
 use super::exported_folder::{ExportedFolder, main_versions};
 use super::target::content_of;
 use crate::output::note;
@@ -213,7 +213,7 @@ impl<'a> Plan<'a> {
                 ChangedSide::NotCluster => continue,
                 ChangedSide::ProbablyNotCluster => {
                     note(format!(
-                        "the file of {key} replaces what another user has imported from this folder"
+                        "the file of {key} replaces a version that this checkout may not have seen; `muster config rollback` undoes that"
                     ));
                     continue;
                 }

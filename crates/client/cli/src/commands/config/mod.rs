@@ -1,7 +1,7 @@
 //! `muster config`: reads, changes and moves configurations.
 
 mod add_keys;
-mod changed_side;
+mod checkout;
 mod command;
 mod compare;
 mod compare_report;
@@ -10,10 +10,8 @@ mod environments;
 mod export;
 mod exported_folder;
 mod file;
-mod git;
 mod gray;
 mod import;
-mod import_mark;
 mod import_plan;
 mod key_plan;
 mod lists;
@@ -82,7 +80,7 @@ pub(crate) async fn run(
                 return publish::set(&target, content.unwrap_or_default(), None, &options, output).await;
             };
             let content = target::read_content(&file)?;
-            let mark = exported_folder::mark_of_file(&file, &content, &target.key, connection, client).await;
+            let mark = exported_folder::mark_of_file(&file, &target.key, client).await;
             publish::set(&target, content, mark, &options, output).await
         }
         C::Edit { name, yes, options } => publish::edit(&target(name).await?, yes, &options, output).await,

@@ -1,8 +1,8 @@
 //! The commands that change one configuration.
 
+use super::checkout::import_mark::ImportMark;
 use super::command::{NoteArgs, PublishArgs};
 use super::delivery::{Outcome, finish, note_grays};
-use super::import_mark::ImportMark;
 use super::target::{Target, check_options, content_of, described, name_of, read_content, show_diff};
 use crate::output::{Output, agrees, note};
 use anyhow::{Context, bail, ensure};
@@ -173,7 +173,11 @@ impl<'a> Change<'a> {
         };
         let has_typed_note = !writing.note.is_empty();
         if let Some(mark) = self.mark.as_ref().filter(|_| self.gray.is_none()) {
-            writing.note = mark.added_to(&writing.note);
+            // No release has shortened the note of `config set`.
+            let marked = mark.added_to(&writing.note);
+            if marked.starts_with(writing.note.trim()) {
+                writing.note = marked;
+            }
         }
         let writer = target.client.config_writer(&writing);
         let published = writer.publish(&target.key, &value, self.gray.as_ref(), self.revision);
