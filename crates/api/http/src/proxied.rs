@@ -3,15 +3,13 @@
 //! nginx with `proxy_next_upstream http_503` counts each 503 against the node, and by default stops using the node for 10 s. So one request
 //! that all running nodes refuse, for lack of a leader or because a limit is reached, would cost all applications their calls (G21).
 //!
-//! Invariant: to a proxy, 503 says that the node does not serve. The refusal of a single request gets 421, which no proxy counts.
+//! So a node that serves refuses with 421, which no proxy counts, unless the client may rely on 503 to reach another node.
 
-use crate::stage::{Node, Stage};
 use hyper::header::{HOST, HeaderMap, USER_AGENT};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode, Version};
 use muster_naming::Naming;
-use muster_wire::Library;
-use std::net::IpAddr;
+use muster_wire::{AfterMisdirected, Library};
 
 /// Headers that a proxy adds. The sender of such a request is somebody else than the connection says.
 const OF_PROXIES: [&str; 3] = ["forwarded", "via", "x-real-ip"];
@@ -58,20 +56,19 @@ struct RefusedRequest {
     is_post: bool,
     /// The connection comes from one of `sources.proxies`.
     is_proxy_named: bool,
-    /// See [`Library::repeats_misdirected`].
-    client_repeats: bool,
+    client: AfterMisdirected,
 }
 
 impl RefusedRequest {
     fn status(self) -> StatusCode {
-        let is_misdirected = match self.way {
-            Way::Direct => false,
+        let is_misdirected = match (self.way, self.client) {
+            (Way::Direct, _) => false,
             // nginx does not repeat a POST unless it is told to, and so does not count it.
             _ if self.is_post => false,
-            _ if self.client_repeats => true,
-            Way::Unknown => false,
-            // A named proxy is set up for muster, with `max_fails=0`. Released clients rely on it to try the next node after 503.
-            Way::Proxied => !self.is_proxy_named,
+            (_, AfterMisdirected::Repeats) => true,
+            (_, AfterMisdirected::GivesUp) | (Way::Unknown, _) => false,
+            // A named proxy is set up for muster, with `max_fails=0`. Scripts rely on it to try the next node after 503.
+            (Way::Proxied, AfterMisdirected::Unknown) => !self.is_proxy_named,
         };
         match is_misdirected {
             true => StatusCode::MISDIRECTED_REQUEST,
@@ -80,18 +77,18 @@ impl RefusedRequest {
     }
 }
 
-/// Returns the status to send for a refusal with 503. `connected` is the other end of the connection.
-pub(crate) fn status_of_refusal(stage: &Stage, head: &Parts, connected: IpAddr) -> StatusCode {
-    let naming = match &stage.node {
-        Node::Serving { naming, .. } if naming.conduct().serves() && !naming.conduct().is_leaving() => naming,
-        _ => return StatusCode::SERVICE_UNAVAILABLE,
-    };
+/// Returns the status to send for a refusal with 503.
+pub(crate) fn status_of_refusal(head: &Parts, is_proxy_named: bool, naming: &Naming) -> StatusCode {
+    let conduct = naming.conduct();
+    if !conduct.serves() || conduct.is_leaving() {
+        return StatusCode::SERVICE_UNAVAILABLE;
+    }
     let agent = head.headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok());
     let request = RefusedRequest {
         way: Way::of(head.version, &head.headers, naming),
         is_post: head.method == Method::POST,
-        is_proxy_named: stage.config.source_share.proxies.contain(connected),
-        client_repeats: Library::of_headers(agent, None).repeats_misdirected,
+        is_proxy_named,
+        client: Library::of_headers(agent, None).after_misdirected,
     };
     request.status()
 }
@@ -107,6 +104,7 @@ mod tests {
             (Way::Unknown, "", 503),
             (Way::Unknown, "repeats", 421),
             (Way::Proxied, "", 421),
+            (Way::Proxied, "gives up", 503),
             (Way::Proxied, "post repeats", 503),
             (Way::Proxied, "named", 503),
             (Way::Proxied, "named repeats", 421),
@@ -115,7 +113,7 @@ mod tests {
                 way,
                 is_post: facts.contains("post"),
                 is_proxy_named: facts.contains("named"),
-                client_repeats: facts.contains("repeats"),
+                client: match facts { "gives up" => AfterMisdirected::GivesUp, _ if facts.contains("repeats") => AfterMisdirected::Repeats, _ => AfterMisdirected::Unknown },
             };
             assert_eq!(request.status(), status, "{request:?}");
         }

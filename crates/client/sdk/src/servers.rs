@@ -19,8 +19,8 @@ use tokio::time::Instant;
 
 /// The `User-Agent` of this library. Servers push by UDP only to agents that they know.
 pub const AGENT: &str = concat!("muster-sdk:v", env!("CARGO_PKG_VERSION"));
-/// The most attempts at an address that answers 421: one for each node behind a usual proxy.
-const MISDIRECTED_ATTEMPTS: usize = 3;
+/// The most attempts at an address that answers 421. Among three nodes, a proxy chooses the same one so often once in 243 calls.
+const MISDIRECTED_ATTEMPTS: usize = 5;
 
 /// The largest answer that is read. It has room for more than 1,000,000 short instances.
 const ANSWER_BYTES_MAX: usize = 256 << 20;

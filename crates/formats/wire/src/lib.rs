@@ -41,7 +41,7 @@ pub use checker::{Checker, parse_checker};
 pub use config::{ListenedConfig, changed_configs, config_draft, config_key, listening_configs};
 pub use form::Form;
 pub use json::DecodeError;
-pub use library::{DATAGRAM_BYTES_MAX, EUREKA_AGENT, Library, Moves, agent_text};
+pub use library::{AfterMisdirected, DATAGRAM_BYTES_MAX, EUREKA_AGENT, Library, Moves, agent_text};
 pub use list::{
     ListFilter, ProtectionRule, grouped_name, host, service_hosts, service_list, service_list_by,
     service_list_for_datagram,

@@ -90,8 +90,17 @@ pub struct Library {
     // The admin API
     /// Expects an undo to delete a configuration that the last change has created again, and has no parameter to say so.
     pub expects_undo_to_delete: bool,
-    /// Repeats a request after the status 421, and then treats that status as 503.
-    pub repeats_misdirected: bool,
+    pub after_misdirected: AfterMisdirected,
+}
+
+/// What a library does after the status 421.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum AfterMisdirected {
+    Unknown,
+    /// It tries its next server only after 503.
+    GivesUp,
+    /// It repeats the request, and then treats the status as 503.
+    Repeats,
 }
 
 /// Scripts, and libraries that are not listed. Nothing is expected of them that Nacos does not expect.
@@ -122,7 +131,7 @@ const UNKNOWN: Library = Library {
     retries_renewals: false,
     fetches_deltas_apart: false,
     expects_undo_to_delete: false,
-    repeats_misdirected: false,
+    after_misdirected: AfterMisdirected::Unknown,
 };
 
 /// What all of Nacos's libraries have in common.
@@ -208,6 +217,7 @@ const MUSTER_BEFORE_0_6: [&str; 5] = [
 ];
 
 const MUSTER: Library = Library {
+    after_misdirected: AfterMisdirected::GivesUp,
     renews_on_time: true,
     needs_grouped_names: true,
     needs_exact_timeout: true,
@@ -263,7 +273,7 @@ impl Library {
             },
             _ if MUSTER_BEFORE_0_6.into_iter().any(begins) => &MUSTER,
             _ if begins("muster-sdk") => &Self {
-                repeats_misdirected: true,
+                after_misdirected: AfterMisdirected::Repeats,
                 ..MUSTER
             },
             _ if begins("Nacos-Go-Client") => &GO,

@@ -63,7 +63,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["muster-sdk:v0.1.0", "muster-sdk:v0.5.0"],
         "needs_grouped_names needs_exact_timeout names_namespaces_literally announces_subscriptions \
-         renews_on_time reads_answer_first answers_probes moves=WhenAsked",
+         renews_on_time reads_answer_first answers_probes moves=WhenAsked after_misdirected=GivesUp",
     ),
     (
         &["Java/17.0.15"],
@@ -160,7 +160,7 @@ fn only_version_0_4_of_the_sdk_expects_an_undo_to_delete() {
 
 #[test]
 fn the_sdk_repeats_misdirected_requests_from_version_0_6_on() {
-    let repeats = |version| Library::of(&format!("muster-sdk:v{version}")).repeats_misdirected;
+    let repeats = |version| Library::of(&format!("muster-sdk:v{version}")).after_misdirected == AfterMisdirected::Repeats;
     assert_eq!(
         ["0.4.0", "0.5.0", "0.6.0", "0.10.0"].map(repeats),
         [false, false, true, true]
