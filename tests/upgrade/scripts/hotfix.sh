@@ -38,7 +38,7 @@ for kind in full shallow plain; do
   git -C $kind revert --no-edit HEAD
   check "$kind: a revert is published" "0 a b" "$(pipeline)"
   check "$kind: an outdated workspace keeps it" "1 a b" "$(deploy outdated-$kind)"
-  [ $kind = plain ] || check "$kind: so does the rerun of an old job" "1 a b" "$(HOME=/dev/null pipeline HEAD~)"
+  check "$kind: the rerun of an old job deploys its commit" "0 bad b" "$(HOME=/dev/null pipeline HEAD~)"
 
   edit one b
   pipeline
@@ -67,3 +67,33 @@ for kind in full shallow plain; do
   edit again c
   check "$kind: a file that contains a hotfix needs no earlier import" "0 again c" "$(HOME=/dev/null pipeline)"
 done
+
+# begin NAME: exports a new configuration into a new repository.
+begin() {
+  kind=$1
+  lines first | muster config set "$kind" -
+  muster config export "$kind" "$kind"
+  git init --quiet "$kind"
+  commit "$kind"
+}
+
+begin tag
+edit second
+HOME=/dev/null deploy tag
+git -C tag checkout --quiet HEAD~
+check "a kept workspace without a home folder goes back to the export" "0 first" "$(HOME=/dev/null deploy tag)"
+
+begin rebased
+for content in good bad; do
+  GIT_AUTHOR_DATE=2020-01-01T00:00:00Z edit $content
+  deploy rebased
+done
+muster config rollback rebased
+GIT_COMMITTER_DATE=2090-01-01T00:00:00Z git -C rebased rebase --quiet --force-rebase HEAD~2
+check "a rebase keeps a rollback" "1 good" "$(deploy rebased)"
+
+GIT_AUTHOR_DATE=2090-01-01T00:00:00Z begin skewed
+edit bad
+deploy skewed
+muster config rollback skewed
+check "so does a commit from a clock that is ahead" "1 first" "$(deploy skewed)"

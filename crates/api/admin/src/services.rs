@@ -105,12 +105,16 @@ fn parse_after(namespace: &NamespaceId, text: &str) -> Result<ServiceKey, Refusa
 
 fn service_row(snapshot: &ServiceSnapshot) -> ServiceSummary {
     let count = |is: fn(&Instance) -> bool| snapshot.instances.iter().filter(|instance| is(instance)).count() as u64;
+    // As in `instance_row`, a gate must not count an unready pod.
+    let withheld = snapshot
+        .entries()
+        .filter(|it| it.instance.healthy && it.withheld.is_some());
     ServiceSummary {
         namespace: snapshot.key.namespace().to_string(),
         group: snapshot.key.group().to_string(),
         name: snapshot.key.name().to_string(),
         instances: snapshot.instances.len() as u64,
-        healthy: InstanceCounts::of(snapshot).healthy as u64,
+        healthy: InstanceCounts::of(snapshot).healthy.saturating_sub(withheld.count()) as u64,
         enabled: snapshot.offered().count() as u64,
         ephemeral: count(|instance| instance.kind == Kind::Ephemeral),
         persistent: count(|instance| instance.kind == Kind::Persistent),

@@ -175,7 +175,10 @@ impl Guard {
         let metrics = routed.map_or(&self.unknown, Route::metrics);
         metrics.record(outcome_of(reply.status), seconds);
         let is_probe = |route: &Route| matches!(route.endpoint().handler, HandlerKind::Always);
-        if reply.status == StatusCode::SERVICE_UNAVAILABLE && routed.is_ok_and(|route| !is_probe(route)) && let Node::Serving { naming, .. } = &self.stage.node {
+        if reply.status == StatusCode::SERVICE_UNAVAILABLE
+            && routed.is_ok_and(|route| !is_probe(route))
+            && let Node::Serving { naming, .. } = &self.stage.node
+        {
             let is_proxy_named = self.stage.config.source_share.proxies.contain(client.peer.ip());
             reply.status = proxied::status_of_refusal(&head, is_proxy_named, naming);
         }

@@ -113,7 +113,11 @@ mod tests {
                 way,
                 is_post: facts.contains("post"),
                 is_proxy_named: facts.contains("named"),
-                client: match facts { "gives up" => AfterMisdirected::GivesUp, _ if facts.contains("repeats") => AfterMisdirected::Repeats, _ => AfterMisdirected::Unknown },
+                client: match facts {
+                    "gives up" => AfterMisdirected::GivesUp,
+                    _ if facts.contains("repeats") => AfterMisdirected::Repeats,
+                    _ => AfterMisdirected::Unknown,
+                },
             };
             assert_eq!(request.status(), status, "{request:?}");
         }

@@ -341,7 +341,7 @@ fn overruled_context(cluster: &Cluster<'_>) -> Option<String> {
     let context = cluster.beaten_context?;
     let id = context.settings.namespace.as_ref().filter(|id| *id != "public")?;
     Some(format!(
-        "--server is not in the context {}, whose namespace is {id}; choose one with --namespace",
+        "--server is not in the context {}, whose namespace is {id}, so the default is public; choose one with --namespace",
         context.name
     ))
 }

@@ -160,7 +160,8 @@ fn only_version_0_4_of_the_sdk_expects_an_undo_to_delete() {
 
 #[test]
 fn the_sdk_repeats_misdirected_requests_from_version_0_6_on() {
-    let repeats = |version| Library::of(&format!("muster-sdk:v{version}")).after_misdirected == AfterMisdirected::Repeats;
+    let repeats =
+        |version| Library::of(&format!("muster-sdk:v{version}")).after_misdirected == AfterMisdirected::Repeats;
     assert_eq!(
         ["0.4.0", "0.5.0", "0.6.0", "0.10.0"].map(repeats),
         [false, false, true, true]

@@ -124,6 +124,18 @@ fn file_in(export: &Path, key: &ConfigKey) -> PathBuf {
     }
 }
 
+fn is_tracked(file: &Path) -> bool {
+    let name = file.file_name().and_then(|name| name.to_str());
+    file.parent()
+        .zip(name)
+        .is_some_and(|(folder, name)| git::is_tracked(folder, name))
+}
+
+fn modified_ms(file: &Path) -> Option<u128> {
+    let modified = file.metadata().ok()?.modified().ok()?;
+    Some(modified.duration_since(std::time::UNIX_EPOCH).ok()?.as_millis())
+}
+
 /// Returns the mark of the exported folder in which `file` stands for `key`. To publish that file solves a conflict.
 pub(super) async fn mark_of_file(file: &Path, key: &ConfigKey, client: &Client) -> Option<ImportMark> {
     let file = file.canonicalize().ok()?;
@@ -166,6 +178,13 @@ fn namespace_of_part(export: &Path, part: &Path) -> Option<NamespaceId> {
 
 /// A typed context says what is meant. Its user may have forgotten the current context, or that of the environment.
 fn confirm_move_by_context(exported: &NamespaceId, connection: &Connection) -> anyhow::Result<()> {
+    if connection.sources.namespace.rank == Rank::Default && *exported != connection.namespace {
+        note(format!(
+            "the files are from the namespace {exported}, and go into {}; --namespace chooses another one",
+            connection.namespace
+        ));
+        return Ok(());
+    }
     let is_implied = matches!(connection.sources.context, Some(Rank::Stored | Rank::Variable));
     if !is_implied || !connection.is_namespace_from_context || *exported == connection.namespace {
         return Ok(());
@@ -331,38 +350,39 @@ impl ExportedFolder {
         }
 
         let md5 = md5_of(&file.content);
-        let log = self
-            .ancestry
-            .as_ref()
-            .and_then(|_| git::log(&file_in(&self.path, &key)));
+        let path = file_in(&self.path, &key);
+        // A commit says nothing about a file that Git ignores, such as one with secrets.
+        let ancestry = self.ancestry.as_ref().filter(|_| is_tracked(&path));
+        let log = ancestry.and_then(|_| git::log(&path));
         let last_commit = log.iter().flatten().next();
-        let is_committed = self.commit.is_some() || last_commit.is_some_and(|it| it.md5 == md5);
-        let ancestry = self.ancestry.as_ref().filter(|_| is_committed || log.is_some());
+        let head_has_file = self.commit.is_some() || last_commit.is_some_and(|it| it.md5 == md5);
+        let is_newer = |file: &Path| modified_ms(file) > newest.map(|it| u128::from(it.modified_ms));
         let oldest_first = history.iter().rev().map(|it| &it.write.written);
         let checkout = Checkout {
             ancestry,
-            commit: ancestry.filter(|_| is_committed).map(|it| it.head),
+            commit: ancestry.filter(|_| head_has_file).map(|it| it.head),
+            is_rewritten: is_newer(&path) && !is_newer(&self.path.join(BASELINE_FILE)),
             receipt: self
                 .receipts
                 .as_ref()
                 .and_then(|it| it.get(&key, oldest_first.map(|it| (it.version, it.modified_ms)))),
         };
-        let numbered = (1..=history.len() as u64).rev().zip(history);
         let versions =
-            Vec::from_iter(numbered.map(|(number, it)| self.version_of(number, it, file, &md5, log.as_deref())));
+            Vec::from_iter((0..history.len()).map(|at| self.version_of(&history[at..], file, &md5, log.as_deref())));
         let base = base(exported.as_ref(), &versions, &checkout);
         let change = kept_change(item, base, history, client).await?;
         Ok(decide(exported.as_ref(), &versions, &checkout, change))
     }
 
+    /// Describes the first of `writes`. The earlier ones follow it.
     fn version_of(
         &self,
-        number: u64,
-        it: &AnnotatedWrite,
+        writes: &[AnnotatedWrite],
         file: &ConfigDraft,
         file_md5: &str,
         log: Option<&[FileCommit]>,
     ) -> Version {
+        let it = &writes[0];
         let written = &it.write.written;
         let exists = it.write.operation != ConfigOperation::Removed;
         let has_same_details = exists && has_details_of(written, file);
@@ -371,17 +391,16 @@ impl ExportedFolder {
             None => self.mark.read(&it.note),
         };
         // The log has only contents, so it cannot vouch for a colleague's change of the details.
-        let commits = log
-            .filter(|_| has_same_details)
-            .map(|log| log.iter().filter(|it| it.md5 == written.md5));
+        let log = log.filter(|_| has_same_details);
+        let replaced = writes.get(1).map(|it| it.write.written.md5.as_str());
         Version {
-            number,
+            number: writes.len() as u64,
             time_s: written.modified_ms / 1_000,
             fingerprint: exists.then(|| fingerprint_of(written)),
             equals_file: has_same_details && written.md5 == file_md5,
             writer,
             commit,
-            committed_s: commits.map(|commits| commits.map(|it| it.time_s).collect()),
+            committed_s: log.map(|log| git::times_of(log, &written.md5, replaced)),
         }
     }
 

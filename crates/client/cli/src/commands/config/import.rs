@@ -131,8 +131,8 @@ pub(super) async fn run(
     // Whoever restores from an export must not believe that it has worked.
     ensure!(
         !is_futile || options.dry_run,
-        "nothing is overwritten, because only the cluster has changed; --revert goes back to the files, and `muster config export` \
-         brings the changes into them"
+        "nothing is overwritten, because only the cluster has changed; `muster config export` brings its changes into the folder, \
+         and --revert goes back to the files"
     );
     Ok(())
 }

@@ -4,10 +4,10 @@
 //! releases rely:
 //!
 //! - If nothing tells whether the checkout has seen a version that came from the folder, an edited file replaces it.
-//! - A user may replace their own import from another commit, such as an old tag or a branch, unless that undoes a revert.
+//! - A user may replace their own import from another commit, such as an old tag or a branch.
 
 use super::kept_change::KeptChange;
-use super::seen::{Checkout, Seen, Version, Writer};
+use super::seen::{Checkout, Seen, Version, Writer, is_newest};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum ChangedSide {
@@ -53,7 +53,11 @@ pub(crate) fn decide(
         return ChangedSide::Both;
     };
     if change == KeptChange::Contained || is_rollback_within_folder(stored, exported, history) {
-        return against_base;
+        return match (against_base, change) {
+            // The file still has the lines that the rollback has taken back. An edit elsewhere may or may not be their fix.
+            (ChangedSide::NotCluster, KeptChange::Missing) => ChangedSide::ProbablyNotCluster,
+            (side, _) => side,
+        };
     }
 
     let earlier = &history[1..];
@@ -82,12 +86,16 @@ fn replace_base(
     let is_committed = checkout.commit.is_some();
     let is_unedited = match checkout.last_imported(history) {
         Some(last) => last.equals_file,
-        None => is_committed && exported.is_some_and(|it| it.equals_file),
+        None => is_committed && !checkout.is_rewritten && exported.is_some_and(|it| it.equals_file),
     };
-    match (checkout.has_seen(base, before(base, history)), is_same_user) {
+    let earlier = before(base, history);
+    let is_of_old_commit = base.commit.is_some_and(|commit| !is_newest(commit, earlier));
+    match (checkout.has_seen(base, earlier), is_same_user) {
+        // A colleague has gone back to an old commit. The descendants of that commit do not know that.
+        (Seen::Yes, false) if is_of_old_commit && undoes_revert => ChangedSide::OtherCheckout,
         (Seen::Yes, _) => ChangedSide::NotCluster,
         (Seen::No, false) => ChangedSide::OtherCheckout,
-        (Seen::No, true) if is_unedited || is_committed && undoes_revert => ChangedSide::OtherCheckout,
+        (Seen::No, true) if is_unedited => ChangedSide::OtherCheckout,
         (Seen::Unknown, false) if undoes_revert || !has_git && goes_back(exported, history) => {
             ChangedSide::OtherCheckout
         }

@@ -13,18 +13,22 @@ const COMMITS_OF_FILE_MAX: &str = "--max-count=100";
 
 /// A commit that has changed a file.
 pub(crate) struct FileCommit {
+    /// The time of the author, because a rebase must not make an old content look new.
     pub(crate) time_s: u64,
     pub(crate) md5: String,
 }
 
 /// Returns the head, if it has the file or folder `name` exactly as it is.
 pub(crate) fn commit_of(folder: &Path, name: &str) -> Option<Commit> {
-    let is_tracked = !text(folder, &["ls-files", "--", name])?.is_empty();
     let changes = text(
         folder,
         &["status", "--porcelain", "--untracked-files=normal", "--", name],
     )?;
-    head(folder).filter(|_| is_tracked && changes.is_empty())
+    head(folder).filter(|_| is_tracked(folder, name) && changes.is_empty())
+}
+
+pub(crate) fn is_tracked(folder: &Path, name: &str) -> bool {
+    text(folder, &["ls-files", "--", name]).is_some_and(|listed| !listed.is_empty())
 }
 
 pub(crate) fn ancestry(folder: &Path) -> Option<Ancestry> {
@@ -57,7 +61,7 @@ pub(crate) fn log(file: &Path) -> Option<Vec<FileCommit>> {
         folder,
         &[
             "rev-list",
-            "--timestamp",
+            "--format=%at %H",
             "--date-order",
             COMMITS_OF_FILE_MAX,
             "HEAD",
@@ -65,7 +69,8 @@ pub(crate) fn log(file: &Path) -> Option<Vec<FileCommit>> {
             name,
         ],
     )?;
-    let commits: Vec<_> = listed.lines().filter_map(|line| line.split_once(' ')).collect();
+    let formatted = listed.lines().filter(|line| !line.starts_with("commit "));
+    let commits: Vec<_> = formatted.filter_map(|line| line.split_once(' ')).collect();
     let wanted: Vec<_> = commits.iter().map(|(_, hash)| format!("{hash}:./{name}\n")).collect();
     let contents = git(folder, &["cat-file", "--batch=%(objectsize)"], &wanted.concat())?;
 
@@ -84,6 +89,18 @@ pub(crate) fn log(file: &Path) -> Option<Vec<FileCommit>> {
         }
     }
     (!log.is_empty()).then_some(log)
+}
+
+/// Returns the times of the commits with the content `md5`, which has `replaced` another one in the cluster.
+///
+/// A commit from before the first one with the replaced content gets the time 0, because the clock of its author can be ahead.
+pub(crate) fn times_of(log: &[FileCommit], md5: &str, replaced: Option<&str>) -> Vec<u64> {
+    let first_replaced = log.iter().rposition(|it| Some(it.md5.as_str()) == replaced);
+    let is_earlier = |place: usize| first_replaced.is_some_and(|first| place > first);
+    let commits = log.iter().enumerate().filter(|(_, it)| it.md5 == md5);
+    commits
+        .map(|(place, it)| if is_earlier(place) { 0 } else { it.time_s })
+        .collect()
 }
 
 fn head(folder: &Path) -> Option<Commit> {

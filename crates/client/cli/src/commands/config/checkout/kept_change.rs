@@ -25,10 +25,10 @@ impl KeptChange {
             return Self::Rewritten;
         };
         // A file that edits a line has removed it too, without knowing that the cluster has.
-        let only_removes = stored.len() + change == base.len();
+        let may_restore_line = stored.len() < base.len() && file.len() > stored.len();
         if from_stored == change + from_base {
             Self::Missing
-        } else if from_base == change + from_stored && !only_removes {
+        } else if from_base == change + from_stored && !may_restore_line {
             Self::Contained
         } else {
             Self::Rewritten
@@ -81,6 +81,8 @@ mod tests {
             (["a", "a", "b"], Missing),
             (["a b c", "A b C", "A B c"], Rewritten),
             (["a b", "a", "a B"], Rewritten),
+            (["a b", "A", "A B"], Rewritten),
+            (["a b c", "a c", "A c"], Contained),
             (["a", "b", "c"], Rewritten),
         ] {
             let [base, stored, file] = contents.map(|words| words.replace(' ', "\n"));

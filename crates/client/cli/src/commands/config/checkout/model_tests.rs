@@ -146,6 +146,7 @@ impl World {
             ancestry: has_git.then_some(&ancestry),
             commit: has_git.then_some(commit),
             receipt: self.receipt,
+            is_rewritten: false,
         };
         // Each content is one line, which is the worst case: the file tells nothing.
         decide(history.last(), &history, &checkout, KeptChange::Rewritten)
@@ -177,7 +178,7 @@ impl World {
         let promise = match stored.act {
             // Without Git, an old job in a kept workspace is an edit like any other.
             _ if !has_git && has_receipt => return None,
-            Act::Job | Act::ColleaguesImport if has_git && undoes_revert => "an outdated checkout keeps a revert",
+            Act::ColleaguesImport if has_git && undoes_revert => "an outdated checkout keeps a colleague's revert",
             Act::ColleaguesImport if has_git || !is_new => "an outdated checkout keeps a colleague's import",
             Act::SetFile if !is_new || self.depth == Depth::Full => "a pipeline keeps an unpushed hotfix",
             Act::Hotfix => "a pipeline keeps a hotfix that it lacks",

@@ -70,6 +70,8 @@ pub(crate) struct Checkout<'a> {
     /// The head, if it has the file as it is.
     pub(crate) commit: Option<Commit>,
     pub(crate) receipt: Option<Receipt>,
+    /// The folder is older than the stored version, and the file is newer, as after `git checkout` of a tag.
+    pub(crate) is_rewritten: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -138,7 +140,7 @@ impl Checkout<'_> {
 }
 
 /// An old commit can have the content of a rollback. Its descendants have not seen that rollback.
-fn is_newest(commit: Commit, earlier: &[Version]) -> bool {
+pub(super) fn is_newest(commit: Commit, earlier: &[Version]) -> bool {
     earlier
         .iter()
         .filter_map(|it| it.commit)
