@@ -383,7 +383,7 @@ async fn a_write_that_needs_an_upgrade_is_refused_with_the_old_member() {
     use muster_consensus::{Level, MemberLevel, ProposeError};
     let rig = Rig::open().await;
     let finish = "/v3/admin/muster/cluster/finish-upgrade";
-    rig.call("POST", finish).await.is(200, r#"{"level":6}"#);
+    rig.call("POST", finish).await.is(200, r#"{"level":7}"#);
     rig.bed.refuse_writes(Some(ProposeError::UpgradeNeeded {
         needed: Level::SECOND,
         members: vec![MemberLevel {

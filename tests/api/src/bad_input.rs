@@ -219,7 +219,7 @@ async fn bad_patches_batches_and_queries_of_one_instance_change_nothing() {
         ("GET", "/v1/ns/instance/statuses?key=svc", 400, NAME_FORM),
         (
             "GET",
-            "/v1/ns/instance/statuses?key=a%20b%23%23G%40%40s",
+            "/v1/ns/instance/statuses?key=a%2Fb%23%23G%40%40s",
             400,
             NAMESPACE,
         ),
@@ -290,7 +290,7 @@ async fn bad_service_calls_change_nothing() {
     let threshold = "Param 'protectThreshold' is illegal, the value should be between 0 and 1.";
     refused(&[
         ("POST", "/v1/ns/service", 400, "Parameter 'serviceName' is missing"),
-        ("POST", "/v1/ns/service?serviceName=a%20b", 400, NAME),
+        ("POST", "/v1/ns/service?serviceName=a%09b", 400, NAME),
         ("POST", "/v1/ns/service?serviceName=s&protectThreshold=x", 400, "For input string: \"x\""),
         ("POST", "/v1/ns/service?serviceName=s&protectThreshold=NaN", 400, threshold),
         ("POST", "/v1/ns/service?serviceName=s&protectThreshold=2", 400, threshold),
@@ -300,7 +300,7 @@ async fn bad_service_calls_change_nothing() {
         ("DELETE", "/v1/ns/service", 400, "Parameter 'serviceName' is missing"),
         ("GET", "/v1/ns/service", 400, "Parameter 'serviceName' is missing"),
         ("GET", "/v1/ns/service/list?pageNo=1", 400, "Param 'pageSize' is required."),
-        ("GET", "/v1/ns/service/list?pageNo=1&pageSize=1&namespaceId=a.b", 400, NAMESPACE),
+        ("GET", "/v1/ns/service/list?pageNo=1&pageSize=1&namespaceId=a/b", 400, NAMESPACE),
         ("GET", "/v1/ns/service/subscribers", 400, "Param 'serviceName' is required."),
         ("GET", "/v1/ns/catalog/services?withInstances=maybe", 400, "Invalid boolean value [maybe]"),
         ("GET", "/v1/ns/catalog/services?pageNo=x", 400, "For input string: \"x\""),
@@ -341,7 +341,7 @@ async fn errors_contain_only_the_beginning_of_a_long_value() {
 #[tokio::test]
 async fn refusals_of_the_parameter_check_must_not_be_cached() {
     let rig = Rig::open().await;
-    let answer = rig.call("POST", "/v1/ns/instance?serviceName=a%20b").await;
+    let answer = rig.call("POST", "/v1/ns/instance?serviceName=a%09b").await;
     assert_eq!(answer.header("cache-control"), Some("no-cache,no-store"));
     assert_eq!(answer.header("pragma"), Some("no-cache"));
     assert_eq!(answer.header("expires"), Some("0"));

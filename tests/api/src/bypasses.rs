@@ -91,8 +91,9 @@ async fn a_permission_counts_for_its_own_namespace_and_for_no_similar_one() {
         ("a-10", 403),
         ("xa-1", 403),
         ("a_1", 403),
+        ("a.1", 403),
         // No namespace can have this name.
-        ("a.1", 400),
+        (".a", 400),
         ("public", 403),
         ("", 403),
     ] {

@@ -44,7 +44,7 @@ async fn prometheus_gets_the_instances_that_it_asks_for_and_may_read() {
         assert_eq!(targets(&rig, path, ann).await, [""; 0], "{path}");
     }
     assert_eq!(
-        ask(&rig, "GET", "/nacos/prometheus/namespaceId/a%20b", ann)
+        ask(&rig, "GET", "/nacos/prometheus/namespaceId/a%2Ab", ann)
             .await
             .status,
         400

@@ -100,7 +100,7 @@ async fn wrong_forms_of_an_instance_are_refused_with_their_code_and_change_nothi
             "Param 'serviceName' is illegal, illegal characters should not appear in the param.".to_owned(),
         ),
         (
-            format!("{BASE}&namespaceId=a.b"),
+            format!("{BASE}&namespaceId=a/b"),
             20_002,
             "parameter validate error",
             "Param 'namespaceId/tenant' is illegal, illegal characters should not appear in the param.".to_owned(),

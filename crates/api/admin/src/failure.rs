@@ -80,7 +80,7 @@ fn refuse(failure: Failure) -> Reply {
             error(StatusCode::CONFLICT, "refused", &refused.to_string())
         }
         Failure::Naming(full @ Error::Full(_)) => error(StatusCode::SERVICE_UNAVAILABLE, "full", &full.to_string()),
-        Failure::Naming(wrong @ (Error::MetadataTooLong { .. } | Error::Timings)) => {
+        Failure::Naming(wrong @ (Error::MetadataTooLong { .. } | Error::Timings | Error::Name(_))) => {
             error(StatusCode::BAD_REQUEST, "bad_request", &wrong.to_string())
         }
         Failure::Naming(missing @ (Error::ServiceNotFound(_) | Error::InstanceNotFound { .. })) => {

@@ -58,7 +58,7 @@ pub(crate) fn asked_label(asked: &[u8]) -> String {
 pub(crate) fn of_service(service: &ServiceKey) -> [String; 2] {
     let (name, group, namespace) = (service.name().as_str(), service.group(), service.namespace());
     let parent = format!("{}.{}", label(group.as_str()), label(namespace.as_str()));
-    let unique = with_hash(&simplified(name.as_bytes()), &format!("{namespace}/{group}/{name}"));
+    let unique = with_hash(&simplified(name.as_bytes()), &service.to_string());
     [label(name), unique].map(|label| format!("{label}.{parent}"))
 }
 

@@ -1,4 +1,5 @@
-//! The names of applications and of their services. Eureka allows any character, so a name that no service may have is percent-encoded.
+//! The names of applications and of their services. Eureka allows any character, so a name that is not plain is percent-encoded.
+//! The setting `naming.relaxed_names` does not change that, because it would rename running applications.
 
 use muster_model::{NameError, ServiceName};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
@@ -8,7 +9,10 @@ const ENCODED: &AsciiSet = &CONTROLS.add(b' ').add(b'@').add(b'%');
 
 /// Returns the name of the service for a name that an Eureka client has sent.
 pub(crate) fn service_name(sent: &str) -> Result<ServiceName, NameError> {
-    ServiceName::parse(sent).or_else(|_| ServiceName::parse(&utf8_percent_encode(sent, ENCODED).to_string()))
+    match ServiceName::parse(sent) {
+        Ok(name) if name.check_plain().is_ok() => Ok(name),
+        _ => ServiceName::parse(&utf8_percent_encode(sent, ENCODED).to_string()),
+    }
 }
 
 /// Returns the name of the application that a service belongs to, in upper case.

@@ -5,7 +5,7 @@ use crate::failure::Failure;
 use hyper::StatusCode;
 use muster_model::ErrorMessage;
 use muster_naming::{Error, ProposeError};
-use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_long};
+use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_long, refused_name};
 use muster_wire::{Refusal, grouped_name};
 use std::time::Duration;
 
@@ -27,6 +27,7 @@ pub fn describe(error: &Error) -> (StatusCode, Code, String) {
             let text = kind_mismatch(service, *found, *asked);
             (bad, Code::Server, runtime_exception(&text))
         }
+        Error::Name(refused) => (bad, Code::ParameterIllegal, refused_name(refused)),
         Error::Timings => (bad, Code::Instance, BAD_BEAT_TIMES.to_owned()),
         Error::MetadataTooLong { chars_max, .. } => {
             (bad, Code::ParameterIllegal, metadata_too_long(*chars_max).to_string())

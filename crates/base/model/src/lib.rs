@@ -27,6 +27,7 @@ mod instance_change;
 mod list_entry;
 mod member;
 mod metadata;
+mod name_policy;
 mod names;
 mod namespace;
 mod networks;
@@ -60,6 +61,7 @@ pub use instance_change::{ChangeCause, InstanceChange, InstanceEvent, Replaced};
 pub use list_entry::{ListEntry, Withheld};
 pub use member::{Member, MemberError, MemberId, PEER_PORT_OFFSET};
 pub use metadata::Metadata;
+pub use name_policy::{NamePolicy, RefusedName};
 pub use names::{
     ClusterName, ConfigId, GroupName, Host, NameError, NameField, NameProblem, NamespaceId, ServiceKey, ServiceName,
 };

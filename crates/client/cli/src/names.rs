@@ -66,10 +66,15 @@ pub(crate) async fn service(
     };
     let mut readings = Parts::readings(text);
     let whole = key(readings.pop().unwrap_or(Parts::of(text)))?;
-    let split: Vec<_> = readings
-        .into_iter()
-        .filter_map(|parts| Some((parts, key(parts).ok()?)))
-        .collect();
+    let mut split = Vec::new();
+    for parts in readings {
+        let Ok(key) = key(parts) else { continue };
+        // The plain service `acme.com/api/orders` is not in the namespace `acme.com`, unless the cluster has that group.
+        let is_unlikely = whole.check_plain().is_ok() && key.check_plain().is_err();
+        if !is_unlikely || has_group(&key, client).await.unwrap_or(false) {
+            split.push((parts, key));
+        }
+    }
     let service = match &split[..] {
         [] => whole,
         // Releases have created the service `a/b`, whatever else exists.
@@ -84,6 +89,17 @@ pub(crate) async fn service(
     };
     namespace_ids::check(service.namespace(), intent, connection, client).await?;
     Ok(service)
+}
+
+async fn has_group(key: &ServiceKey, client: &Client) -> Result<bool, Error> {
+    Ok(client.services(key.namespace(), Some(key.group()), 1, 1).await?.total > 0)
+}
+
+/// Returns a namespace or the name of a configuration as one word of a command that people copy. Neither contains a quote.
+pub(crate) fn shell_word(name: &impl ToString) -> String {
+    let name = name.to_string();
+    let is_word = name.chars().all(|c| c.is_alphanumeric() || "-_.:/".contains(c));
+    if is_word { name } else { format!("'{name}'") }
 }
 
 fn unambiguous(key: &ServiceKey) -> String {
@@ -125,8 +141,7 @@ async fn choose(
     }
     for (parts, key) in split {
         let has_default_part = parts.namespace == Some("public") || *key.group() == GroupName::default_group();
-        let in_group = client.services(key.namespace(), Some(key.group()), 1, 1);
-        let is_plausible = has_default_part || or_absent(in_group.await.map(|page| page.total > 0))?;
+        let is_plausible = has_default_part || or_absent(has_group(key, client).await)?;
         if is_plausible {
             if intent == Intent::Create {
                 note(format!(

@@ -21,16 +21,17 @@ pub(crate) enum Intent {
     Create,
 }
 
-/// Parses an id. If the text is none, the error names the id of a namespace with this display name.
+/// Parses an id. A text that is no plain id is usually a display name, and then the error names the id.
 pub(crate) async fn parse(text: &str, client: &Client) -> anyhow::Result<NamespaceId> {
-    let error = match NamespaceId::parse(text) {
-        Ok(id) => return Ok(id),
-        Err(error) => error,
+    let parsed = match NamespaceId::parse(text) {
+        Ok(id) if id.check_plain().is_ok() => return Ok(id),
+        parsed => parsed,
     };
     let all = client.namespace_summaries().await.unwrap_or_default();
-    match with_name(text, &all) {
-        Some(meant) => bail!("{}", is_name(text, meant)),
-        None => bail!("{text:?} is no namespace: {error}"),
+    match (parsed, with_name(text, &all)) {
+        (_, Some(meant)) if all.iter().all(|it| it.id != text) => bail!("{}", is_name(text, meant)),
+        (Ok(id), _) => Ok(id),
+        (Err(error), _) => bail!("{text:?} is no namespace: {error}"),
     }
 }
 

@@ -106,6 +106,9 @@ pub struct ConfigLimits {
     pub history_room: Option<u64>,
     /// The id of the cluster, by which an export knows where it is from. Needs version 0.5.0 and feature level 5.
     pub cluster: Option<String>,
+    /// The setting `naming.relaxed_names`. Servers before version 0.6.0 leave it out.
+    #[serde(default)]
+    pub relaxed_names: bool,
 }
 
 #[derive(Clone, Debug, Deserialize, Serialize)]

@@ -1,6 +1,8 @@
 //! What a file or a folder contains.
 
-use muster_model::{ConfigDraft, ConfigId, ConfigKey, ErrorKind, ErrorMessage, GroupName, HasKind, NamespaceId};
+use muster_model::{
+    ConfigDraft, ConfigId, ConfigKey, ErrorKind, ErrorMessage, GroupName, HasKind, NamePolicy, NamespaceId,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// More than any valid path has. Reports cut longer ones.
@@ -113,6 +115,32 @@ impl Bundle {
             Some(skipped) => self.skipped.push(skipped),
             None => self.items.push(item),
         }
+    }
+
+    /// Whether the id of one of its namespaces is not plain.
+    pub fn has_relaxed_names(&self) -> bool {
+        let of_items = self.items.iter().filter_map(|item| item.namespace.as_ref());
+        let declared = self.namespaces.iter().map(|namespace| &namespace.id);
+        of_items.chain(declared).any(|id| id.check_plain().is_err())
+    }
+
+    /// Leaves out the namespaces with relaxed ids and their configurations, so that a node without the setting takes the rest.
+    pub fn skip_relaxed_names(&mut self) {
+        let policy = NamePolicy {
+            is_relaxed: false,
+            is_upgraded: true,
+        };
+        let mut is_kept = |id: &NamespaceId, path: &str| match policy.check(id.check_plain()) {
+            Ok(()) => true,
+            Err(refused) => {
+                self.skipped.push(Skipped::new(path, refused.to_message()));
+                false
+            }
+        };
+        self.namespaces
+            .retain(|namespace| is_kept(&namespace.id, namespace.id.as_str()));
+        self.items
+            .retain(|item| item.namespace.as_ref().is_none_or(|id| is_kept(id, &item.path(true))));
     }
 
     /// Moves the items of `public`, and those without a namespace, to `target`. The others stay in their namespaces.

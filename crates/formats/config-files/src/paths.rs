@@ -1,6 +1,6 @@
 //! The paths of configurations as files.
 //!
-//! Some groups and ids cannot be the names of files, such as `..`. They are percent-encoded. No group or id contains `%`.
+//! Some groups and ids cannot be the names of files, such as `..`. They are percent-encoded. No namespace, group or id contains `%`.
 
 use crate::metadata::{NEW_FILE, OLD_FILE};
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, percent_encode_byte, utf8_percent_encode};
@@ -54,7 +54,7 @@ fn is_plain_on_windows(name: &str) -> bool {
         stem.as_bytes(),
         b"CON" | b"PRN" | b"AUX" | b"NUL" | [b'C', b'O', b'M', b'0'..=b'9'] | [b'L', b'P', b'T', b'0'..=b'9']
     );
-    !is_device && !name.contains([':', '\\']) && !name.ends_with(['.', ' '])
+    !is_device && !name.contains([':', '\\', '?', '|']) && !name.ends_with(['.', ' '])
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Nacos's texts for errors of the naming service, which HTTP and gRPC clients get.
 
 use crate::{Refusal, grouped_name};
-use muster_model::{Kind, ServiceKey};
+use muster_model::{Kind, RefusedName, ServiceKey};
 
 /// The beat times of an instance do not fit together.
 pub const BAD_BEAT_TIMES: &str =
@@ -18,4 +18,9 @@ pub fn metadata_too_long(chars_max: usize) -> Refusal {
         name: "Metadata",
         chars_max,
     }
+}
+
+/// Nacos's text, and what an operator can do.
+pub fn refused_name(refused: &RefusedName) -> String {
+    format!("{} ({})", Refusal::from(refused.why.clone()), refused.remedy)
 }

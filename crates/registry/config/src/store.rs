@@ -9,7 +9,7 @@ use crate::state::listeners::{Listeners, Reference};
 use crate::state::usage::Usage;
 use crate::{Client, Entry, Error, Limits};
 use muster_access::{Context, Rights};
-use muster_model::{Access, Action, ConfigKey, Resource};
+use muster_model::{Access, Action, ConfigKey, HasKind, NamePolicy, Resource};
 use muster_persistent::{ConfigChange, KeysChanged, Persistent, ProposalBase, config_name};
 use muster_runtime::{Clock, TaskKind, Tasks};
 use parking_lot::Mutex;
@@ -277,11 +277,31 @@ impl Store {
     /// Returns all versions of a configuration that clients get.
     ///
     /// # Errors
-    /// [`Error::Denied`].
+    /// [`Error::Denied`], and [`Error::Invalid`] for an empty namespace in which nobody could publish.
     pub fn current(&self, context: &Context, key: &ConfigKey) -> Result<Current, Error> {
         self.check_read(context, resource(key))?;
         let (cache, table) = (&self.inner.cache, self.persistent().table());
-        Ok(cache.get(&table, key).unwrap_or_else(|| cache.keep(&table, key)))
+        if let Some(current) = cache.get(&table, key) {
+            return Ok(current);
+        }
+        match self.check_namespace(key) {
+            // After "not found", an application would start without its configuration.
+            Err(refused) if !table.has_configs_or_history(&format!("{}/", key.namespace)) => Err(refused),
+            _ => Ok(cache.keep(&table, key)),
+        }
+    }
+
+    pub(crate) fn name_policy(&self) -> NamePolicy {
+        self.persistent().name_policy(self.limits().relaxed_names)
+    }
+
+    /// Checks that this node takes publications in the namespace of `key`.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`].
+    pub fn check_namespace(&self, key: &ConfigKey) -> Result<(), Error> {
+        let checked = self.name_policy().check(key.namespace.check_plain());
+        checked.map_err(|refused| Error::Invalid(refused.to_message()))
     }
 
     /// Does not fill the cache, so that an import does not displace what clients read.

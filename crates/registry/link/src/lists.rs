@@ -1,12 +1,25 @@
 //! Reads the complete lists of Nacos, and has compared what is new or has changed.
 
 use crate::Error;
+use crate::node::Node;
 use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
-use muster_model::ServiceKey;
+use muster_model::{ConfigKey, ServiceKey};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fmt::Display;
 
 /// The most names that are reported as refused.
 const REFUSED_MAX: usize = 1_000;
+
+/// Parses the names of a service of Nacos. The error says why muster refuses them.
+pub(crate) fn service_key(node: &Node, [namespace, group, name]: [&str; 3]) -> Result<ServiceKey, String> {
+    let key = ServiceKey::parse(namespace, group, name).map_err(refusal_of_name)?;
+    node.parts.naming.check_name(&key).map_err(refusal_of_name)?;
+    Ok(key)
+}
+
+fn refusal_of_name(error: impl Display) -> String {
+    format!("muster refuses the name: {error}")
+}
 
 /// Has a service compared if it is new, or if the `fingerprint` of its instances is. Returns why muster refuses its name.
 pub(crate) fn note_service(
@@ -14,14 +27,9 @@ pub(crate) fn note_service(
     [namespace, group, name]: [&str; 3],
     fingerprint: Option<u64>,
 ) -> Option<(String, String)> {
-    let key = match ServiceKey::parse(namespace, group, name) {
+    let key = match service_key(&reader.node, [namespace, group, name]) {
         Ok(key) => key,
-        Err(error) => {
-            return Some((
-                format!("{namespace}/{group}@@{name}"),
-                format!("muster refuses the name: {error}"),
-            ));
-        }
+        Err(why) => return Some((format!("{namespace}/{group}@@{name}"), why)),
     };
     let mut services = reader.services.lock();
     let is_new = !services.contains_key(&key);
@@ -51,7 +59,12 @@ pub(crate) async fn configs(link: Connection<'_>) -> Result<(), Error> {
     let (reader, begun) = (link.reader, link.node.now());
     let (mut refused, mut listed) = (BTreeMap::new(), HashMap::<_, Vec<_>>::new());
     for row in link.nacos.configs().await? {
-        match row.key() {
+        // What was copied under other settings stays in the list. Otherwise it would look deleted at Nacos.
+        let readable = |key: ConfigKey| match link.node.parts.configs.check_namespace(&key) {
+            Err(error) if !link.node.parts.configs.is_used(&key.namespace) => Err(refusal_of_name(error)),
+            _ => Ok(key),
+        };
+        match row.key().and_then(readable) {
             Ok(key) => listed.entry(key).or_default().push(row.md5),
             Err(_) if refused.len() == REFUSED_MAX => {}
             Err(why) => drop(refused.insert(row.name(), why)),

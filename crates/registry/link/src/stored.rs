@@ -27,9 +27,7 @@ pub(crate) fn name_of(service: &ServiceKey) -> String {
 /// Returns the service that the name of a merge base belongs to.
 pub(crate) fn service_of(name: &str) -> Option<ServiceKey> {
     let of_instance = || Some(name.strip_prefix(INSTANCES)?.rsplit_once(' ')?.0);
-    let (namespace, rest) = name.strip_prefix(SETTINGS).or_else(of_instance)?.split_once('/')?;
-    let (group, name) = rest.split_once("@@")?;
-    ServiceKey::parse(namespace, group, name).ok()
+    ServiceKey::from_name(name.strip_prefix(SETTINGS).or_else(of_instance)?)
 }
 
 /// Returns the name of the merge base of a persistent instance.

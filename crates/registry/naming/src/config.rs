@@ -27,6 +27,8 @@ pub struct Config {
     /// Maximum number of characters in the metadata of an instance, a cluster or a service, keys and values together. An
     /// ephemeral instance may have 16 times as many.
     pub metadata_chars_max: usize,
+    /// Whether registrations, new services and new namespaces may have relaxed names.
+    pub relaxed_names: bool,
     /// The addresses that health probes may connect to.
     pub probe_targets: ProbeTargets,
 }
@@ -44,6 +46,7 @@ impl Default for Config {
             probe_timeout: Duration::from_millis(2_500),
             // Nacos's default (`nacos.naming.service.metadata.length`).
             metadata_chars_max: 1_024,
+            relaxed_names: false,
             probe_targets: ProbeTargets::default(),
         }
     }

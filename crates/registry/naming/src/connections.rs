@@ -41,7 +41,7 @@ impl Naming {
         // An empty list is always accepted, even if the service has persistent instances by now.
         if !instances.is_empty() {
             self.refuse_other_kind(service, Kind::Ephemeral)?;
-            self.model().room_for(service)?;
+            self.admit(service)?;
         }
         let mut edited = None;
         for (at, instance) in instances.iter().enumerate() {

@@ -3,7 +3,8 @@
 use muster_access::Denied;
 use muster_consensus::ProposeError;
 use muster_model::{
-    ClusterName, ErrorKind, ErrorMessage, HasKind, InstanceKey, Kind, NamespaceId, ServiceKey, TimingsError,
+    ClusterName, ErrorKind, ErrorMessage, HasKind, InstanceKey, Kind, NamespaceId, RefusedName, ServiceKey,
+    TimingsError,
 };
 use muster_persistent::{Conflicts, Rejection, WriteError};
 
@@ -13,6 +14,8 @@ pub enum Error {
     /// The caller may not do this.
     #[error(transparent)]
     Denied(#[from] Denied),
+    #[error(transparent)]
+    Name(#[from] RefusedName),
     #[error("service {service} holds {found} instances, not {asked}")]
     KindMismatch {
         service: ServiceKey,
@@ -113,6 +116,7 @@ impl HasKind for Error {
     fn kind(&self) -> ErrorKind {
         match self {
             Self::Denied(denied) => denied.kind(),
+            Self::Name(refused) => refused.kind(),
             Self::KindMismatch { .. } | Self::NotEmpty(_) | Self::CheckerWorks { .. } => ErrorKind::Conflict,
             Self::Timings | Self::BadSiteRule => ErrorKind::Invalid,
             Self::MetadataTooLong { .. } => ErrorKind::TooLong,

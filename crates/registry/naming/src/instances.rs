@@ -262,7 +262,7 @@ impl Naming {
             Kind::Ephemeral => self.register_ephemeral(context, service, instance),
             Kind::Persistent => {
                 self.refuse_other_kind(service, Kind::Persistent)?;
-                self.model().room_for(service)?;
+                self.admit(service)?;
                 self.room_for_persistent(service, &instance.key)?;
                 let restarted = self.end_drain_of_process(context, service, &instance.key).await?;
                 let registered = self.persistent().register(service, instance, context.deadline).await?;
@@ -315,7 +315,7 @@ impl Naming {
         instance: Instance,
     ) -> Result<Option<ChangeId>, Error> {
         self.refuse_other_kind(service, Kind::Ephemeral)?;
-        self.model().room_for(service)?;
+        self.admit(service)?;
         let instance = self.with_edits_of_copy(service, &instance).unwrap_or(instance);
         let registered = self.ephemeral().register(service, instance)?;
         self.remember_request(context, ChangeCause::Request, registered);

@@ -51,7 +51,7 @@ impl Naming {
     /// [`Error::Timings`], [`Error::MetadataTooLong`], [`Error::Full`].
     pub fn check_registration(&self, service: &ServiceKey, instance: &Instance) -> Result<(), Error> {
         self.config().check_instance(instance)?;
-        self.model().room_for(service)
+        self.admit(service)
     }
 
     /// Returns `instance` with the edits of its copy, if its client arrives from the other registry and there are any.

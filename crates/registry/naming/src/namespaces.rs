@@ -141,9 +141,18 @@ impl Naming {
         ]
     }
 
+    /// Checks the id, the name and the description of a new namespace.
+    ///
+    /// # Errors
+    /// [`Error::Name`], [`Error::BadNamespace`].
+    pub fn check_namespace(&self, id: &NamespaceId, info: &NamespaceInfo) -> Result<(), Error> {
+        self.name_policy().check(id.check_plain())?;
+        rules::check_namespace(id, info)
+    }
+
     async fn create_info(&self, context: &Context, id: &NamespaceId, info: NamespaceInfo) -> Result<(), Error> {
         self.check_administration(context)?;
-        rules::check_namespace(&info)?;
+        self.check_namespace(id, &info)?;
         if *id == NamespaceId::public() {
             return Err(Error::NamespaceExists(id.clone()));
         }
@@ -172,7 +181,7 @@ impl Naming {
         info: Option<NamespaceInfo>,
     ) -> Result<(), Error> {
         self.check_administration(context)?;
-        info.as_ref().map_or(Ok(()), rules::check_namespace)?;
+        info.as_ref().map_or(Ok(()), |info| rules::check_namespace(id, info))?;
         refuse_public(id)?;
         let name = match &info {
             Some(_) => AuditAction::ChangeNamespace,
@@ -182,8 +191,10 @@ impl Naming {
         let (key, value) = (key_of(id), info.map(encode));
         loop {
             self.read_barrier(context).await?;
-            let held = self.persistent().value(&key);
-            let revision = held.ok_or_else(|| Error::NamespaceNotFound(id.clone()))?.revision;
+            let Some(revision) = self.persistent().value(&key).map(|held| held.revision) else {
+                self.name_policy().check(id.check_plain())?;
+                return Err(Error::NamespaceNotFound(id.clone()));
+            };
             let write = match &value {
                 Some(value) => Transaction::put_if(key.clone(), Some(revision), value.clone()),
                 None => Transaction::delete_if(key.clone(), revision),

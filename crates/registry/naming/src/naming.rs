@@ -14,7 +14,7 @@ use crate::{Components, Config, Context, Counts, Error, Page, RaftGroup, Readine
 use muster_consensus::Status;
 use muster_ephemeral::Ephemeral;
 use muster_membership::Membership;
-use muster_model::{InstanceKey, NamespaceId, Resource, ServiceKey, ServiceSnapshot};
+use muster_model::{InstanceKey, NamePolicy, NamespaceId, Resource, ServiceKey, ServiceSnapshot};
 use muster_push::{Push, SubscribeOutcome, SubscriptionInfo, SubscriptionKey};
 use muster_runtime::{Shutdown, Tasks};
 use muster_standing::Conduct;
@@ -73,11 +73,37 @@ impl Naming {
     /// Returns the current list of a service on this node. An unknown service has an empty list.
     ///
     /// # Errors
-    /// [`Error::Denied`].
+    /// [`Error::Denied`], and [`Error::Name`] for an unknown service that nobody could register.
     pub fn snapshot(&self, context: &Context, service: &ServiceKey) -> Result<Arc<ServiceSnapshot>, Error> {
-        let checked = self.check_read(context, Resource::Service(service));
-        let answer = checked.map(|()| self.0.model.snapshot(service));
-        REQUESTS.query.count(answer)
+        REQUESTS.query.count(self.checked_snapshot(context, service))
+    }
+
+    fn checked_snapshot(&self, context: &Context, service: &ServiceKey) -> Result<Arc<ServiceSnapshot>, Error> {
+        self.check_read(context, Resource::Service(service))?;
+        let snapshot = self.0.model.snapshot(service);
+        if !snapshot.exists {
+            // An empty list would hide the reason from the caller.
+            self.check_name(service)?;
+        }
+        Ok(snapshot)
+    }
+
+    pub fn name_policy(&self) -> NamePolicy {
+        self.persistent().name_policy(self.config().relaxed_names)
+    }
+
+    /// Checks that this node takes registrations for a service with this name.
+    ///
+    /// # Errors
+    /// [`Error::Name`].
+    pub fn check_name(&self, service: &ServiceKey) -> Result<(), Error> {
+        Ok(self.name_policy().check(service.check_plain())?)
+    }
+
+    /// Checks the name of a service that a write may create, and that there is room for the service.
+    pub(crate) fn admit(&self, service: &ServiceKey) -> Result<(), Error> {
+        self.check_name(service)?;
+        self.model().room_for(service)
     }
 
     /// Notes that a client which gets no pushes was answered with `list`. If it asks repeatedly, drains wait for it.
@@ -147,15 +173,15 @@ impl Naming {
     /// Subscribes to a service and returns its current list. The subscriber is pushed every change after that list.
     ///
     /// # Errors
-    /// [`Error::Denied`].
+    /// Those of [`Naming::snapshot`].
     pub fn subscribe(
         &self,
         context: &Context,
         key: SubscriptionKey,
         info: SubscriptionInfo,
     ) -> Result<(Arc<ServiceSnapshot>, SubscribeOutcome), Error> {
-        let checked = self.check_read(context, Resource::Service(&key.service));
-        let answer = checked.map(|()| self.add_subscriber(key, info));
+        let checked = self.checked_snapshot(context, &key.service);
+        let answer = checked.map(|_| self.add_subscriber(key, info));
         REQUESTS.subscribe.count(answer)
     }
 

@@ -3,7 +3,7 @@
 use crate::{Config, Error};
 use muster_model::{
     BeatTimings, ClusterSettings, ErrorKind, HealthChecker, Instance, InstanceEdit, Kind, Metadata, MetadataEdit,
-    NamespaceInfo, Selector, ServiceSettings,
+    NamespaceId, NamespaceInfo, Selector, ServiceSettings,
 };
 
 const NAMESPACE_CHARS_MAX: usize = 256;
@@ -79,13 +79,15 @@ impl Config {
 }
 
 /// Checks name and description of a namespace. The limits are Nacos's.
-pub(crate) fn check_namespace(info: &NamespaceInfo) -> Result<(), Error> {
+pub(crate) fn check_namespace(id: &NamespaceId, info: &NamespaceInfo) -> Result<(), Error> {
     if info.name.trim().is_empty() {
         return Err(Error::BadNamespace(
             ErrorKind::NameEmpty.with("the name of a namespace is missing"),
         ));
     }
-    if let Some(illegal) = info.name.chars().find(|c| "@#$%^&*".contains(*c) || c.is_control()) {
+    // Exports and commands use the id as the name, and a relaxed id can have some of these characters.
+    let is_id = info.name == id.as_str();
+    if !is_id && let Some(illegal) = info.name.chars().find(|c| "@#$%^&*".contains(*c) || c.is_control()) {
         let problem = format!("the name of a namespace must not contain {illegal:?}");
         return Err(Error::BadNamespace(ErrorKind::IllegalCharacter.with(problem)));
     }

@@ -106,7 +106,7 @@ impl Naming {
         let mut change = self.audit(context, AuditAction::CreateService, Resource::Service(service));
         self.config().check_settings(&settings)?;
         self.check_site_rule(&settings.metadata)?;
-        self.model().room_for(service)?;
+        self.admit(service)?;
         let created = self.persistent().create_service(service, settings, context.deadline);
         created.await?;
         change.done();

@@ -124,16 +124,12 @@ impl Sites {
     /// Those of [`Sites::status`].
     pub async fn status_for(&self, context: &Context) -> Result<Vec<SiteStatus>, Error> {
         let mut sites = self.status().await?;
-        let service = |name: &str| {
-            let mut names = name.splitn(3, '/');
-            ServiceKey::parse(names.next()?, names.next()?, names.next()?).ok()
-        };
         for site in &mut sites {
             let parts = self.parts()?;
             let visible = parts.naming.visible(context);
             let is_shown = |key| parts.configs.shows(context, &key);
             site.used_by
-                .retain(|it| service(&it.name).is_some_and(|key| visible.contains(&key)));
+                .retain(|it| ServiceKey::from_name(&it.name).is_some_and(|key| visible.contains(&key)));
             site.configs
                 .differences
                 .retain(|it| ConfigKey::from_name(&it.name).is_some_and(is_shown));

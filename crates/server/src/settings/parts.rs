@@ -446,6 +446,7 @@ impl Settings {
             namespace_bytes_max: self.config_store.namespace_bytes_max,
             history_bytes_max: self.config_store.history_bytes_max,
             listened_max: self.config_store.listened_max,
+            relaxed_names: self.naming.relaxed_names,
         }
     }
 
@@ -457,6 +458,7 @@ impl Settings {
             probes_max: self.naming.probes_max,
             probe_timeout: ms(self.naming.probe_timeout_ms),
             metadata_chars_max: self.naming.metadata_chars_max,
+            relaxed_names: self.naming.relaxed_names,
             probe_targets: ProbeTargets {
                 networks: Networks::parse(&self.naming.probe_networks).unwrap_or_default(),
                 loopback: self.listen.ip().is_loopback(),

@@ -366,6 +366,10 @@ section! {
         /// The most characters in the metadata of a persistent instance, a cluster or a service. An ephemeral
         /// instance may have 16 times as many. Nacos: `nacos.naming.service.metadata.length`.
         metadata_chars_max: usize = muster_naming::Config::default().metadata_chars_max,
+        /// Accepts the names of services, groups and namespaces that Nacos refuses since 2.3, such as Chinese ones, `Order Service`
+        /// and `dev.team`. Set it on all nodes. Stored names can be read and deleted without it. Nacos:
+        /// `nacos.core.param.check.enabled=false`.
+        relaxed_names: bool = false,
         /// The networks that health checks may connect to, as CIDR blocks. Others are not checked, and their instances are
         /// unhealthy. Empty: all networks, except link-local addresses, and except this machine if `listen` is not on loopback.
         probe_networks: Vec<String> = Vec::new(),

@@ -1,8 +1,8 @@
 //! A cluster whose nodes know different feature levels, in one thread.
 
-use crate::cores::{NoClients, context, settings};
+use crate::cores::{NoClients, context, instance, service, settings};
 use muster_consensus::Level;
-use muster_model::MemberId;
+use muster_model::{Kind, MemberId};
 use muster_persistent::Transaction;
 use muster_runtime::{Clock, Shutdown, Tasks, keep_to_one_thread};
 use muster_server::core::{Core, World};
@@ -41,7 +41,9 @@ pub(crate) fn run_on(
                 tasks: tasks.clone(),
                 peer_tasks: tasks,
             };
-            cores.push(Core::start_at_level(&settings(id, Path::new("/data")), world, *level).await?);
+            let mut settings = settings(id, Path::new("/data"));
+            settings.naming.relaxed_names = true;
+            cores.push(Core::start_at_level(&settings, world, *level).await?);
         }
         for core in &cores {
             core.loaded(SOON).await.open();
@@ -100,4 +102,37 @@ fn a_new_cluster_has_the_newest_level_when_it_is_ready() {
         }
     };
     run(&disks, &[Level::NEWEST; 3], is_newest).unwrap();
+}
+
+#[test]
+fn no_relaxed_name_reaches_a_member_of_level_6_or_ends_the_way_back() {
+    let disks: Vec<_> = (1..=3).map(FaultyDisk::new).collect();
+    keep_to_one_thread(true);
+    let relaxed = service("Order Service");
+    let is_refused = async |cores: &[Core]| {
+        let (naming, context) = (&cores[0].naming, context(SOON));
+        for kind in [Kind::Ephemeral, Kind::Persistent] {
+            let added = instance(1, kind);
+            naming
+                .deregister(&context, &relaxed, &added.key, kind)
+                .await
+                .unwrap_err();
+            let refused = naming.register(&context, &relaxed, added).await.unwrap_err();
+            assert!(refused.to_string().contains("finish-upgrade"), "{refused}");
+        }
+        assert_eq!(cores[0].persistent.certain_level(), Level::SIXTH);
+    };
+    run(&disks, &[Level::NEWEST, Level::NEWEST, Level::SIXTH], is_refused).unwrap();
+    let is_taken_after_the_upgrade = async |cores: &[Core]| {
+        is_refused(cores).await;
+        let (naming, context) = (&cores[0].naming, context(SOON));
+        naming.finish_upgrade(&context).await.unwrap();
+        naming
+            .register(&context, &relaxed, instance(1, Kind::Ephemeral))
+            .await
+            .unwrap();
+        tokio::time::sleep(SOON).await;
+        assert_eq!(cores[2].naming.snapshot(&context, &relaxed).unwrap().instances.len(), 1);
+    };
+    run(&disks, &[Level::NEWEST; 3], is_taken_after_the_upgrade).unwrap();
 }

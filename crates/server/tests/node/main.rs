@@ -18,6 +18,7 @@ mod logins;
 mod loopback;
 mod memory;
 mod metrics;
+mod names;
 mod papers;
 mod process;
 mod reload;

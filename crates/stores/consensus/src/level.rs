@@ -20,8 +20,10 @@ impl Level {
     pub const FIFTH: Self = Self(5);
     /// Version 0.5.0. A persistent instance can have an id that its client has chosen, and the largest histories shrink first.
     pub const SIXTH: Self = Self(6);
+    /// Version 0.6.0. Relaxed names, short resources of permissions, and the header `Host` in health checks.
+    pub const SEVENTH: Self = Self(7);
     /// The level of this binary.
-    pub const NEWEST: Self = Self::SIXTH;
+    pub const NEWEST: Self = Self::SEVENTH;
 
     /// Reads a field of a message. It is 0 if the sender does not report its level.
     pub(crate) fn reported(number: u32) -> Option<Self> {

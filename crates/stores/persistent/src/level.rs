@@ -19,6 +19,9 @@ impl Action {
     /// Returns the lowest level at which all binaries apply this action in the same way. An older binary ignores a field
     /// that it does not know, so a new field needs a level just as a new action does.
     pub(crate) fn level(&self) -> Level {
+        if self.service().is_some_and(|service| service.check_plain().is_err()) {
+            return Level::SEVENTH;
+        }
         let second_if = |is_used| if is_used { Level::SECOND } else { Level::FIRST };
         match self {
             Action::Deregister(..) | Action::DeleteService(_) | Action::SetCluster(..) | Action::SetSwitch(..) => {

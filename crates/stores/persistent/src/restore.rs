@@ -17,7 +17,7 @@ use crate::saved_configs::{SavedVersion, copies};
 use crate::{Persistent, PersistentService, Rejection, WriteError, unfinished};
 use futures_util::future::join_all;
 use muster_consensus::{Level, ProposeError};
-use muster_model::ServiceKey;
+use muster_model::{NamespaceId, ServiceKey};
 use muster_runtime::long_work;
 use prost::Message;
 use std::collections::BTreeMap;
@@ -58,7 +58,7 @@ impl From<ProposeError> for RestoreError {
 
 impl Persistent {
     /// Writes what `saved` contains, and keeps everything else. `signature` has the author of new versions of configurations, and
-    /// the budget of their history. It needs feature level 4, and level 6 for protections and proposals.
+    /// the budget of their history. It needs feature level 4, or the level of what `saved` contains.
     ///
     /// # Errors
     /// [`RestoreError`]. A part may be written then, and the restore stays among [`KeyValues::unfinished_restores`].
@@ -95,6 +95,21 @@ struct Restore<'a> {
 }
 
 impl Restore<'_> {
+    /// Returns the feature level at which all members understand the saved state.
+    fn level(&self) -> Level {
+        let SavedState(state) = self.saved;
+        let is_relaxed = |id: &str| NamespaceId::parse(id).is_ok_and(|id| id.check_plain().is_err());
+        let needs_seventh = state.key_values.config_namespaces().any(is_relaxed)
+            || state.services().any(|(key, _)| key.check_plain().is_err());
+        if needs_seventh {
+            Level::SEVENTH
+        } else if state.key_values.has_protections_or_proposals() {
+            Level::SIXTH
+        } else {
+            Level::FOURTH
+        }
+    }
+
     /// Checks for conflicts, records that the restore has begun, and writes the records that are neither configurations nor protections.
     async fn begin(&self) -> Result<(), RestoreError> {
         loop {
@@ -105,11 +120,7 @@ impl Restore<'_> {
             {
                 return Err(RestoreError::Refused(conflicts));
             }
-            let level = if self.saved.0.key_values.has_protections_or_proposals() {
-                Level::SIXTH
-            } else {
-                Level::FOURTH
-            };
+            let level = long_work(|| self.level());
             self.persistent.require(level, self.deadline).await?;
             let with_proposals = self.saved.has_all_proposals_of(&cluster.0.key_values);
             let is_wanted = |key: &str| {

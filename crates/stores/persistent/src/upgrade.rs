@@ -5,6 +5,7 @@ use crate::key_values::Transaction;
 use crate::level::{CLUSTER_ID_KEY, KEY, recorded};
 use crate::{Persistent, Rejection, WriteError};
 use muster_consensus::{Level, MemberLevel, ProposeError};
+use muster_model::NamePolicy;
 use std::time::{Duration, Instant};
 
 /// Pause between two attempts of [`Persistent::settle_level`].
@@ -67,6 +68,15 @@ impl Persistent {
     /// Returns the highest level that all members are certain to know.
     pub fn certain_level(&self) -> Level {
         self.store().levels.used().max(self.founding_level())
+    }
+
+    /// Returns the policy of a node with this value of the setting `naming.relaxed_names`.
+    pub fn name_policy(&self, is_relaxed: bool) -> NamePolicy {
+        let is_upgraded = self.certain_level() >= Level::SEVENTH;
+        NamePolicy {
+            is_relaxed,
+            is_upgraded,
+        }
     }
 
     /// Makes `action` safe to propose: raises the level of the cluster if the action needs that.

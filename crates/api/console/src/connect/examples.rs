@@ -2,6 +2,8 @@
 //!
 //! People copy them into programs and shells, so they contain no text that could be code.
 
+use crate::html::format::link;
+use crate::request::key::parameters_of;
 use muster_model::{GroupName, NamespaceId};
 
 /// A client library, or a program that speaks HTTP.
@@ -222,12 +224,9 @@ impl Connection {
     fn curl(&self) -> String {
         let node = |node: Option<&String>| self.url("", node.map_or("", String::as_str)) + &self.prefix;
         let (first, last) = (node(self.nodes.first()), node(self.nodes.last()));
-        let namespace = if self.namespace == NamespaceId::public() {
-            String::new()
-        } else {
-            format!("&namespaceId={}", self.namespace)
-        };
-        let service = format!("{}{namespace}{}", self.service(), self.group("&groupName=", "", ""));
+        let [(_, namespace), (_, group), _] = parameters_of([self.namespace.as_str(), self.group.as_str(), ""]);
+        let scope = link("", &[("namespaceId", namespace), ("groupName", group)]);
+        let service = format!("{}{}", self.service(), scope.replace('?', "&"));
         let (login, header) = if self.needs_login {
             let ask = format!("TOKEN=$(curl -s '{first}/v1/auth/login' -d 'username=USER&password=PASSWORD'");
             let read = r#" | sed 's/.*"accessToken":"\([^"]*\).*/\1/')"#;

@@ -99,10 +99,10 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     }
 }
 
-/// The id that was typed, or else the name with `-` for each space. Empty if that is no id. The script proposes the same.
+/// The id that was typed, or else the name with `-` for each space. Empty if that is no plain id. The script proposes the same.
 fn wanted_id(view: &NamespaceView) -> String {
     let proposed = view.name.replace(' ', "-");
-    if view.id.is_empty() && NamespaceId::parse(&proposed).is_ok() {
+    if view.id.is_empty() && NamespaceId::parse(&proposed).is_ok_and(|id| id.check_plain().is_ok()) {
         proposed
     } else {
         view.id.clone()

@@ -6,7 +6,7 @@ use muster_auth::LoginError;
 use muster_consensus::ProposeError;
 use muster_naming::Error;
 use muster_wire::grpc::{ERROR_RESPONSE, RequestError, coded_error_response, error_response, failed_response};
-use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_long};
+use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_long, refused_name};
 
 pub(super) const BAD_REQUEST: i32 = 400;
 /// Java clients of 3.x log in again after this code.
@@ -126,6 +126,7 @@ fn naming_failure(error: &Error) -> Report {
         // In the type of the response: after an `ErrorResponse`, Java clients would try again.
         Error::Denied { .. } => typed(DENIED, error.to_string()),
         Error::KindMismatch { service, found, asked } => typed(BAD_REQUEST, kind_mismatch(service, *found, *asked)),
+        Error::Name(refused) => typed(BAD_REQUEST, refused_name(refused)),
         Error::Timings => typed(BAD_REQUEST, BAD_BEAT_TIMES.to_owned()),
         Error::MetadataTooLong { chars_max, .. } => {
             let refusal = metadata_too_long(*chars_max);

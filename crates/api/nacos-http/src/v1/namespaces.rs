@@ -100,7 +100,10 @@ pub(crate) async fn create(call: &Call<'_>) -> Result<Reply, Failure> {
     let Ok(id) = new_id(call.form.optional("customNamespaceId")) else {
         return Ok(Reply::json(&false));
     };
-    answer(call.naming.create_namespace(&call.context, &id, info).await)
+    match call.naming.create_namespace(&call.context, &id, info).await {
+        Err(Error::Name(refused)) => Ok(Reply::json(&false).with_warning(refused.remedy)),
+        created => answer(created),
+    }
 }
 
 pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {

@@ -341,7 +341,7 @@ mod tests {
             r#"{"group":"G"}"#,
             r#"{"dataId":"a"}"#,
             r#"{"dataId":"a/b","group":"G"}"#,
-            r#"{"dataId":"a","group":"G","tenant":"a b"}"#,
+            r#"{"dataId":"a","group":"G","tenant":"a/b"}"#,
         ] {
             assert!(ConfigRequest::decode(json.as_bytes()).is_err(), "{json}");
             let listened = format!(r#"{{"configListenContexts":[{json}]}}"#);

@@ -381,7 +381,7 @@ mod tests {
             "a>>b>>c>>d",
             "public>>>>s",
             "public>>g>>",
-            "a b>>g>>s",
+            "a/b>>g>>s",
             &long,
         ] {
             assert!(FuzzyPattern::parse(text).is_err(), "{text}");

@@ -82,16 +82,15 @@ mod tests {
                 "Param 'serviceName' is illegal, groupName can't be empty",
             ),
             ("serviceName=a@@b@@c", illegal),
-            ("serviceName=a%20b", illegal),
+            ("serviceName=a%09b", illegal),
             ("serviceName=%ff", illegal),
-            ("serviceName=%E4%B8%AD", illegal),
             ("serviceName=a%00b", illegal),
             (
-                "serviceName=svc&groupName=a/b",
+                "serviceName=svc&groupName=a*b",
                 "Param 'group' is illegal, illegal characters should not appear in the param.",
             ),
             (
-                "serviceName=svc&namespaceId=a.b",
+                "serviceName=svc&namespaceId=a/b",
                 "Param 'namespaceId/tenant' is illegal, illegal characters should not appear in the param.",
             ),
         ] {

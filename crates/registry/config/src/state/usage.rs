@@ -23,6 +23,8 @@ pub struct Limits {
     pub history_bytes_max: usize,
     /// Most configurations that clients of this node listen to, counted for each client.
     pub listened_max: usize,
+    /// Whether configurations may be published in namespaces with relaxed ids.
+    pub relaxed_names: bool,
 }
 
 impl Default for Limits {
@@ -38,6 +40,7 @@ impl Default for Limits {
             history_bytes_max: 64 << 20,
             // About 400 MB. Dubbo listens to three configurations for each service that it calls.
             listened_max: 2_000_000,
+            relaxed_names: false,
         }
     }
 }

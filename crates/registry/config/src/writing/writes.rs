@@ -169,6 +169,10 @@ impl Store {
             WriteMode::Emergency if self.has_protections() => Privilege::OverrideProtections.check(context)?,
             WriteMode::Emergency => Privilege::DeclareNeedlessEmergency.check(context)?,
         }
+        if !self.name_policy().is_upgraded {
+            // Even a removal is sent to the other members.
+            self.check_namespace(key)?;
+        }
         self.check_home([key])
     }
 
@@ -178,6 +182,7 @@ impl Store {
     /// [`Error::Denied`], [`Error::Invalid`].
     pub fn check_draft(&self, context: &Context, key: &ConfigKey, draft: &ConfigDraft) -> Result<(), Error> {
         self.check_write(context, key)?;
+        self.check_namespace(key)?;
         rules::check_key(key)?;
         rules::check(draft, self.limits().content_bytes_max)
     }

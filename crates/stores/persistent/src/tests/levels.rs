@@ -96,21 +96,21 @@ async fn the_level_rises_only_as_far_as_a_write_needs_and_then_nobody_is_asked()
     assert_eq!(persistent.store().level(), Level::FIRST);
     persistent.transact(put("config/a", "1"), in_seconds(5)).await.unwrap();
     assert_eq!(persistent.value(level::KEY).unwrap().value, "2");
-    group.set_members(members(&[6, 6, 0]));
+    group.set_members(members(&[7, 7, 0]));
     persistent.transact(put("config/b", "1"), in_seconds(5)).await.unwrap();
     let refused = persistent.finish_upgrade(in_seconds(5)).await;
     assert!(matches!(
         refused,
         Err(WriteError::Propose(ProposeError::UpgradeNeeded { .. }))
     ));
-    group.set_members(members(&[6, 6, 6]));
+    group.set_members(members(&[7, 7, 7]));
     assert_eq!(persistent.finish_upgrade(in_seconds(5)).await, Ok(Level::NEWEST));
     assert_eq!(persistent.store().level(), Level::NEWEST);
 }
 
 #[tokio::test]
 async fn an_edit_at_level_1_works_as_in_the_first_release() {
-    let (_dir, persistent, _group) = upgrading(&[6, 6, 6]);
+    let (_dir, persistent, _group) = upgrading(&[7, 7, 7]);
     let (a, deadline) = (service("a"), in_seconds(5));
     persistent.register(&a, instance(1), deadline).await.unwrap();
     let enabled = || persistent.service(&a).unwrap().instances.get(&key(1)).unwrap().enabled;
@@ -149,10 +149,10 @@ async fn a_cluster_with_a_member_of_the_second_release_gets_its_level() {
 
 #[tokio::test]
 async fn a_founder_records_its_level_although_a_late_member_has_recorded_a_lower_one_first() {
-    let (_dir, persistent, group) = upgrading(&[6, 6, 6]);
+    let (_dir, persistent, group) = upgrading(&[7, 7, 7]);
     persistent.require(Level::FIFTH, in_seconds(5)).await.unwrap();
     persistent
-        .transact(put(level::KEY, "6"), in_seconds(5))
+        .transact(put(level::KEY, "7"), in_seconds(5))
         .await
         .unwrap_err();
     group.set_founded();
@@ -163,7 +163,7 @@ async fn a_founder_records_its_level_although_a_late_member_has_recorded_a_lower
 #[tokio::test]
 async fn level_5_gives_a_cluster_an_id_and_keeps_the_one_that_its_sites_know() {
     for known in [None, Some(77)] {
-        let (_dir, persistent, _group) = upgrading(&[6]);
+        let (_dir, persistent, _group) = upgrading(&[7]);
         if known.is_some() {
             let written = persistent.transact(put(crate::CLUSTER_ID_KEY, "77"), in_seconds(5));
             written.await.unwrap();
@@ -177,7 +177,7 @@ async fn level_5_gives_a_cluster_an_id_and_keeps_the_one_that_its_sites_know() {
 
 #[tokio::test]
 async fn a_saved_state_does_not_carry_the_level_to_another_cluster() {
-    let (_dir, persistent, _group) = upgrading(&[6]);
+    let (_dir, persistent, _group) = upgrading(&[7]);
     persistent.finish_upgrade(in_seconds(5)).await.unwrap();
     let saved = SavedState::read(&persistent.saved().write().unwrap()).unwrap();
     assert_eq!(saved.summary().records, [].into());
@@ -230,7 +230,7 @@ async fn a_plain_configuration_keeps_level_2_and_gets_a_history_after_the_upgrad
     };
     assert_eq!(publish("one", None).await, Ok(true));
     assert!(publish("secret", Some("key")).await.is_err());
-    group.set_members(members(&[6, 6, 6]));
+    group.set_members(members(&[7, 7, 7]));
     assert_eq!(
         (publish("two", None).await, publish("two", None).await),
         (Ok(true), Ok(false))
@@ -278,7 +278,7 @@ async fn an_annotation_is_dropped_below_level_4_unless_it_has_a_note() {
 
 #[tokio::test]
 async fn an_instance_keeps_its_own_id_once_the_upgrade_is_finished_and_never_finishes_it() {
-    let (_dir, persistent, _group) = upgrading(&[6, 6, 6]);
+    let (_dir, persistent, _group) = upgrading(&[7, 7, 7]);
     let (a, deadline) = (service("a"), in_seconds(5));
     let named = instance(1).with_own_id("db-1");
     let stored = || persistent.service(&a).unwrap().instances.get(&key(1)).unwrap().clone();
@@ -296,6 +296,14 @@ async fn an_instance_keeps_its_own_id_once_the_upgrade_is_finished_and_never_fin
 }
 
 #[test]
+fn the_stored_bytes_of_level_7_have_relaxed_names() {
+    let bytes = b"\x20\x07\x7a\x0f\x0a\x03a.b\x12\x03c/d\x1a\x03e f";
+    let command = crate::command::Command::decode(bytes).unwrap();
+    assert_eq!(command.action.service().unwrap().to_string(), "a.b/c/d@@e f");
+    assert_eq!(command.encode(), bytes[..]);
+}
+
+#[test]
 fn the_stored_bytes_of_level_6_have_the_id_and_the_hash_covers_it() {
     use crate::record::InstanceRecord;
     use crate::state_hash::of_instance;
@@ -310,7 +318,7 @@ fn the_stored_bytes_of_level_6_have_the_id_and_the_hash_covers_it() {
 
 #[tokio::test]
 async fn the_history_reserves_room_only_from_level_6_on() {
-    let (_dir, persistent, _group) = upgrading(&[6, 6, 6]);
+    let (_dir, persistent, _group) = upgrading(&[7, 7, 7]);
     persistent.require(Level::THIRD, in_seconds(5)).await.unwrap();
     let budget = 1 << 20;
     for md5 in ["one", "two"] {

@@ -49,8 +49,8 @@ async fn every_error_is_recognized_by_every_client() {
     let bodies = [
         json!({}),
         json!({"serviceName":"a@@b","groupKeyPattern":"x"}),
-        json!({"serviceName":"s","namespace":"a.b","groupKeyPattern":"a.b>>g>>*","watchType":"WATCH"}),
-        json!({"serviceName":7,"groupName":"a b","type":[]}),
+        json!({"serviceName":"s","namespace":"a/b","groupKeyPattern":"a/b>>g>>*","watchType":"WATCH"}),
+        json!({"serviceName":7,"groupName":"a*b","type":[]}),
     ];
     for name in WITH_STORES {
         for body in &bodies {

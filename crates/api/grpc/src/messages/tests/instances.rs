@@ -152,7 +152,7 @@ async fn invalid_registrations_are_refused_in_the_type_of_the_request_and_change
             "Param check invalid:Param 'Metadata' is illegal, the param length should not exceed LIMIT.",
         ),
         (
-            request("registerInstance", "a b", "1.1.1.1"),
+            request("registerInstance", "a\tb", "1.1.1.1"),
             "Param check invalid:Param 'serviceName' is illegal, illegal characters should not appear in the param.",
         ),
         (register(""), "Param check invalid:Param 'ip' is required."),

@@ -181,7 +181,7 @@ async fn services_of_a_group_are_listed_in_pages_without_the_group_name() {
             )
         );
     }
-    let wrong = r#"{"groupName":"a/b","pageNo":1,"pageSize":2}"#;
+    let wrong = r#"{"groupName":"a*b","pageNo":1,"pageSize":2}"#;
     let answer = rig.json(&one, "ServiceListRequest", "ServiceListResponse", wrong).await;
     assert_eq!(
         (&answer["errorCode"], &answer["count"], &answer["serviceNames"]),

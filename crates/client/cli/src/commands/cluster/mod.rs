@@ -216,6 +216,7 @@ pub fn explain_level(FeatureLevel { cluster, known, .. }: &FeatureLevel) -> Opti
         3 => "0.2.0",
         4 => "0.3.0",
         5 => "0.4.0",
+        6 => "0.5.0",
         _ => "the first release with this level",
     };
     (cluster < known).then(|| {

@@ -7,6 +7,7 @@ use super::import_plan::{Preview, Safeguards};
 use super::key_plan::{Effect, FilePlan, Planner};
 use super::lists::note_ignored_grays;
 use crate::Format;
+use crate::names::shell_word;
 use crate::output::{Output, agrees, counted, note};
 use crate::progress::Progress;
 use anyhow::{bail, ensure};
@@ -90,7 +91,8 @@ async fn check_namespaces(plans: &[FilePlan], declared: &[Namespace], client: &C
     for id in needed {
         ensure!(
             existing.iter().any(|it| it.id == id.as_str()),
-            "nothing is written, because the target has no namespace {id}; if it is meant, run `muster namespace create {id}` there"
+            "nothing is written, because the target has no namespace {id}; if it is meant, run `muster namespace create {}` there",
+            shell_word(&id)
         );
     }
     Ok(())

@@ -39,12 +39,15 @@ pub(super) fn check(bundle: &Bundle, source: &Path, no_check: bool) -> anyhow::R
 }
 
 pub(super) async fn run(
-    bundle: Bundle,
+    mut bundle: Bundle,
     safeguards: Safeguards,
     options: ImportArgs,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    if bundle.has_relaxed_names() && !client.config_limits().await?.is_some_and(|limits| limits.relaxed_names) {
+        bundle.skip_relaxed_names();
+    }
     for path in &bundle.garbled {
         note(format!(
             "{path} seems to have lost characters, and lacks the MD5 of its row; dump again with --default-character-set=utf8mb4"

@@ -5,6 +5,7 @@ use super::delivery::{Outcome, finish};
 use super::protect::note_verdict;
 use super::target::{NO_HISTORY, Target, check_options, content_of, described, name_of, show_diff};
 use crate::Format;
+use crate::names::shell_word;
 use crate::old_server::refuse_old_server;
 use crate::output::{Output, note};
 use anyhow::{anyhow, ensure};
@@ -279,8 +280,9 @@ pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &m
     if arguments.version.is_none() && number.is_some() && plan.changes_nothing() {
         ensure!(
             !arguments.waiting.keep_gray && is_last_change_rollback(target).await?,
-            "nothing is undone, because {key} had the same content before its deletion; `muster config rollback {key} --delete` \
-             deletes it again"
+            "nothing is undone, because {key} had the same content before its deletion; `muster config rollback {} --delete` \
+             deletes it again",
+            shell_word(&key)
         );
         (number, options.delete) = (None, true);
         plan = Plan::new(

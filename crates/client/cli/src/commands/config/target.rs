@@ -4,7 +4,7 @@ use super::command::MaskArgs;
 use crate::Format;
 use crate::connection::Connection;
 use crate::missing::Missing;
-use crate::names::Parts;
+use crate::names::{Parts, shell_word};
 use crate::namespace_ids::{self, Intent};
 use crate::old_server::{needs_approvals, refuse_old_server};
 use crate::output::Output;
@@ -69,7 +69,7 @@ impl<'a> Target<'a> {
         match error.kind() {
             Some(ErrorKind::ConfigChanged) => anyhow!(error).context(format!(
                 "nothing is published; `muster config diff {}` shows what somebody else has changed",
-                self.key
+                shell_word(&self.key)
             )),
             _ => error.into(),
         }
@@ -114,7 +114,11 @@ pub(super) fn described(GrayRelease { name, rule, expression }: &GrayRelease) ->
 /// Returns the command that ends a gray version.
 pub(super) fn end_command(key: &ConfigKey, gray: &GrayRelease) -> String {
     let ConfigKey { namespace, group, id } = key;
-    format!("muster config end {group}/{id} {} --namespace {namespace}", gray.name)
+    format!(
+        "muster config end {group}/{id} {} --namespace {}",
+        gray.name,
+        shell_word(namespace)
+    )
 }
 
 /// Returns the difference in the unified format. Prints it, unless the output is JSON.

@@ -132,12 +132,12 @@ fn invalid_registrations_are_refused_with_the_messages_of_nacos() {
             illegal("serviceName"),
         ),
         (
-            json!({"serviceName":"服","type":"registerInstance"}),
+            json!({"serviceName":"a\tb","type":"registerInstance"}),
             illegal("serviceName"),
         ),
-        (json!({"serviceName":"s","groupName":"a/b"}), illegal("group")),
+        (json!({"serviceName":"s","groupName":"a*b"}), illegal("group")),
         (
-            json!({"serviceName":"s","namespace":"a.b"}),
+            json!({"serviceName":"s","namespace":"a/b"}),
             illegal("namespaceId/tenant"),
         ),
         (
