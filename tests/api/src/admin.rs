@@ -512,3 +512,17 @@ fn an_error_rounds_the_time_that_it_has_waited() {
         assert!(error.to_string().ends_with(" 5.0s"), "{error}");
     }
 }
+
+#[tokio::test]
+async fn a_caller_sees_only_the_refused_registrations_of_services_that_it_may_read() {
+    let rig = Rig::enforced().await;
+    let ann = rig.token_of("ann", &[("public:*:naming/orders", "r")]).await;
+    for name in ["orders", "secret", "a%09b"] {
+        let form = format!("serviceName={name}&ip=127.0.0.1&port=1");
+        assert_ne!(rig.call_by(&ann, "POST", "/v1/ns/instance", &form).await.status, 200);
+    }
+    for (token, count) in [(&*ann, 1), (rig.admin_token().await, 3)] {
+        let answer = rig.call_by(token, "GET", "/v3/admin/muster/refusals", "").await.json();
+        assert_eq!(answer["registrations"].as_array().unwrap().len(), count, "{answer}");
+    }
+}

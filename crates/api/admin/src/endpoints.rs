@@ -3,8 +3,8 @@
 use crate::failure::{DIALECT, ErrorBody};
 use crate::state::Admin;
 use crate::{
-    access, changes, cluster, configs, drains, edits, events, instance, logins, migration, node, pods, relay, services,
-    sites, snapshot, subscribers,
+    access, changes, cluster, configs, drains, edits, events, instance, logins, migration, node, pods, refusals, relay,
+    services, sites, snapshot, subscribers,
 };
 use muster_admin_model::answers::Readiness;
 use muster_http::api::{Api, Login};
@@ -28,6 +28,7 @@ pub fn apis(state: Option<&Arc<Admin>>) -> Vec<Api> {
         .merge(edits::routes())
         .merge(instance::routes())
         .merge(pods::routes())
+        .merge(refusals::routes())
         .merge(subscribers::routes())
         .merge(changes::routes())
         .merge(events::routes())

@@ -17,6 +17,7 @@ mod logins;
 mod migration;
 mod node;
 mod pods;
+mod refusals;
 mod relay;
 mod running_clients;
 mod services;

@@ -14,6 +14,7 @@ use hyper::StatusCode;
 use muster_admin_model::answers::{LdapServer, LdapServers, MemberReport};
 use muster_admin_model::envelopes::AccessEvents;
 use muster_admin_model::pods::PodsStatus;
+use muster_admin_model::refusals::RefusedRegistration;
 use muster_http::accounts::HASHING;
 use muster_http::code::Code;
 use muster_http::endpoint::{ADMIN_READ, Endpoint};
@@ -90,6 +91,7 @@ pub(crate) enum Query {
     Events(Filter),
     Ldap,
     Pods,
+    Refusals,
     /// With the name of a user.
     Logins(Option<String>),
 }
@@ -219,6 +221,7 @@ async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
         }
         Query::Logins(user) => to_json(&crate::running_clients::own_logins(admin, user.as_deref())),
         Query::Pods => to_json(&crate::pods::own_status(admin, |_| true)),
+        Query::Refusals => to_json(&own_refusals(admin)),
         Query::Report => {
             let now = admin.server.clock.now();
             let context = Context::unrestricted(now, now + admin.server.config.write_timeout.min(WRITE_WAIT));
@@ -229,6 +232,24 @@ async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
             to_json(&MemberReport::new(status_of(admin), metrics, write_error))
         }
     }
+}
+
+/// Returns the registrations that this node has refused lately.
+pub(crate) fn own_refusals(admin: &Admin) -> Vec<RefusedRegistration> {
+    let now = admin.server.clock.now();
+    let mut rows = Vec::new();
+    for refused in admin.naming.refusals().recent(now) {
+        let mut row = RefusedRegistration::default();
+        row.namespace = refused.attempt.namespace;
+        row.group = refused.attempt.group;
+        row.name = refused.attempt.name;
+        row.address = refused.attempt.address;
+        row.source = refused.source.to_string();
+        row.reason = refused.reason;
+        row.ago_ms = now.saturating_duration_since(refused.at).as_millis() as u64;
+        rows.push(row);
+    }
+    rows
 }
 
 fn to_json(message: &impl Serialize) -> Result<Bytes, String> {

@@ -43,6 +43,8 @@ const WRITE_GRACE: Duration = Duration::from_secs(1);
 
 /// The beginning of every response that reports success.
 const SUCCESS: &[u8] = br#"{"resultCode":200,"#;
+/// The start of an `ErrorResponse` for a mistake of the client, which is no failure of the node.
+const RAISED: &[u8] = br#"{"resultCode":400,"#;
 
 /// The message of the errors that make a client move.
 const MOVE: &str = "Connect to another server.";
@@ -104,7 +106,7 @@ pub(crate) async fn respond(
     };
     let outcome = match (response.name, response.json.starts_with(SUCCESS)) {
         (_, true) => Outcome::Ok,
-        (ERROR_RESPONSE, false) => Outcome::Failed,
+        (ERROR_RESPONSE, false) if !response.json.starts_with(RAISED) => Outcome::Failed,
         _ => Outcome::Refused,
     };
     let now = registry.clock.now();

@@ -12,6 +12,7 @@
 //! crate `wire` encodes them for clients, and the crates that store or replicate them have formats of their own.
 
 mod access;
+mod attempt;
 mod audit_action;
 mod caller;
 mod change;
@@ -45,6 +46,7 @@ mod token_scope;
 mod until_restart;
 
 pub use access::{Access, Action};
+pub use attempt::RegistrationAttempt;
 pub use audit_action::AuditAction;
 pub use caller::{
     Bearer, Caller, External, ExternalSession, Login, NACOS_DEFAULT_PASSWORD, NACOS_LDAP_PREFIX, Principal,

@@ -84,6 +84,14 @@ impl Client {
         self.get(CLUSTER, &[]).await?.json()
     }
 
+    /// Returns the registrations that the members have refused in the last hour.
+    ///
+    /// # Errors
+    /// [`Error`]. A server before version 0.6.0 answers with status 404.
+    pub async fn refused_registrations(&self) -> Result<crate::refusals::RefusedRegistrations, Error> {
+        self.get("/v3/admin/muster/refusals", &[]).await?.json()
+    }
+
     /// Returns the state of the watch of Kubernetes pods at the server that answers.
     ///
     /// # Errors

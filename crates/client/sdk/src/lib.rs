@@ -137,7 +137,9 @@ pub use traces::{Traces, TracesBuilder};
 pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuilder, Registration, Service};
 #[doc(hidden)]
 pub use muster_admin_model::sentences;
-pub use muster_admin_model::{Confirmations, answers, approval, configs, drains, logins, migration, pods, sites};
+pub use muster_admin_model::{
+    Confirmations, answers, approval, configs, drains, logins, migration, pods, refusals, sites,
+};
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
 

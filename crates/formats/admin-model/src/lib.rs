@@ -13,6 +13,7 @@ pub mod envelopes;
 pub mod logins;
 pub mod migration;
 pub mod pods;
+pub mod refusals;
 #[doc(hidden)]
 pub mod sentences;
 pub mod sites;

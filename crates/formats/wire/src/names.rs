@@ -2,7 +2,9 @@
 //! own.
 
 use crate::Refusal;
-use muster_model::{ClusterName, GroupName, Host, NamespaceId, ServiceKey, ServiceName};
+use muster_model::{
+    ClusterName, GroupName, Host, InstanceKey, NamespaceId, RegistrationAttempt, ServiceKey, ServiceName,
+};
 
 const SPLITTER: &[u8] = b"@@";
 /// Replaces bytes that were not UTF-8. No name may contain it.
@@ -46,6 +48,23 @@ pub(crate) fn split_grouped(namespace: NamespaceId, text: &str, at: usize) -> Re
         return Err(Refusal::EmptyGroup);
     }
     service_key(namespace, GroupName::parse(group)?, name)
+}
+
+/// Describes a registration by its unchecked parameters.
+pub(crate) fn attempt([namespace, group, name, ip, port]: [Option<&str>; 5]) -> RegistrationAttempt {
+    let [name, ip, port] = [name, ip, port].map(Option::unwrap_or_default);
+    let (group, name) = name
+        .split_once("@@")
+        .unwrap_or((group.unwrap_or("DEFAULT_GROUP"), name));
+    RegistrationAttempt {
+        namespace: namespace.unwrap_or("public").to_owned(),
+        group: group.to_owned(),
+        name: name.to_owned(),
+        address: match (Host::parse(ip), port.parse()) {
+            (Ok(host), Ok(port)) => InstanceKey::new(host, port).to_string(),
+            _ => format!("{ip}:{port}"),
+        },
+    }
 }
 
 /// Parses the address of an instance without its port.

@@ -71,6 +71,14 @@ pub enum Error {
     Internal(String),
 }
 
+impl Error {
+    /// Returns the message, unless the client's next attempt is likely to succeed.
+    pub fn lasting_reason(&self) -> Option<String> {
+        let is_temporary = matches!(self, Self::Consensus(_) | Self::BeatNotShared | Self::Internal(_));
+        (!is_temporary).then(|| self.to_string())
+    }
+}
+
 impl From<Rejection> for Error {
     fn from(rejection: Rejection) -> Self {
         match rejection {

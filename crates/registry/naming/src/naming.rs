@@ -6,6 +6,7 @@ use crate::metrics::{self, REQUESTS};
 use crate::polls::Pollers;
 use crate::probes::{self, FailedProbe, Prober, ProberHandle};
 use crate::read_model::{Changes, ReadModel};
+use crate::refusals::Refusals;
 use crate::revocation;
 use crate::standing::StandingTracker;
 use crate::switches::{SwitchCache, Switches};
@@ -30,6 +31,7 @@ struct Inner {
     switches: Arc<SwitchCache>,
     standing: Arc<StandingTracker>,
     prober: ProberHandle,
+    refusals: Refusals,
     shutdown: Shutdown,
 }
 
@@ -66,6 +68,7 @@ impl Naming {
             switches,
             standing,
             prober: prober.start(tasks),
+            refusals: Refusals::default(),
             shutdown: tasks.shutdown().clone(),
         }))
     }
@@ -329,6 +332,10 @@ impl Naming {
     /// Returns the status of the Raft group as this member knows it.
     pub fn raft_status(&self) -> Status {
         self.consensus().status()
+    }
+
+    pub fn refusals(&self) -> &Refusals {
+        &self.0.refusals
     }
 
     pub fn push(&self) -> &Push {

@@ -16,6 +16,7 @@ mod nodes;
 mod pods;
 mod protections;
 mod pushes;
+mod refusals;
 mod restores;
 mod switches;
 mod symptoms;

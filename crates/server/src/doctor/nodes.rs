@@ -2,7 +2,7 @@
 
 use super::answers::{Failure, Node, NodeReport, cluster_id, parse};
 use super::diagnosis::{is_unsettled, problems, reports};
-use super::{backups, disabled, ldap, logins, loopback, pods, protections, pushes, restores, switches};
+use super::{backups, disabled, ldap, logins, loopback, pods, protections, pushes, refusals, restores, switches};
 use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
 use muster_sdk::Client;
@@ -94,6 +94,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let mut notes = backups::notes(metrics, now_ms / 1_000);
     notes.extend(has_two_voters.then(|| "with two members, writes stop if either fails: add a third".to_owned()));
     notes.extend(pushes::note(&client, &reports).await);
+    notes.extend(refusals::notes(&client).await);
     notes.extend(login_notes);
     notes.extend(ldap_note);
     notes.extend(pod_notes);

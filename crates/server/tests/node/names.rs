@@ -124,3 +124,14 @@ fn an_exported_folder_keeps_relaxed_namespaces_and_an_import_without_the_setting
     let report = run(&plain, &["config", "import", &folder], true);
     assert!(report.contains("1 created") && report.contains(SETTING), "{report}");
 }
+
+#[test]
+fn doctor_and_why_name_a_refused_registration_until_it_succeeds() {
+    let node = Process::start(&[]);
+    let register = "POST /v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=1";
+    call(&node, register, &[("clusterName", "bj_1")], 400);
+    assert!(run(&node, &["doctor"], true).contains("bj_1"));
+    assert!(run(&node, &["instance", "why", "orders", "127.0.0.1:1"], false).contains("bj_1"));
+    call(&node, register, &[], 200);
+    assert!(!run(&node, &["doctor"], true).contains("bj_1"));
+}

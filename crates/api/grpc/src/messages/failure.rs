@@ -5,6 +5,7 @@ use bytes::Bytes;
 use muster_auth::LoginError;
 use muster_consensus::ProposeError;
 use muster_naming::Error;
+use muster_wire::Refusal;
 use muster_wire::grpc::{ERROR_RESPONSE, RequestError, coded_error_response, error_response, failed_response};
 use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_long, refused_name};
 
@@ -76,10 +77,21 @@ impl Failure {
         Failure::Typed(OVER_THRESHOLD, message.to_owned())
     }
 
+    /// Returns the reason for an operator, unless the error is temporary.
+    pub(super) fn lasting_reason(&self) -> Option<String> {
+        match self {
+            Failure::Request(RequestError::Refused(refusal)) => Some(refusal.to_string()),
+            Failure::Request(error) => Some(error.to_string()),
+            Failure::Naming(error) => error.lasting_reason(),
+            Failure::Typed(_, message) => Some(message.clone()),
+            Failure::NotNaming => None,
+        }
+    }
+
     /// Returns the response to a request whose responses have the type `response`.
     ///
     /// Errors that a repetition does not cure are reported in that type: clients pass them to their caller at once. Temporary
-    /// errors are reported as `ErrorResponse`, after which clients try again.
+    /// errors are reported as `ErrorResponse`, after which clients try again. So are those of [`Report::Raised`].
     pub(super) fn into_response(self, response: &'static str) -> ResponsePayload {
         let typed = |code: i32, message: &str| ResponsePayload {
             name: response,
@@ -97,6 +109,10 @@ impl Failure {
             Failure::Request(wrong @ RequestError::UnsupportedType(_)) => {
                 error(coded_error_response(BAD_REQUEST, &wrong.to_string()))
             }
+            // Nacos checks this in its handler, and the other values in a filter before it.
+            Failure::Request(RequestError::Refused(wrong @ Refusal::ClusterUnderscore(_))) => {
+                error(coded_error_response(BAD_REQUEST, &wrong.to_string()))
+            }
             Failure::Request(wrong @ RequestError::Refused(_)) => typed(BAD_REQUEST, &wrong.to_string()),
             // An `ErrorResponse`, as in Nacos. If several clients share a connection (Python 2.0.0), the stream of this one may
             // be set up a moment later.
@@ -107,6 +123,7 @@ impl Failure {
             Failure::Typed(code, message) => typed(code, &message),
             Failure::Naming(failed) => match naming_failure(&failed) {
                 Report::Typed(code, message) => typed(code, &message),
+                Report::Raised(message) => error(coded_error_response(BAD_REQUEST, &message)),
                 Report::Retry(code) => error(error_response(code, &failed.to_string())),
             },
         }
@@ -115,6 +132,9 @@ impl Failure {
 
 enum Report {
     Typed(i32, String),
+    /// An `ErrorResponse` with code 400, for a registration that Nacos's handler refuses, or that Nacos 2.2 accepts. Go's client
+    /// returns the reason only from this type. After a typed refusal, its program runs unregistered without an error.
+    Raised(String),
     /// An `ErrorResponse`. Java clients try up to four times within 3 s, then check the connection and use another server if
     /// that fails too.
     Retry(i32),
@@ -125,12 +145,12 @@ fn naming_failure(error: &Error) -> Report {
     match error {
         // In the type of the response: after an `ErrorResponse`, Java clients would try again.
         Error::Denied { .. } => typed(DENIED, error.to_string()),
-        Error::KindMismatch { service, found, asked } => typed(BAD_REQUEST, kind_mismatch(service, *found, *asked)),
-        Error::Name(refused) => typed(BAD_REQUEST, refused_name(refused)),
-        Error::Timings => typed(BAD_REQUEST, BAD_BEAT_TIMES.to_owned()),
+        Error::KindMismatch { service, found, asked } => Report::Raised(kind_mismatch(service, *found, *asked)),
+        Error::Name(refused) => Report::Raised(refused_name(refused)),
+        Error::Timings => Report::Raised(BAD_BEAT_TIMES.to_owned()),
         Error::MetadataTooLong { chars_max, .. } => {
             let refusal = metadata_too_long(*chars_max);
-            typed(BAD_REQUEST, RequestError::Refused(refusal).to_string())
+            Report::Raised(RequestError::Refused(refusal).to_string())
         }
         Error::ServiceNotFound(_) | Error::InstanceNotFound { .. } | Error::NamespaceNotFound(_) => {
             typed(NOT_FOUND, error.to_string())

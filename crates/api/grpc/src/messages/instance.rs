@@ -5,8 +5,19 @@ use crate::call::Call;
 use muster_model::Kind;
 use muster_naming::Error;
 use muster_wire::grpc::{
-    BatchInstanceRequest, InstanceAct, InstanceRequest, batch_instance_response, instance_response,
+    BatchInstanceRequest, InstanceAct, InstanceRequest, attempted_registration, batch_instance_response,
+    instance_response,
 };
+
+/// Passes on the result of a handler, and notes a refused registration for operators.
+pub(super) fn noted(call: &Call<'_>, result: HandlerResult) -> HandlerResult {
+    if let Some(reason) = result.as_ref().err().and_then(Failure::lasting_reason)
+        && let Some(attempt) = attempted_registration(call.json)
+    {
+        call.naming.refusals().note(&call.context, attempt, &reason);
+    }
+    result
+}
 
 /// `InstanceRequest`. A connection has one ephemeral registration per service: a second one replaces it, and a deregistration
 /// removes it, whatever address it names.

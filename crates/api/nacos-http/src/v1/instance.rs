@@ -14,11 +14,24 @@ use serde::Serialize;
 use std::sync::Arc;
 
 pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
-    let form = v1::instance(&call.form, call.naming.switches().default_ephemeral)?;
-    call.naming
-        .register(&call.context, &form.service, form.instance)
-        .await?;
+    add(call, v1::instance(&call.form, call.naming.switches().default_ephemeral)).await?;
     Ok(Reply::ok())
+}
+
+/// Registers the instance of a request, or notes for operators why it is refused.
+pub(crate) async fn add(call: &Call<'_>, form: Result<v1::InstanceForm, Refusal>) -> Result<(), Failure> {
+    let (reason, failure) = match form {
+        Ok(form) => match call.naming.register(&call.context, &form.service, form.instance).await {
+            Ok(_) => return Ok(()),
+            Err(error) => (error.lasting_reason(), Failure::from(error)),
+        },
+        Err(refusal) => (Some(refusal.to_string()), Failure::from(refusal)),
+    };
+    if let Some(reason) = reason {
+        let attempt = v1::attempted_registration(&call.form);
+        call.naming.refusals().note(&call.context, attempt, &reason);
+    }
+    Err(failure)
 }
 
 /// Deregisters an instance by address and kind. The cluster does not matter. An unknown instance is no error.

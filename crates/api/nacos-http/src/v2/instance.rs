@@ -19,10 +19,7 @@ use muster_wire::{Form, ProtectionRule, Refusal, check_cluster_filter, parse_clu
 use std::sync::Arc;
 
 pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
-    let form = call.instance_form()?;
-    call.naming
-        .register(&call.context, &form.service, form.instance)
-        .await?;
+    instance::add(call, call.instance_form()).await?;
     Ok(result::ok())
 }
 

@@ -3,6 +3,7 @@
 use crate::parameters::{HEALTHY_ONLY, HEART_BEAT};
 use crate::result;
 use crate::state::Call;
+use crate::v1::instance;
 use crate::v1::list::{hosts, polled};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -12,15 +13,16 @@ use muster_wire::{ListFilter, check_cluster_filter, v2};
 /// Registers an instance, or renews its lease with `heartBeat=true`. If the instance is then unknown, the client has to register
 /// it again, which it is told with status 200.
 pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
-    let form = call.instance_form()?;
+    let form = call.instance_form();
     if !HEART_BEAT.truth(&call.form)?.unwrap_or(false) {
         // A node that is behind takes only beats.
-        call.server.check_current()?;
-        call.naming
-            .register(&call.context, &form.service, form.instance)
-            .await?;
+        if form.is_ok() {
+            call.server.check_current()?;
+        }
+        instance::add(call, form).await?;
         return Ok(result::ok());
     }
+    let form = form?;
     let beat = Beat::Light(form.instance.key);
     match call.naming.beat(&call.context, &form.service, beat)? {
         BeatAnswer::Renewed { .. } => Ok(result::ok()),

@@ -26,8 +26,8 @@ const NOWHERE: &str = "0.0.0.0";
 #[serde(rename_all = "camelCase", default, bound(deserialize = "'de: 'a"))]
 pub(super) struct InstanceJson<'a> {
     instance_id: Scalar<'a>,
-    ip: Scalar<'a>,
-    port: Scalar<'a>,
+    pub(super) ip: Scalar<'a>,
+    pub(super) port: Scalar<'a>,
     weight: Scalar<'a>,
     healthy: Scalar<'a>,
     enabled: Scalar<'a>,

@@ -52,7 +52,7 @@ pub use fuzzy_watch::{
 pub use instance::BATCH_INSTANCES_MAX;
 pub use naming_request::{
     BatchInstanceRequest, InstanceAct, InstanceRequest, PAGE_NAMES_MAX, RequestError, ServiceListRequest,
-    ServiceQueryRequest, SubscribeServiceRequest,
+    ServiceQueryRequest, SubscribeServiceRequest, attempted_registration,
 };
 pub use naming_response::{
     BATCH_INSTANCE_RESPONSE, INSTANCE_RESPONSE, QUERY_SERVICE_RESPONSE, SERVICE_LIST_RESPONSE,

@@ -3,8 +3,8 @@
 use super::instance::{Batch, InstanceJson, nowhere};
 use crate::Refusal;
 use crate::json::{DecodeError, Scalar, decode_object};
-use crate::names::{check_cluster_filter, service_key};
-use muster_model::{GroupName, Instance, InstanceKey, Kind, NamespaceId, ServiceKey};
+use crate::names::{attempt, check_cluster_filter, service_key};
+use muster_model::{GroupName, Instance, InstanceKey, Kind, NamespaceId, RegistrationAttempt, ServiceKey};
 use serde::Deserialize;
 use std::borrow::Cow;
 
@@ -108,6 +108,35 @@ impl InstanceRequest {
         };
         Ok(Self { service, act })
     }
+}
+
+/// Reads what a request tries to register, however wrong its values are. A batch is described by its first instance. `None` for a
+/// deregistration, and if the JSON is unreadable.
+pub fn attempted_registration(body: &[u8]) -> Option<RegistrationAttempt> {
+    #[derive(Deserialize, Default)]
+    #[serde(rename_all = "camelCase", default, bound(deserialize = "'de: 'a"))]
+    struct Json<'a> {
+        namespace: Scalar<'a>,
+        service_name: Scalar<'a>,
+        group_name: Scalar<'a>,
+        r#type: Scalar<'a>,
+        instance: Option<InstanceJson<'a>>,
+        instances: Batch<'a>,
+    }
+    let json: Json<'_> = decode_object(body).ok()?;
+    if json.r#type.text().as_deref() == Some(DEREGISTER) {
+        return None;
+    }
+    let instance = json.instance.iter().chain(json.instances.0.iter().flatten()).next()?;
+    let sent = [
+        &json.namespace,
+        &json.group_name,
+        &json.service_name,
+        &instance.ip,
+        &instance.port,
+    ];
+    let texts = sent.map(Scalar::nonblank);
+    Some(attempt(texts.each_ref().map(Option::as_deref)))
 }
 
 pub(super) fn unsupported(name: Option<&str>) -> RequestError {

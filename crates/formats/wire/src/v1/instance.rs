@@ -2,9 +2,11 @@
 
 use super::service::{ServiceParam, service};
 use crate::metadata::parse_metadata;
-use crate::names::{parse_cluster, parse_host};
+use crate::names::{attempt, parse_cluster, parse_host};
 use crate::{Form, Refusal};
-use muster_model::{ClusterName, Instance, InstanceEdit, InstanceKey, Kind, MetadataEdit, ServiceKey, Weight};
+use muster_model::{
+    ClusterName, Instance, InstanceEdit, InstanceKey, Kind, MetadataEdit, RegistrationAttempt, ServiceKey, Weight,
+};
 
 /// An instance and the service that it belongs to.
 #[derive(Clone, Debug, PartialEq)]
@@ -70,6 +72,11 @@ pub fn instance(form: &Form<'_>, ephemeral: bool) -> Result<InstanceForm, Refusa
         instance.metadata = parse_metadata(text)?;
     }
     Ok(InstanceForm { service, instance })
+}
+
+/// Reads what a request of any version tries to register, however wrong its values are.
+pub fn attempted_registration(form: &Form<'_>) -> RegistrationAttempt {
+    attempt(["namespaceId", "groupName", "serviceName", "ip", "port"].map(|name| form.optional(name)))
 }
 
 /// Reads the fields of an instance that a request sends, to change only these. Metadata is merged over that of the instance.

@@ -126,10 +126,10 @@ async fn the_error_for_a_service_of_the_other_kind_has_the_type_of_the_request_a
         let (response, body) = rig
             .ask(&one, message, &request("registerInstance", name, "1.1.1.1"))
             .await;
-        assert_eq!(response, "InstanceResponse");
+        assert_eq!(response, "ErrorResponse");
         assert_eq!(
             body,
-            format!(r#"{{"resultCode":500,"errorCode":400,"message":"{text}","success":false}}"#)
+            format!(r#"{{"resultCode":400,"errorCode":400,"message":"{text}","success":false}}"#)
         );
     }
 }
@@ -142,31 +142,54 @@ async fn invalid_registrations_are_refused_in_the_type_of_the_request_and_change
         json!({"serviceName":"s","type":"registerInstance","instance":{"ip":"1.1.1.1","port":80,"metadata":pairs}})
             .to_string()
     };
-    for (body, message) in [
+    let (raised, filtered) = (("ErrorResponse", 400), ("InstanceResponse", 500));
+    let in_cluster =
+        json!({"serviceName":"s","type":"registerInstance","instance":{"ip":"1.1.1.1","port":80,"clusterName":"bj_1"}});
+    for ((response, code), body, message) in [
         (
+            raised,
+            in_cluster.to_string(),
+            "Instance 'clusterName' should be characters with only 0-9a-zA-Z-. (current: bj_1)",
+        ),
+        (
+            raised,
+            request("registerInstance", "a b", "1.1.1.1"),
+            "Param 'serviceName' is illegal, illegal characters should not appear in the param. (the setting \
+             naming.relaxed_names = true allows this name)",
+        ),
+        (
+            raised,
             with(json!({"preserved.heart.beat.interval":"20000"})),
             "Instance 'heart beat interval' must less than 'heart beat timeout' and 'ip delete timeout'.",
         ),
         (
+            raised,
             with(json!({"k":"x".repeat(16_384)})),
             "Param check invalid:Param 'Metadata' is illegal, the param length should not exceed LIMIT.",
         ),
         (
+            filtered,
             request("registerInstance", "a\tb", "1.1.1.1"),
             "Param check invalid:Param 'serviceName' is illegal, illegal characters should not appear in the param.",
         ),
-        (register(""), "Param check invalid:Param 'ip' is required."),
+        (filtered, register(""), "Param check invalid:Param 'ip' is required."),
     ] {
         for (kind, limit) in [("InstanceRequest", "16384"), ("PersistentInstanceRequest", "1024")] {
-            let answer = rig.json(&one, kind, "InstanceResponse", &body).await;
+            let answer = rig.json(&one, kind, response, &body).await;
             let message = message.replace("LIMIT", limit);
             assert_eq!(
                 answer,
-                json!({"resultCode":500,"errorCode":400,"message":message,"success":false})
+                json!({"resultCode":code,"errorCode":400,"message":message,"success":false})
             );
         }
     }
     assert_eq!(rig.bed.naming.counts().instances, 0);
+    let noted = rig.bed.naming.refusals().recent(rig.bed.context().received);
+    assert!(
+        noted
+            .iter()
+            .any(|it| it.attempt.name == "a b" && it.reason.contains("relaxed_names"))
+    );
     let (name, body) = rig
         .ask(&one, "InstanceRequest", &request("updateInstance", "s", "1.1.1.1"))
         .await;

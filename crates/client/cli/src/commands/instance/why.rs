@@ -10,6 +10,7 @@ use muster_model::{InstanceKey, ServiceKey};
 use muster_runtime::Clock;
 use muster_sdk::Client;
 use muster_sdk::answers::{Change, Changes, Explanation};
+use muster_sdk::refusals::RefusedRegistration;
 
 /// The most changes that a server returns.
 const CHANGES_MAX: u32 = 1_000;
@@ -23,10 +24,15 @@ pub(crate) async fn run(
     let why = match client.explain(service, address).await {
         Err(error) if error.is_not_found() => {
             let changes = client.changes_of(service, CHANGES_MAX).await?;
-            match newest(&changes, address, "left") {
-                Some(left) => bail!("{error}; it {}", describe(left)),
-                None => return find_service(client, service).await.and(Err(error.into())),
+            let left = newest(&changes, address, "left").map(|left| format!("; it {}", describe(left)));
+            let refused = last_refusal(service, address, client)
+                .await
+                .map(|refused| format!("; {refused}"));
+            let reasons: String = left.into_iter().chain(refused).collect();
+            if reasons.is_empty() {
+                return find_service(client, service).await.and(Err(error.into()));
             }
+            bail!("{error}{reasons}")
         }
         why => why?,
     };
@@ -45,6 +51,21 @@ pub(crate) async fn run(
         }
     }
     Ok(())
+}
+
+/// `None` also if the server cannot tell, as before version 0.6.0.
+async fn last_refusal(service: &ServiceKey, address: &InstanceKey, client: &Client) -> Option<RefusedRegistration> {
+    let address = address.to_string();
+    let is_meant = |it: &RefusedRegistration| {
+        it.address == address && ServiceKey::parse(&it.namespace, &it.group, &it.name).as_ref() == Ok(service)
+    };
+    client
+        .refused_registrations()
+        .await
+        .ok()?
+        .registrations
+        .into_iter()
+        .find(is_meant)
 }
 
 fn explain(why: &Explanation, output: &mut Output) -> anyhow::Result<()> {
