@@ -43,6 +43,7 @@ mod site;
 mod snapshot;
 mod timings;
 mod token_scope;
+mod translation;
 mod until_restart;
 
 pub use access::{Access, Action};
@@ -79,3 +80,4 @@ pub use site::SiteRule;
 pub use snapshot::{RenderKey, Renders, ServiceSnapshot};
 pub use timings::{BeatTimings, TimingsError};
 pub use token_scope::TokenScope;
+pub use translation::Translation;

@@ -2,6 +2,7 @@
 
 use crate::pattern::Pattern;
 use crate::{Action, NamespaceId, ServiceKey, TokenScope};
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
@@ -98,6 +99,31 @@ impl Permission {
         Ok(Self { scope, read, write })
     }
 
+    /// Whether members below feature level 7 would ignore a permission with this resource.
+    pub fn needs_level_7(resource: &str) -> bool {
+        let has_slash = |scope| matches!(scope, Scope::Data { group, .. } if group.as_str().contains('/'));
+        long_form(resource) != resource || Scope::parse(resource).is_some_and(has_slash)
+    }
+
+    /// Returns the patterns for namespace, group, kind and name. `None` for the cluster.
+    pub fn parts(&self) -> Option<[&str; 4]> {
+        let Scope::Data {
+            namespace,
+            group,
+            kind,
+            name,
+        } = &self.scope
+        else {
+            return None;
+        };
+        let kind = match kind {
+            Some(DataKind::Naming) => "naming",
+            Some(DataKind::Config) => "config",
+            None => "*",
+        };
+        Some([namespace.as_str(), group.as_str(), kind, name.as_str()])
+    }
+
     fn allows(&self, action: Action, resource: Resource<'_>) -> bool {
         let acts = match action {
             Action::Read => self.read,
@@ -118,14 +144,30 @@ impl fmt::Display for Permission {
     }
 }
 
+/// Adds the parts that a resource leaves out. As in Nacos, a `*` covers them: `dev:*` is `dev:*:*`.
+pub(crate) fn long_form(resource: &str) -> Cow<'_, str> {
+    let has_kind = |part: &str| part.starts_with("config/") || part.starts_with("naming/");
+    match resource.splitn(3, ':').collect::<Vec<_>>()[..] {
+        [namespace] if namespace.ends_with('*') && !namespace.contains('/') => format!("{namespace}:*:*").into(),
+        [namespace, data] if has_kind(data) && namespace.ends_with('*') => format!("{namespace}:*:{data}").into(),
+        [_, group] if group.ends_with('*') && !has_kind(group) => format!("{resource}:*").into(),
+        [namespace, group, "config*"] => format!("{namespace}:{group}:config/*").into(),
+        [namespace, group, "naming*"] => format!("{namespace}:{group}:naming/*").into(),
+        _ => resource.into(),
+    }
+}
+
 impl Scope {
     fn parse(resource: &str) -> Option<Self> {
         if resource == CLUSTER {
             return Some(Scope::Cluster);
         }
+        let resource = long_form(resource);
         let (namespace, rest) = resource.split_once(':')?;
-        // Names of groups and services may contain a colon, but groups contain no slash.
-        let end_of_group = rest[..rest.find('/').unwrap_or(rest.len())].rfind(':')?;
+        // Groups and services may contain colons and slashes, but a group has no slash after a colon.
+        let first_colon = rest.find(':')?;
+        let end_of_kind = rest[first_colon..].find('/').map_or(rest.len(), |at| first_colon + at);
+        let end_of_group = rest[..end_of_kind].rfind(':')?;
         let (group, data) = (&rest[..end_of_group], &rest[end_of_group + 1..]);
         let (kind, name) = match data.split_once('/') {
             Some(("naming", name)) => (Some(DataKind::Naming), name),
@@ -405,11 +447,10 @@ mod tests {
     fn invalid_permissions_are_refused() {
         for resource in [
             "",
-            "*",
-            ".*",
+            "console/*",
             "n",
             "n:g",
-            "n:*",
+            "n:config/*",
             "clusters",
             "n:g:",
             "n::naming/s",
@@ -469,5 +510,34 @@ mod tests {
                 "{resource}"
             );
         }
+    }
+
+    #[test]
+    fn a_star_covers_the_parts_that_a_resource_leaves_out_and_never_the_cluster() {
+        for (short, long) in [
+            ("*", "*:*:*"),
+            ("*:*", "*:*:*"),
+            (":*", "public:*:*"),
+            ("dev:*", "dev:*:*"),
+            ("dev*", "dev*:*:*"),
+            ("dev:shop*", "dev:shop*:*"),
+            ("*:config/a", "*:*:config/a"),
+            ("dev:*:naming*", "dev:*:naming/*"),
+        ] {
+            let permission = Permission::parse(short, "r").unwrap();
+            assert_eq!(permission.to_string(), format!("{long} r"));
+            assert!(!permission.allows(Action::Read, Resource::Cluster));
+            assert!(Permission::needs_level_7(short) && !Permission::needs_level_7(long));
+        }
+    }
+
+    #[test]
+    fn a_slash_in_a_group_does_not_widen_the_permission_for_another_group() {
+        for resource in ["n:team/a:*", "n:team/a:naming/s", "n:team/*:*"] {
+            assert!(reads(resource, &key("n", "team/a", "s")), "{resource}");
+            assert!(!reads(resource, &key("n", "team", "a/s")), "{resource}");
+            assert!(Permission::needs_level_7(resource));
+        }
+        assert!(!reads("n:team:*", &key("n", "team/a", "s")));
     }
 }

@@ -6,6 +6,7 @@ use crate::records::{
     ADMIN_ROLE, ClientRecord, PermissionRecord, ROLES, RoleRecord, UserRecord, client_key, role_key, user_key,
 };
 use crate::table::{self, Draft};
+use muster_consensus::Level;
 use muster_model::Permission;
 use std::time::Instant;
 
@@ -87,9 +88,18 @@ impl Accounts {
         }
     }
 
+    /// Checks permissions, and that all members understand them. They keep their spelling, by which Nacos's API removes them.
+    async fn prepare(&self, grants: &[Grant], deadline: Instant) -> Result<(), AccountError> {
+        grants.iter().try_for_each(Grant::check)?;
+        if grants.iter().any(|grant| Permission::needs_level_7(&grant.resource)) {
+            self.persistent.require(Level::SEVENTH, deadline).await?;
+        }
+        Ok(())
+    }
+
     /// Adds a permission to a role. Does nothing if the role has it.
     pub(crate) async fn add_permission(&self, grant: &Grant, deadline: Instant) -> Result<(), AccountError> {
-        check_grant(grant)?;
+        self.prepare(std::slice::from_ref(grant), deadline).await?;
         table::change(&self.persistent, deadline, |draft| {
             let mut record = self.read_role(draft, &grant.role)?;
             let added = to_record(grant);
@@ -113,7 +123,7 @@ impl Accounts {
         grants: &[Grant],
         deadline: Instant,
     ) -> Result<Vec<Grant>, AccountError> {
-        grants.iter().try_for_each(check_grant)?;
+        self.prepare(grants, deadline).await?;
         if grants.len() > PERMISSIONS_PER_ROLE_MAX {
             return Err(full("permissions of a role", PERMISSIONS_PER_ROLE_MAX));
         }
@@ -201,13 +211,16 @@ impl Accounts {
     }
 }
 
-fn check_grant(grant: &Grant) -> Result<(), AccountError> {
-    check_name("role", &grant.role)?;
-    if grant.resource.len() > RESOURCE_BYTES_MAX {
-        return Err(full("bytes of a resource", RESOURCE_BYTES_MAX));
+impl Grant {
+    /// Checks the name of the role, the resource and the action.
+    pub fn check(&self) -> Result<(), AccountError> {
+        check_name("role", &self.role)?;
+        if self.resource.len() > RESOURCE_BYTES_MAX {
+            return Err(full("bytes of a resource", RESOURCE_BYTES_MAX));
+        }
+        Permission::parse(&self.resource, &self.action)?;
+        Ok(())
     }
-    Permission::parse(&grant.resource, &grant.action)?;
-    Ok(())
 }
 
 fn to_record(grant: &Grant) -> PermissionRecord {

@@ -678,3 +678,25 @@ fn a_backup_replaces_the_first_administrator_of_a_new_cluster_but_no_changed_pas
         assert!(ended == Some(code) && said.contains(expected), "{command}: {said}");
     }
 }
+
+#[test]
+fn an_import_translates_the_expressions_of_nacos_and_names_the_rest() {
+    let node = start("enforced");
+    let admin = administrator(&node);
+    let dump = format!(
+        "INSERT INTO users VALUES ('ann','{HASH}',1); INSERT INTO roles VALUES ('ann','dev');\n\
+         INSERT INTO permissions VALUES ('dev','dev:*','r'),('dev',':*:config/(orders|stock)*','r'),('dev',':*:naming/a+','r');"
+    );
+    let (code, said) = admin.runs_with("access import -", &dump);
+    assert!(
+        code == Some(1) && said.contains("a+ r: it is a regular expression"),
+        "{said}"
+    );
+    let (_, listed) = admin.runs("permission list");
+    for resource in ["dev:*:*", ":*:config/orders*", ":*:config/stock*"] {
+        assert!(listed.contains(resource) && !listed.contains("a+"), "{listed}");
+    }
+    for command in ["permission add dev *:* w", "permission remove dev *:* w"] {
+        assert_eq!(admin.runs(command).0, Some(0), "{command}");
+    }
+}

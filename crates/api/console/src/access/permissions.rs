@@ -36,13 +36,8 @@ impl Row {
     /// Splits a line such as `dev:*:config/* r`. `None` if it is no permission.
     fn parse(line: &str) -> Option<Self> {
         let (resource, action) = line.rsplit_once(' ')?;
-        let line = Permission::parse(resource, action).ok()?.to_string();
-        let (resource, action) = line.rsplit_once(' ')?;
-        let Some((namespace, rest)) = resource.split_once(':') else {
-            return Some(Self::new([CLUSTER, "", "", "", action]));
-        };
-        let (place, name) = rest.split_once('/').unwrap_or((rest, ""));
-        let (group, kind) = place.rsplit_once(':')?;
+        let permission = Permission::parse(resource, action).ok()?;
+        let [namespace, group, kind, name] = permission.parts().unwrap_or(["", "", CLUSTER, ""]);
         Some(Self::new([kind, namespace, group, name, action]))
     }
 

@@ -6,7 +6,7 @@ use crate::Error;
 use hyper::Method;
 use muster_admin_model::migration::MigrationClient;
 use muster_auth::{Grant, ImportedUser};
-use muster_model::{Host, InstanceKey, ServiceKey};
+use muster_model::{Host, InstanceKey, ServiceKey, Translation};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,33 @@ pub(crate) type Publication = (ServiceKey, Option<InstanceKey>);
 #[derive(Default)]
 pub(crate) struct Accounts {
     pub(crate) users: Vec<ImportedUser>,
+    /// Translated for muster.
     pub(crate) grants: Vec<Grant>,
+    /// A sentence for each permission that is left out, or that may allow less than at Nacos.
+    pub(crate) notes: Vec<String>,
+}
+
+impl Accounts {
+    fn add_permission(&mut self, role: &str, resource: &str, action: &str) {
+        let what = format!("permission {role} {resource} {action}");
+        let translation = match Translation::of(resource) {
+            Ok(translation) => translation,
+            Err(why) => return self.notes.push(format!("{what} is not copied: {why}")),
+        };
+        self.notes
+            .extend(translation.caveat.map(|caveat| format!("{what}: {caveat}")));
+        for resource in translation.resources {
+            let grant = Grant {
+                role: role.to_owned(),
+                resource,
+                action: action.to_owned(),
+            };
+            match grant.check() {
+                Ok(()) => self.grants.push(grant),
+                Err(why) => return self.notes.push(format!("{what} is not copied: {why}")),
+            }
+        }
+    }
 }
 
 /// Returns the name of an application, or nothing for the words with which clients say that they have none.
@@ -157,12 +183,18 @@ impl Nacos {
             roles: roles.get(text(&row["username"])).cloned().unwrap_or_default(),
         };
         let users = self.account_rows("user").await?.into_iter().map(user).collect();
-        let grant = |row: Value| Grant {
-            role: field(&row, "role"),
-            resource: field(&row, "resource"),
-            action: field(&row, "action"),
+        let mut accounts = Accounts {
+            users,
+            ..Accounts::default()
         };
-        let grants = self.account_rows("permission").await?.into_iter().map(grant).collect();
-        Ok(Accounts { users, grants })
+        for row in self.account_rows("permission").await? {
+            accounts.add_permission(text(&row["role"]), text(&row["resource"]), text(&row["action"]));
+        }
+        // Two resources can have the same translation.
+        let mut seen = BTreeSet::new();
+        accounts
+            .grants
+            .retain(|it| seen.insert([&it.role, &it.resource, &it.action].map(String::clone)));
+        Ok(accounts)
     }
 }

@@ -19,6 +19,7 @@ pub(super) fn survey_accounts(
 ) {
     let auth = &node.parts.auth;
     (plan.users, plan.permissions) = (accounts.users.len(), accounts.grants.len());
+    plan.notes.extend_from_slice(&accounts.notes);
     let key = auth.key_of_nacos(token);
     survey_key(key, auth.mode(), plan);
     if key == NacosKey::Unsafe {

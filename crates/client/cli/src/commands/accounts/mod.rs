@@ -275,6 +275,11 @@ pub(crate) async fn permission(
             {
                 namespace_ids::check(&namespace, Intent::Change, connection, client).await?;
             }
+            if permission.resource.contains(['|', '[', '\\']) {
+                note(
+                    "a resource is no regular expression, and only * is a wildcard; add one permission for each choice",
+                );
+            }
             client.add_permission(&of(permission)).await?;
             output.done("added the permission")
         }

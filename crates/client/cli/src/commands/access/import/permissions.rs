@@ -3,6 +3,7 @@
 use super::report::Outcome;
 use super::rows::{Import, name};
 use super::users::Roles;
+use muster_model::Translation;
 use muster_sdk::answers::Permission;
 use muster_text::tables::{Problem, Row, Table};
 use std::collections::BTreeSet;
@@ -24,10 +25,22 @@ pub(super) async fn import(import: &mut Import<'_>, roles: &Roles) -> anyhow::Re
     let mut known_roles: BTreeSet<_> = of_clients.chain(roles.held.iter().cloned()).collect();
     known_roles.extend(existing.iter().map(|permission| permission.role.clone()));
     let mut known: BTreeSet<_> = existing.iter().map(text_of).collect();
-    for (place, permission) in import.parse(&TABLE, parse) {
+    let rows = import.parse(&TABLE, parse).into_iter();
+    let translated: Vec<_> = rows
+        .flat_map(|(place, row)| translate(row).into_iter().map(move |it| (place, it)))
+        .collect();
+    for (
+        place,
+        Translated {
+            permission,
+            remark,
+            obstacle,
+        },
+    ) in translated
+    {
         let (text, is_role_known) = (text_of(&permission), known_roles.contains(&permission.role));
-        let what = format!("permission {text}");
-        let refusal = if known.contains(&text) {
+        let what = format!("permission {text}{remark}");
+        let refusal = if known.contains(&text) && obstacle.is_none() {
             import
                 .report
                 .add(place, Outcome::Skipped, format!("{what}: exists already"));
@@ -39,6 +52,8 @@ pub(super) async fn import(import: &mut Import<'_>, roles: &Roles) -> anyhow::Re
                 format!("{what}: only disabled users have the role"),
             );
             continue;
+        } else if let Some(why) = obstacle {
+            Some(why.to_owned())
         } else if let Err(error) = muster_model::Permission::parse(&permission.resource, &permission.action) {
             Some(error.to_string())
         } else if !is_role_known && import.report.dry_run {
@@ -54,6 +69,43 @@ pub(super) async fn import(import: &mut Import<'_>, roles: &Roles) -> anyhow::Re
         }
     }
     Ok(())
+}
+
+/// One of the permissions that a row becomes.
+struct Translated {
+    permission: Permission,
+    /// The end of its line in the report.
+    remark: String,
+    /// Why the row has no translation.
+    obstacle: Option<&'static str>,
+}
+
+fn translate(row: Permission) -> Vec<Translated> {
+    let Translation { resources, caveat } = match Translation::of(&row.resource) {
+        Ok(translation) => translation,
+        Err(why) => {
+            // Only a file that was written for muster has this resource.
+            let obstacle = (row.resource != "cluster").then_some(why);
+            return vec![Translated {
+                permission: row,
+                remark: String::new(),
+                obstacle,
+            }];
+        }
+    };
+    let translated = |resource: String| Translated {
+        remark: match caveat {
+            Some(caveat) => format!(": {caveat}"),
+            None if resource == row.resource => String::new(),
+            None => format!(", for {}", row.resource),
+        },
+        permission: Permission {
+            resource,
+            ..row.clone()
+        },
+        obstacle: None,
+    };
+    resources.into_iter().map(translated).collect()
 }
 
 fn parse(row: &Row) -> Result<Permission, Problem> {
