@@ -925,9 +925,9 @@ async fn the_health_check_of_a_cluster_is_changed_with_the_checks_of_the_api() {
     );
     let asked = get(&rig, "/nacos/ui/check?name=orders&cluster=DEFAULT", "").await;
     assert!(asked.body.contains("value=\"204\"") && asked.body.contains("value=\"81\""));
-    let refused = post(&rig, "check", OWN, &format!("{form}&headers=Host:other")).await;
+    let refused = post(&rig, "check", OWN, &format!("{form}&headers=Upgrade:other")).await;
     assert!(
-        refused.status == 400 && refused.body.contains("Host cannot be set"),
+        refused.status == 400 && refused.body.contains("Upgrade cannot be set"),
         "{}",
         refused.body
     );

@@ -63,7 +63,7 @@ fn fault(path: &str, headers: &str) -> Option<&'static str> {
     }
 }
 
-/// Parses `healthChecker`: a JSON object with a `type`.
+/// Parses `healthChecker`: a JSON object with a `type` in any case.
 ///
 /// # Errors
 /// [`Refusal::Rule`]: not such an object, or a type that is not supported (`MYSQL`).
@@ -73,7 +73,7 @@ pub fn parse_checker(text: &str) -> Result<HealthChecker, Refusal> {
     };
     let json: CheckerJson<'_> = serde_json::from_str(text).map_err(|error| wrong(error.to_string()))?;
     let text_of = |scalar: Scalar<'_>| scalar.into_text().unwrap_or_default().into_owned();
-    match json.r#type.nonblank().as_deref() {
+    match json.r#type.nonblank().map(|name| name.to_ascii_uppercase()).as_deref() {
         Some("TCP") => Ok(HealthChecker::Tcp),
         Some("NONE") => Ok(HealthChecker::None),
         Some("HTTP") => {
@@ -129,7 +129,12 @@ mod tests {
 
     #[test]
     fn headers_that_frame_or_route_a_request_are_refused_by_name() {
-        for name in ["Host", "content-length", " Transfer-Encoding ", "Proxy-Authorization"] {
+        for name in [
+            "Upgrade",
+            "content-length",
+            " Transfer-Encoding ",
+            "Proxy-Authorization",
+        ] {
             let checker = format!(r#"{{"type":"HTTP","path":"/","headers":"a:b|{name}: 5"}}"#);
             let refused = parse_checker(&checker).unwrap_err().to_string();
             assert!(refused.contains(name.trim()), "{refused}");
@@ -140,6 +145,7 @@ mod tests {
     fn the_three_supported_types_are_parsed_and_others_are_refused_by_name() {
         assert_eq!(parse_checker(r#"{"type":"TCP"}"#), Ok(HealthChecker::Tcp));
         assert_eq!(parse_checker(r#"{"type":"NONE"}"#), Ok(HealthChecker::None));
+        assert_eq!(parse_checker(r#"{"type":"none"}"#), Ok(HealthChecker::None));
         assert_eq!(
             parse_checker(r#"{"type":"HTTP","path":"/up","expectedResponseCode":"204"}"#),
             Ok(HealthChecker::Http {

@@ -73,7 +73,7 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
     let NacosInstances {
         mut originals,
         copies,
-        persistent,
+        mut persistent,
         over_http,
         mut refusal,
     } = sorted;
@@ -91,6 +91,10 @@ async fn try_to_compare(link: Connection<'_>, service: &ServiceKey) -> Result<(b
     let unequal = match node.may_write() {
         true => {
             let settings = stored::settings(link, service, read.as_ref().map(|read| &read.settings)).await;
+            if settings.is_err() {
+                // Without the health check of Nacos, muster could find a broken instance healthy.
+                persistent.retain(|it| it.healthy || stored::is_known(node, service, &it.key));
+            }
             settings.and(stored::instances(link, service, persistent).await).err()
         }
         false => Some(Error::failed("the cluster is not ready for writes")),

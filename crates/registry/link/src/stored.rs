@@ -5,6 +5,7 @@ use crate::decisions::{self, Finding, permitted};
 use crate::merge::{Doubt, MergeBase, Step, StoredBase};
 use crate::nacos::configs::md5;
 use crate::nacos::instances::NacosInstance;
+use crate::node::Node;
 use crate::reader::Connection;
 use crate::{Error, metrics};
 use hyper::Method;
@@ -33,6 +34,19 @@ pub(crate) fn service_of(name: &str) -> Option<ServiceKey> {
 /// Returns the name of the merge base of a persistent instance.
 pub(crate) fn base_name(service: &ServiceKey, address: impl Display) -> String {
     format!("{INSTANCES}{} {address}", name_of(service))
+}
+
+/// Whether muster has a persistent instance, or both sides had it at the last comparison.
+pub(crate) fn is_known(node: &Node, service: &ServiceKey, key: &InstanceKey) -> bool {
+    let persistent = &node.parts.persistent;
+    let is_stored = persistent
+        .service(service)
+        .is_some_and(|own| own.instances.contains_key(key));
+    is_stored
+        || StoredBase::read(persistent, base_name(service, key))
+            .base
+            .digest
+            .is_some()
 }
 
 /// `None` for the default settings. If a later release writes them differently, they are copied once more.

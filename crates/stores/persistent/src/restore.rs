@@ -100,7 +100,9 @@ impl Restore<'_> {
         let SavedState(state) = self.saved;
         let is_relaxed = |id: &str| NamespaceId::parse(id).is_ok_and(|id| id.check_plain().is_err());
         let needs_seventh = state.key_values.config_namespaces().any(is_relaxed)
-            || state.services().any(|(key, _)| key.check_plain().is_err());
+            || state
+                .services()
+                .any(|(key, service)| key.check_plain().is_err() || service.settings.needs_level_7());
         if needs_seventh {
             Level::SEVENTH
         } else if state.key_values.has_protections_or_proposals() {

@@ -88,7 +88,13 @@ impl Persistent {
         {
             edit.by = None;
         }
-        match action.level() {
+        // Older members store such a health check, but cannot run it. So it needs the level, although its command does not.
+        let needed = match &*action {
+            Action::SetCluster(_, _, cluster) if cluster.checker.needs_level_7() => Level::SEVENTH,
+            Action::CreateService(_, settings) if settings.needs_level_7() => Level::SEVENTH,
+            action => action.level(),
+        };
+        match needed {
             needed if self.has_recorded(needed) => Ok(()),
             // Boxed, because it is rare, and would enlarge the future of every write.
             needed => Box::pin(self.require(needed, deadline)).await,

@@ -240,4 +240,16 @@ mod tests {
         assert_eq!(run(&probe(port, Some(("/", "no colon")))).await, refused);
         assert_eq!(run(&probe(port, Some(("/a b", "")))).await, refused);
     }
+
+    #[tokio::test]
+    async fn the_host_header_of_a_check_replaces_the_address() {
+        let (_, asked) = against(
+            "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n",
+            "/",
+            "Host: shop.example",
+        )
+        .await;
+        let hosts: Vec<_> = asked.lines().filter(|line| line.starts_with("host:")).collect();
+        assert_eq!(hosts, ["host: shop.example"]);
+    }
 }

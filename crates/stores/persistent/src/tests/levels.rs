@@ -5,7 +5,9 @@ use crate::outcome::Response;
 use crate::testing::InstantGroup;
 use crate::{KEY_BYTES_MAX, Persistent, SavedState, Transaction, WriteError, level};
 use muster_consensus::{Level, MemberLevel, ProposeError, StateMachine};
-use muster_model::{Editor, InstanceEdit, MemberId, Selector, ServiceSettings};
+use muster_model::{
+    ClusterName, ClusterSettings, Editor, HealthChecker, InstanceEdit, MemberId, Selector, ServiceSettings,
+};
 use std::io::ErrorKind;
 use std::sync::Arc;
 
@@ -342,4 +344,28 @@ async fn the_history_reserves_room_only_from_level_6_on() {
     assert!(!persistent.keeps_config_notes());
     persistent.finish_upgrade(in_seconds(5)).await.unwrap();
     assert!(persistent.config_history_room(budget) < budget && persistent.keeps_config_notes());
+}
+
+#[tokio::test]
+async fn a_health_check_with_a_host_header_waits_for_members_that_can_send_it() {
+    let (_dir, persistent, group) = upgrading(&[7, 7, 6]);
+    let set = async |headers: &str| {
+        let checker = HealthChecker::Http {
+            path: "/".to_owned(),
+            headers: headers.to_owned(),
+            expected_code: 200,
+        };
+        let settings = ClusterSettings {
+            checker,
+            ..ClusterSettings::default()
+        };
+        persistent
+            .set_cluster(&service("a"), &ClusterName::default_cluster(), settings, in_seconds(5))
+            .await
+    };
+    set("a:b").await.unwrap();
+    set("a:b| HOST : shop").await.unwrap_err();
+    group.set_members(members(&[7, 7, 7]));
+    set("a:b| HOST : shop").await.unwrap();
+    assert_eq!(persistent.store().level(), Level::SEVENTH);
 }
