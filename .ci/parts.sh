@@ -197,6 +197,7 @@ part_migration-faults() {
   build
   step languages install_java_and_go
   step migration-faults tests/compat/migration/run.py "$muster" --bad-day
+  step odd-data tests/compat/migration/odd_data.py "$muster"
 }
 
 part_rehearsal() {

@@ -11,6 +11,15 @@ use std::time::Instant;
 
 pub(crate) const USERS_MAX: usize = 100_000;
 
+impl ImportedUser {
+    /// Checks the name, the roles and the hash.
+    pub fn check(&self) -> Result<(), AccountError> {
+        check_name("user", &self.name)?;
+        check_roles(&self.roles)?;
+        self.stored_hash().map(drop)
+    }
+}
+
 impl Accounts {
     pub(crate) async fn create_user(
         &self,
@@ -95,11 +104,7 @@ impl Accounts {
         now_ms: u64,
         deadline: Instant,
     ) -> Result<Vec<String>, AccountError> {
-        for user in users {
-            check_name("user", &user.name)?;
-            check_roles(&user.roles)?;
-            user.stored_hash()?;
-        }
+        users.iter().try_for_each(ImportedUser::check)?;
         table::change(&self.persistent, deadline, |draft| {
             let mut existing = Vec::new();
             for user in users {

@@ -19,6 +19,7 @@
 //! - The settings of the link are a `record` in the replicated state. Until this record exists, the link does nothing.
 
 mod accounts;
+mod admission;
 mod beats;
 mod betas;
 mod blank;

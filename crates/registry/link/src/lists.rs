@@ -1,25 +1,13 @@
 //! Reads the complete lists of Nacos, and has compared what is new or has changed.
 
 use crate::Error;
-use crate::node::Node;
+use crate::admission::{refusal_of_name, service_key};
 use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
-use muster_model::{ConfigKey, ServiceKey};
+use muster_model::ConfigKey;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::fmt::Display;
 
 /// The most names that are reported as refused.
 const REFUSED_MAX: usize = 1_000;
-
-/// Parses the names of a service of Nacos. The error says why muster refuses them.
-pub(crate) fn service_key(node: &Node, [namespace, group, name]: [&str; 3]) -> Result<ServiceKey, String> {
-    let key = ServiceKey::parse(namespace, group, name).map_err(refusal_of_name)?;
-    node.parts.naming.check_name(&key).map_err(refusal_of_name)?;
-    Ok(key)
-}
-
-fn refusal_of_name(error: impl Display) -> String {
-    format!("muster refuses the name: {error}")
-}
 
 /// Has a service compared if it is new, or if the `fingerprint` of its instances is. Returns why muster refuses its name.
 pub(crate) fn note_service(

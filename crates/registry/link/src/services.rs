@@ -5,7 +5,7 @@ use crate::edits::{Step, edit_of};
 use crate::merge::StoredBase;
 use crate::nacos::instances::NacosInstance;
 use crate::reader::Connection;
-use crate::{Error, beats, blank, metrics, stored};
+use crate::{Error, admission, beats, blank, metrics, stored};
 use hyper::Method;
 use muster_admin_model::migration::Side;
 use muster_model::{Instance, InstanceKey, Kind, Origin, ServiceKey};
@@ -154,12 +154,10 @@ fn accepted(
     if persistent.contains(&instance.key) {
         instance.kind = Kind::Persistent;
     }
-    let checked = link
-        .node
-        .parts
-        .naming
-        .check_registration(service, &instance.with_origin(Origin::Nacos));
-    checked.map_err(|error| format!("muster refuses {}: {error}", instance.key))?;
+    // A persistent instance that is left out here would look deleted at Nacos. It is checked when it is written.
+    if instance.kind == Kind::Ephemeral {
+        admission::instance(link.node, service, &instance)?;
+    }
     Ok(instance)
 }
 

@@ -7,7 +7,7 @@ use crate::nacos::configs::md5;
 use crate::nacos::instances::NacosInstance;
 use crate::node::Node;
 use crate::reader::Connection;
-use crate::{Error, metrics};
+use crate::{Error, admission, metrics};
 use hyper::Method;
 use muster_admin_model::migration::Side;
 use muster_model::{
@@ -72,7 +72,7 @@ pub(crate) async fn settings(
             .replace(MergeBase::of(base), persistent, link.node.deadline())
             .await;
     };
-    let settings = settings.as_ref().map_err(Error::failed)?;
+    let settings = admission::settings(link.node, settings).map_err(Error::Failed)?;
     let digest = settings_digest(settings);
     let digest = digest.as_deref();
     let is_watched = link.reader.with_service(service, |state| state.are_settings_watched);
@@ -224,6 +224,9 @@ async fn instance(
                 return Err(Error::behind(sent));
             }
             Step::ToMuster | Step::Conflict => {
+                if let Some(new) = &nacos {
+                    admission::instance(node, service, new).map_err(Error::Failed)?;
+                }
                 to_muster(link, service, muster, nacos).await.map_err(Error::failed)?;
                 metrics::written(Side::Muster);
                 pending.taken();

@@ -2,7 +2,7 @@
 
 use crate::copies::Copies;
 use crate::{Context, Error, Naming};
-use muster_model::{Editor, Instance, InstanceEdit, InstanceKey, MetadataEdit, Origin, ServiceKey};
+use muster_model::{Editor, Instance, InstanceEdit, InstanceKey, Kind, MetadataEdit, Origin, ServiceKey};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -48,9 +48,13 @@ impl Naming {
     /// Checks that a client could register this instance.
     ///
     /// # Errors
-    /// [`Error::Timings`], [`Error::MetadataTooLong`], [`Error::Full`].
+    /// [`Error::Timings`], [`Error::MetadataTooLong`], [`Error::KindMismatch`], [`Error::Name`], [`Error::Full`].
     pub fn check_registration(&self, service: &ServiceKey, instance: &Instance) -> Result<(), Error> {
         self.config().check_instance(instance)?;
+        // The copy of an ephemeral instance is not stored, so it can stand beside either kind.
+        if instance.kind == Kind::Persistent {
+            self.refuse_other_kind(service, Kind::Persistent)?;
+        }
         self.admit(service)
     }
 

@@ -101,11 +101,23 @@ impl Naming {
         Ok(written.map(drop)?)
     }
 
+    /// Checks the settings of a new service, with those of its clusters.
+    ///
+    /// # Errors
+    /// [`Error::MetadataTooLong`], [`Error::BadSiteRule`].
+    pub fn check_settings(&self, settings: &ServiceSettings) -> Result<(), Error> {
+        self.config().check_settings(settings)?;
+        self.check_site_rule(&settings.metadata)?;
+        settings
+            .clusters
+            .values()
+            .try_for_each(|cluster| self.config().check_cluster(cluster))
+    }
+
     async fn create(&self, context: &Context, service: &ServiceKey, settings: ServiceSettings) -> Result<(), Error> {
         self.check_write(context, Resource::Service(service))?;
         let mut change = self.audit(context, AuditAction::CreateService, Resource::Service(service));
-        self.config().check_settings(&settings)?;
-        self.check_site_rule(&settings.metadata)?;
+        self.check_settings(&settings)?;
         self.admit(service)?;
         let created = self.persistent().create_service(service, settings, context.deadline);
         created.await?;

@@ -91,7 +91,7 @@ pub(crate) struct Stamp {
 
 impl Stamp {
     /// The MD5 of an encrypted configuration is not that of the content that operators read.
-    fn is_stale(&self, draft: &ConfigDraft) -> bool {
+    pub(crate) fn is_stale(&self, draft: &ConfigDraft) -> bool {
         let is_encrypted = draft.data_key.as_ref().is_some_and(|key| !key.is_empty());
         !is_encrypted && self.md5.as_ref().is_some_and(|stored| *stored != md5(&draft.content))
     }
@@ -299,17 +299,6 @@ impl Nacos {
         // Links listen without a content.
         md5s.retain(|_, md5| !text(md5).is_empty());
         Ok(md5s.into_keys().collect())
-    }
-
-    /// Whether a row of this configuration has the MD5 of another content.
-    pub(crate) async fn has_stale_md5(&self, key: &ConfigKey) -> Result<bool, Error> {
-        for tenant in self.tenants(key) {
-            let row = self.config(tenant, key, None).await?;
-            if row.is_some_and(|(draft, stamp)| stamp.is_stale(&draft)) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
     }
 
     /// Publishes a configuration. Over gRPC, only if its row has the MD5 `replaced`. Nacos can report a success without writing.

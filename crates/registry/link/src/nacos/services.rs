@@ -146,12 +146,6 @@ impl Nacos {
         found(self.get(path, &borrowed(&self.named(service))).await)
     }
 
-    /// The lists of services do not show it.
-    pub(crate) async fn has_label_selector(&self, service: &ServiceKey) -> Result<bool, Error> {
-        let detail = self.detail(service).await?.unwrap_or_default();
-        Ok(detail.get("service").unwrap_or(&detail)["selector"]["type"] == "label")
-    }
-
     /// Returns `None` if the service does not exist.
     pub(crate) async fn service(&self, service: &ServiceKey) -> Result<Option<Service>, Error> {
         let named = self.named(service);

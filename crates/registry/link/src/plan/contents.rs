@@ -1,5 +1,6 @@
 //! The part of the plan about configurations.
 
+use crate::admission::refusal_of_name;
 use crate::merge::{PendingWrites, Step, StoredBase};
 use crate::nacos::Nacos;
 use crate::nacos::ai::left_behind;
@@ -14,8 +15,8 @@ use std::time::Duration;
 
 /// The time for reading the sizes, which the lists of Nacos 3 do not show.
 const SIZES_WITHIN: Duration = Duration::from_secs(30);
-/// The time for finding the rows that were edited with SQL. The whole plan has two minutes.
-const EDITS_WITHIN: Duration = Duration::from_secs(15);
+/// The time for reading each row with its details. The whole plan has two minutes.
+const DETAILS_WITHIN: Duration = Duration::from_secs(15);
 /// The configurations that are tried. Nacos cannot read every row that was written with SQL.
 const PROBED_MAX: usize = 5;
 
@@ -39,7 +40,7 @@ pub(super) async fn survey_configs(
             format!("{unmeasured} configurations were not checked for their size"),
         );
     }
-    let keys: HashSet<_> = rows.iter().filter_map(|row| row.key().ok()).collect();
+    let mut keys: HashSet<_> = rows.iter().filter_map(|row| row.key().ok()).collect();
     refusals.splice(0..0, left_behind(nacos, &keys));
     for row in rows {
         let is_known = names.contains_key(&row.name());
@@ -48,22 +49,22 @@ pub(super) async fn survey_configs(
             continue;
         }
         namespaces.entry(row.namespace().to_owned()).or_default().configs += 1;
-        let why = match (row.key(), row.bytes) {
-            (Err(why), _) => why,
-            (Ok(_), Some(0)) => "its content is empty, which neither side can publish; fill or delete it".to_owned(),
-            (Ok(_), Some(bytes)) if bytes > limits.content_bytes_max => format!(
-                "it has {bytes} bytes, and this node accepts {}; raise config_store.content_bytes_max, or split it",
-                limits.content_bytes_max
-            ),
-            (Ok(key), _) => match fate(node, nacos, &key, row.md5.as_deref()).await? {
+        let why = match admitted(node, &row) {
+            Ok(key) => match fate(node, nacos, &key, row.md5.as_deref()).await? {
                 Some(fate) => fate.to_owned(),
                 None => continue,
             },
+            Err(why) => {
+                // Its details would name it again.
+                if let Ok(key) = row.key() {
+                    keys.remove(&key);
+                }
+                why
+            }
         };
         refusals.push(format!("configuration {}: {why}", row.name()));
     }
-    // Last, because there can be hundreds, and the list of notes is cut at its end.
-    refusals.extend(edited_rows(node, nacos, &keys).await);
+    refusals.extend(survey_details(node, nacos, &keys).await);
     if names.len() > limits.entries_max {
         refusals.insert(
             0,
@@ -86,6 +87,20 @@ pub(super) async fn survey_configs(
         );
     }
     Ok(names)
+}
+
+/// Checks what the list of all configurations shows. There may be no time to read the details of each one.
+fn admitted(node: &Node, row: &Row) -> Result<ConfigKey, String> {
+    let (store, key) = (&node.parts.configs, row.key()?);
+    store.check_namespace(&key).map_err(refusal_of_name)?;
+    let bytes_max = store.limits().content_bytes_max;
+    match row.bytes {
+        Some(0) => Err("its content is empty, which neither side can publish; fill or delete it".to_owned()),
+        Some(bytes) if bytes > bytes_max => Err(format!(
+            "it has {bytes} bytes, and this node accepts {bytes_max}; raise config_store.content_bytes_max, or split it"
+        )),
+        _ => Ok(key),
+    }
 }
 
 async fn probe_any(nacos: &Nacos, rows: &[Row]) -> Result<(), Error> {
@@ -171,32 +186,60 @@ async fn fate(
     )
 }
 
-/// Names the rows that were edited with SQL. Nacos serves a cached content, and the link copies that of the database.
-async fn edited_rows(node: &Node, nacos: &Nacos, keys: &HashSet<ConfigKey>) -> Vec<String> {
-    let deadline = node.now() + EDITS_WITHIN;
+/// What the details of a configuration show.
+enum Finding {
+    Fine,
+    Refused(muster_config::Error),
+    /// Nacos serves a cached content, and the link copies that of the database.
+    EditedWithSql,
+}
+
+/// Reads a configuration as the copy does, and runs the checks of its publication.
+async fn examine(node: &Node, nacos: &Nacos, key: &ConfigKey) -> Result<Finding, Error> {
+    for tenant in nacos.tenants(key) {
+        let Some((draft, stamp)) = nacos.config(tenant, key, None).await? else {
+            continue;
+        };
+        if let Err(error) = node.parts.configs.for_link().check_draft(&node.context(), key, &draft) {
+            return Ok(Finding::Refused(error));
+        }
+        if stamp.is_stale(&draft) {
+            return Ok(Finding::EditedWithSql);
+        }
+    }
+    Ok(Finding::Fine)
+}
+
+async fn survey_details(node: &Node, nacos: &Nacos, keys: &HashSet<ConfigKey>) -> Vec<String> {
+    let deadline = node.now() + DETAILS_WITHIN;
     let mut keys = Vec::from_iter(keys);
     keys.sort_by_cached_key(ToString::to_string);
     let mut asking = Vec::new();
     for key in &keys {
         asking.push(async move {
             match node.now() < deadline {
-                true => nacos.has_stale_md5(key).await.ok(),
+                true => examine(node, nacos, key).await.ok(),
                 false => None,
             }
         });
     }
     let answers = each(asking).await;
-    let stale = keys.iter().zip(&answers).filter(|(_, answer)| **answer == Some(true));
-    let unchecked = answers.iter().filter(|answer| answer.is_none()).count();
-    let mut notes = Vec::new();
-    for (key, _) in stale {
-        notes.push(format!(
-            "configuration {key}: it was edited with SQL, so Nacos may serve an earlier content; check it, and publish it again at Nacos"
-        ));
+    let (mut notes, mut edits, mut unchecked) = (Vec::new(), Vec::new(), 0);
+    for (key, answer) in keys.iter().zip(answers) {
+        match answer {
+            Some(Finding::Fine) => {}
+            Some(Finding::Refused(why)) => notes.push(format!("configuration {key}: muster refuses it: {why}")),
+            Some(Finding::EditedWithSql) => edits.push(format!(
+                "configuration {key}: it was edited with SQL, so Nacos may serve an earlier content; check it, and publish it again at Nacos"
+            )),
+            None => unchecked += 1,
+        }
     }
+    // Last, because there can be hundreds, and the list of notes is cut at its end.
+    notes.extend(edits);
     if unchecked > 0 {
         notes.push(format!(
-            "{unchecked} configurations were not checked for edits with SQL"
+            "{unchecked} configurations were not checked for their details and for edits with SQL"
         ));
     }
     notes

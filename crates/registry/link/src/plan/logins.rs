@@ -20,6 +20,13 @@ pub(super) fn survey_accounts(
     let auth = &node.parts.auth;
     (plan.users, plan.permissions) = (accounts.users.len(), accounts.grants.len());
     plan.notes.extend_from_slice(&accounts.notes);
+    for user in &accounts.users {
+        plan.notes.extend(
+            user.check()
+                .err()
+                .map(|why| format!("user {} is not copied: {why}", user.name)),
+        );
+    }
     let key = auth.key_of_nacos(token);
     survey_key(key, auth.mode(), plan);
     if key == NacosKey::Unsafe {

@@ -1,16 +1,19 @@
 //! The part of the plan about services and instances.
 
+use crate::admission::refusal_of_name;
+use crate::nacos::instances::NacosInstance;
+use crate::nacos::services::{Service, Summary};
 use crate::nacos::{Catalog, Nacos};
 use crate::node::Node;
 use crate::queue::each;
-use crate::{Error, stored};
+use crate::{Error, admission, stored};
 use muster_admin_model::migration::NacosNamespace;
-use muster_model::{Instance, ServiceKey};
+use muster_model::{Instance, NamespaceId, Selector, ServiceKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The time for reading the selectors, which the lists of Nacos do not show.
-const SELECTORS_WITHIN: Duration = Duration::from_secs(30);
+/// The time for reading the settings of services and the kinds of instances, which the lists of Nacos do not show.
+const DETAILS_WITHIN: Duration = Duration::from_secs(30);
 
 /// Returns the addresses of the instances, as names of merge bases.
 pub(super) async fn survey_services(
@@ -33,46 +36,59 @@ pub(super) async fn survey_services(
             stored::name_of(&key)
         ));
     }
-    catalog
-        .namespaces
-        .extend(nacos.namespaces().await?.into_iter().map(|(id, _)| id));
-    let mut keys = Vec::new();
+    for (id, info) in nacos.namespaces().await? {
+        let refusal = match NamespaceId::parse(&id) {
+            Ok(id) => node.parts.naming.check_namespace(&id, &info).err().map(refusal_of_name),
+            Err(error) => Some(refusal_of_name(error)),
+        };
+        refusals.extend(refusal.map(|why| format!("namespace {id}: {why}")));
+        catalog.namespaces.insert(id);
+    }
+    let mut listed = Vec::new();
     for namespace in catalog.namespaces {
         let services = nacos.services(&namespace, true).await?;
         let counts = namespaces.entry(namespace.clone()).or_default();
         for service in services {
             counts.services += 1;
             counts.instances += service.instances().count();
-            let key = ServiceKey::parse(&namespace, &service.group_name, &service.service_name);
-            keys.extend(key.as_ref().ok().cloned());
-            let checked = key
-                .map_err(|error| format!("muster refuses the name: {error}"))
-                .and_then(|key| {
-                    service.instances().try_for_each(|(cluster, listed)| {
-                        let mut listed = listed.clone();
-                        listed.cluster_name = Some(cluster.clone());
-                        let instance = listed.parse()?;
-                        addresses.insert(stored::base_name(&key, &instance.key));
-                        refusals.extend(conflict(node, &key, &instance));
-                        let checked = node.parts.naming.check_registration(&key, &instance);
-                        checked.map_err(|error| match error {
-                            muster_naming::Error::MetadataTooLong { .. } => {
-                                format!(
-                                    "{} cannot register: {error}; raise naming.metadata_chars_max",
-                                    instance.key
-                                )
-                            }
-                            error => format!("{} cannot register: {error}", instance.key),
-                        })
-                    })
-                });
-            let name = format!("{namespace}/{}@@{}", service.group_name, service.service_name);
-            refusals.extend(checked.err().map(|why| format!("service {name}: {why}")));
+            let (group, name) = (&service.group_name, &service.service_name);
+            match admission::service_key(node, [&namespace, group, name]) {
+                Ok(key) => listed.push((key, instances_of(&service))),
+                Err(why) => refusals.push(format!("service {namespace}/{group}@@{name}: {why}")),
+            }
         }
     }
-    let selectors = label_selectors(node, nacos, &keys).await;
-    refusals.splice(0..0, selectors);
+    let details = read_details(node, nacos, &listed).await;
+    refusals.splice(0..0, general_notes(&listed, &details));
+    for ((key, summary), details) in listed.iter().zip(&details) {
+        let instances = details.as_ref().map_or(summary, |details| &details.instances);
+        for instance in instances.iter().filter_map(|listed| listed.parse().ok()) {
+            addresses.insert(stored::base_name(key, &instance.key));
+            refusals.extend(conflict(node, key, &instance));
+        }
+        let of_settings = details
+            .as_ref()
+            .and_then(|details| admission::settings(node, &details.settings).err());
+        let of_instances = instances
+            .iter()
+            .try_for_each(|listed| admission::instance(node, key, &listed.parse()?));
+        for why in of_settings.into_iter().chain(of_instances.err()) {
+            refusals.push(format!("service {}: {why}", stored::name_of(key)));
+        }
+    }
     Ok(addresses)
+}
+
+/// A service with the instances that the list of its namespace shows.
+type ListedService = (ServiceKey, Vec<NacosInstance>);
+
+fn instances_of(service: &Summary) -> Vec<NacosInstance> {
+    let in_cluster = |(cluster, listed): (&String, &NacosInstance)| {
+        let mut listed = listed.clone();
+        listed.cluster_name = Some(cluster.clone());
+        listed
+    };
+    service.instances().map(in_cluster).collect()
 }
 
 /// Returns a note if muster has a persistent instance with other values at the address of one of Nacos.
@@ -83,25 +99,32 @@ fn conflict(node: &Node, service: &ServiceKey, listed: &Instance) -> Option<Stri
         .then(|| format!("persistent instance {address} of {name}: the sides differ, so it waits for a decision"))
 }
 
-/// Names the services that have a `label` selector.
-async fn label_selectors(node: &Node, nacos: &Nacos, services: &[ServiceKey]) -> Vec<String> {
-    let deadline = node.now() + SELECTORS_WITHIN;
+/// Reads each service as the copy does. `None` for those that cannot be read in time.
+async fn read_details(node: &Node, nacos: &Nacos, services: &[ListedService]) -> Vec<Option<Service>> {
+    let deadline = node.now() + DETAILS_WITHIN;
     let mut asking = Vec::new();
-    for service in services {
+    for (service, _) in services {
         asking.push(async move {
             match node.now() < deadline {
-                true => nacos.has_label_selector(service).await.ok(),
+                true => nacos.service(service).await.ok().flatten(),
                 false => None,
             }
         });
     }
-    let answers = each(asking).await;
+    each(asking).await
+}
+
+/// Names the services that have a `label` selector, and counts those without details.
+fn general_notes(services: &[ListedService], details: &[Option<Service>]) -> Vec<String> {
+    let has_selector = |details: &Service| details.settings.as_ref().is_ok_and(|it| it.selector != Selector::None);
     let with_selector = services
         .iter()
-        .zip(&answers)
-        .filter(|(_, answer)| **answer == Some(true));
-    let names: Vec<_> = with_selector.map(|(service, _)| stored::name_of(service)).collect();
-    let unchecked = answers.iter().filter(|answer| answer.is_none()).count();
+        .zip(details)
+        .filter(|(_, details)| details.as_ref().is_some_and(has_selector));
+    let names: Vec<_> = with_selector
+        .map(|((service, _), _)| stored::name_of(service))
+        .collect();
+    let unchecked = details.iter().filter(|details| details.is_none()).count();
     let mut notes = Vec::new();
     if !names.is_empty() {
         notes.push(format!(
@@ -110,7 +133,9 @@ async fn label_selectors(node: &Node, nacos: &Nacos, services: &[ServiceKey]) ->
         ));
     }
     if unchecked > 0 {
-        notes.push(format!("{unchecked} services were not checked for a label selector"));
+        notes.push(format!(
+            "{unchecked} services were not checked for their settings and persistent instances"
+        ));
     }
     notes
 }
