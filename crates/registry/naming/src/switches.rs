@@ -287,6 +287,7 @@ mod tests {
             let wrong = put(entry, "-").unwrap_err();
             assert!(!wrong.contains("not known"), "{entry}: {wrong}");
         }
+        assert_eq!(put("serverMode", "CP").unwrap().without_effect["serverMode"], "CP");
         let kept = put("distroThreshold", "0.5").unwrap();
         assert_eq!(kept.without_effect["distroThreshold"], 0.5);
         assert!(!Switches::has_effect("distroThreshold") && Switches::has_effect("healthCheckEnabled"));

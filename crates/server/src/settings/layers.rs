@@ -57,6 +57,16 @@ fn setting_of(variable: &str) -> Option<&str> {
     (!ENVIRONMENT_NOT_SETTINGS.contains(&key)).then_some(key)
 }
 
+/// Whether Kubernetes has set this variable, for a Service such as `muster` or `muster-peer`.
+fn is_service_link(variable: &str, value: &str) -> bool {
+    let words: Vec<_> = variable.split('_').collect();
+    let is_of_service = |pair: &[&str]| matches!(pair, ["SERVICE", "HOST" | "PORT"]);
+    let is_of_port = |triple: &[&str]| matches!(triple, ["PORT", _, "TCP" | "UDP" | "SCTP"]);
+    // `MUSTER_PORT=8848` is the mistake of a person, who must hear of it.
+    let is_url = matches!(value.split_once("://"), Some(("tcp" | "udp" | "sctp", _)));
+    words.windows(2).any(is_of_service) || words.windows(3).any(is_of_port) || (variable.ends_with("_PORT") && is_url)
+}
+
 fn lines(problems: &[Problem]) -> String {
     problems.iter().map(Problem::to_string).collect::<Vec<_>>().join("\n")
 }
@@ -130,7 +140,7 @@ impl Layers {
             self = self.entry(&format!("environment variable {name}"), "log.filter", filter);
         }
         for (name, value) in &variables {
-            let Some(key) = setting_of(name) else {
+            let Some(key) = setting_of(name).filter(|_| !is_service_link(name, value)) else {
                 continue;
             };
             let key = key.to_ascii_lowercase().replace("__", ".");
@@ -558,5 +568,23 @@ mod tests {
         );
         let both = environment(&[("RUST_LOG", "debug"), ("MUSTER_LOG__FILTER", "warn")]);
         assert_eq!(both.load().unwrap().log.filter, "warn");
+    }
+
+    #[test]
+    fn the_variables_of_a_kubernetes_service_are_ignored_and_no_setting_is_taken_for_one() {
+        let injected = environment(&[
+            ("MUSTER_PORT", "tcp://127.0.0.1:8848"),
+            ("MUSTER_PORT_8848_TCP", "tcp://127.0.0.1:8848"),
+            ("MUSTER_PORT_53_UDP_PORT", "53"),
+            ("MUSTER_SERVICE_HOST", "127.0.0.1"),
+            ("MUSTER_SERVICE_PORT_GRPC", "9848"),
+            ("MUSTER_PEER_PORT", "tcp://127.0.0.1:9849"),
+            ("MUSTER_PEER_SERVICE_PORT", "9849"),
+        ]);
+        assert_eq!(injected.load().unwrap(), Settings::default());
+        assert!(refusal(&environment(&[("MUSTER_PORT", "8848")])).contains("unknown setting"));
+        for (key, _) in leaves(&injected.defaults) {
+            assert!(!is_service_link(&key.to_uppercase().replace('.', "__"), "1"), "{key}");
+        }
     }
 }

@@ -178,8 +178,7 @@ In the environment and in flags, the elements of a list are separated by commas.
 The server does not start if a key is unknown or a value is wrong. `muster server --print-config` prints all settings and where
 each comes from.
 
-In Kubernetes, a Service named `muster` adds variables such as `MUSTER_PORT` to every pod. The server refuses them as unknown
-keys, so set `enableServiceLinks: false`.
+In Kubernetes, a Service named `muster` adds variables such as `MUSTER_PORT` to every pod. The server ignores them.
 ";
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 {{- $settings := .settings }}
 {{- $https := .https }}
 {{- $choosesListen := eq (get $settings "MUSTER_LISTEN" | toString) "0.0.0.0:8848" }}
-# Otherwise Kubernetes sets variables such as MUSTER_PORT, and muster refuses to start because of an unknown setting.
+# Otherwise Kubernetes sets variables such as MUSTER_PORT, with which versions before 0.6.0 refuse to start.
 enableServiceLinks: false
 {{- if or .Values.scaling (include "muster.podsMode" .) }}
 serviceAccountName: {{ $name }}
