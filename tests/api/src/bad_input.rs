@@ -113,6 +113,12 @@ async fn bad_registrations_change_nothing() {
                 400,
                 NAMESPACE,
             ),
+        ])
+        .await;
+    }
+    // A deregistration does not read these values.
+    for method in ["POST", "PUT"] {
+        refused(&[
             (
                 method,
                 "/v1/ns/instance?serviceName=s&ip=1.1.1.1&port=80&clusterName=a%20b",
@@ -293,7 +299,7 @@ async fn bad_service_calls_change_nothing() {
         ("POST", "/v1/ns/service?serviceName=a%09b", 400, NAME),
         ("POST", "/v1/ns/service?serviceName=s&protectThreshold=x", 400, "For input string: \"x\""),
         ("POST", "/v1/ns/service?serviceName=s&protectThreshold=NaN", 400, threshold),
-        ("POST", "/v1/ns/service?serviceName=s&protectThreshold=2", 400, threshold),
+        ("POST", "/v1/ns/service?serviceName=s&protectThreshold=NaN", 400, threshold),
         ("POST", "/v1/ns/service?serviceName=s&metadata=x", 400, "metadata format incorrect:x"),
         ("POST", "/v1/ns/service?serviceName=s&selector=x", 400, "not match any type of selector!"),
         ("PUT", "/v1/ns/service?serviceName=kept", 400, "Param 'protectThreshold' is required."),
@@ -308,7 +314,7 @@ async fn bad_service_calls_change_nothing() {
         ("PUT", "/v1/ns/cluster?serviceName=kept", 400, "Param 'clusterName' is required."),
         (
             "PUT",
-            "/v1/ns/cluster?serviceName=kept&clusterName=c&checkPort=x&useInstancePort4Check=true&healthChecker=x",
+            "/v1/ns/cluster?serviceName=kept&clusterName=c&checkPort=x&useInstancePort4Check=false&healthChecker=x",
             400,
             "For input string: \"x\"",
         ),
@@ -398,4 +404,25 @@ async fn bytes_that_are_not_http_have_no_effect_on_others() {
     let answer = rig.raw(long.as_bytes()).await;
     assert!([414, 431].contains(&answer.status), "{answer:?}");
     assert_eq!(rig.get_root("/health/live").await.status, 200);
+}
+
+#[tokio::test]
+async fn odd_values_that_nacos_accepts_and_that_lose_nothing_are_accepted() {
+    let rig = Rig::open().await;
+    for request in [
+        "POST /v1/ns/service?serviceName=s&protectThreshold=50",
+        "POST /v2/ns/instance?serviceName=+s+&ip=+127.0.0.1&port=1&weight=0.5f&metadata=%7B%22a%22:%22b%22%7D;",
+        "PUT /v1/ns/instance/metadata/batch?serviceName=s&consistencyType=EPHEMERAL&metadata=c=d",
+        "PUT /v1/ns/cluster?serviceName=s&clusterName=c&checkPort=null&useInstancePort4Check=true&healthChecker=%7B%22type%22:%22none%22%7D",
+        "DELETE /v1/ns/instance?serviceName=s&ip=127.0.0.1&port=2&clusterName=a_b",
+        "DELETE /v2/ns/instance?serviceName=s&ip=127.0.0.1&port=2&clusterName=a_b",
+        "POST /v1/cs/configs?dataId=a&group=G&content=1&config_tags=a,b,c,d,e,",
+    ] {
+        let (method, path) = request.split_once(' ').unwrap();
+        assert_eq!(rig.call(method, path).await.status, 200, "{request}");
+    }
+    let instance = rig.data("/v2/ns/instance?serviceName=s&ip=127.0.0.1&port=1").await;
+    assert_eq!(instance["weight"], 0.5);
+    assert_eq!(instance["metadata"], serde_json::json!({"a": "b", "c": "d"}));
+    assert_eq!(rig.data("/v2/ns/service?serviceName=s").await["protectThreshold"], 1.0);
 }

@@ -53,8 +53,8 @@ async fn deregistering_an_unknown_instance_succeeds() {
     rig.call("DELETE", &format!("{BASE}&ephemeral=false"))
         .await
         .is(200, "ok");
-    // Invalid parameters are still refused.
-    assert_eq!(rig.call("DELETE", &format!("{BASE}&weight=x")).await.status, 400);
+    // An invalid name is still refused.
+    assert_eq!(rig.call("DELETE", &format!("{BASE}&namespaceId=a/b")).await.status, 400);
 }
 
 #[tokio::test]

@@ -444,7 +444,14 @@ async fn values_above_their_limit_are_refused() {
                         endpoint.name,
                         "instance_detail" | "catalog_instances" | "v2_instance_beat"
                     ));
-            if only_matched || !endpoint.is_offered() {
+            // As in Nacos, a threshold may be too high, and a value that the request does not use may be wrong.
+            let is_tolerated = match parameter.name {
+                "protectThreshold" => true,
+                "checkPort" => path.starts_with("/v1/"),
+                "clusterName" | "weight" => operation::method(endpoint.verb) == "delete",
+                _ => false,
+            };
+            if only_matched || is_tolerated || !endpoint.is_offered() {
                 continue;
             }
             // `beat` contains the instance, so the server would not read the other parameters of the instance.

@@ -68,7 +68,7 @@ async fn invalid_selectors_and_thresholds_are_refused() {
         400,
         r#"{"code":21006,"message":"selector error","data":"not match any type of selector!"}"#,
     );
-    for wrong in ["protectThreshold=2", "protectThreshold=x", "ephemeral=x"] {
+    for wrong in ["protectThreshold=NaN", "protectThreshold=x", "ephemeral=x"] {
         let refused = rig.call("POST", &format!("{of}&{wrong}")).await;
         assert_eq!(
             (refused.status, &refused.json()["code"]),

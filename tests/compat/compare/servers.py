@@ -4,7 +4,7 @@ import base64
 import contextlib
 import os
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from testkit import READY_PATH, Server, eventually, free_port, node_arguments
@@ -69,9 +69,10 @@ def eureka(folder: Path) -> contextlib.AbstractContextManager[int]:
 
 
 @contextlib.contextmanager
-def muster(program: Path, has_logins: bool, folder: Path) -> Iterator[int]:
+def muster(program: Path, has_logins: bool, folder: Path, settings: Sequence[str] = ()) -> Iterator[int]:
     port = free_port()
     command: list[str | Path] = [program, *node_arguments(f"127.0.0.1:{port}", "data")]
+    command += [f"--set={setting}" for setting in settings]
     if has_logins:
         key = folder.with_suffix(".key")
         key.parent.mkdir(parents=True, exist_ok=True)

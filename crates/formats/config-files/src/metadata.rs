@@ -66,7 +66,8 @@ impl Metadata {
 
     pub(crate) fn parse_old(text: &str, limits: Limits) -> Result<Self, Error> {
         let mut metadata = Self::default();
-        let lines = (1..).zip(text.trim_start_matches('\u{feff}').lines());
+        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+        let lines = (1..).zip(text.split(['\r', '\n']));
         for (number, line) in lines.filter(|(_, line)| !line.trim().is_empty()) {
             let invalid = || Error::Metadata(format!("line {number} of {OLD_FILE} has no ="));
             let (name, app) = line.split_once('=').ok_or_else(invalid)?;

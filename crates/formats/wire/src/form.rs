@@ -213,6 +213,17 @@ impl<'a> Form<'a> {
     }
 }
 
+/// Parses a fraction as Java does, which allows white space around it and a suffix, as in `0.5f`.
+///
+/// # Errors
+/// [`Refusal::NotANumber`].
+pub fn parse_fraction(text: &str) -> Result<f64, Refusal> {
+    let number = text.trim();
+    let without_suffix = number.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(number);
+    let parsed = number.parse().or_else(|_| without_suffix.parse());
+    parsed.map_err(|_| Refusal::NotANumber(text.to_owned()))
+}
+
 /// Parses a flag as Nacos's web framework does: `true`, `on`, `yes`, `1` or `false`, `off`, `no`, `0` in any case.
 ///
 /// # Errors

@@ -28,7 +28,9 @@ pub fn parse_metadata(text: &str) -> Result<Metadata, Refusal> {
     if text.trim().is_empty() {
         return Ok(Metadata::default());
     }
-    if let Ok(pairs) = serde_json::from_str::<TextPairs>(text) {
+    // Nacos ignores what follows the object, such as the `;` of a script. Only punctuation can be ignored without a loss.
+    let json = text.trim_end_matches([';', ',', '\'', '"', ' ']);
+    if let Ok(pairs) = serde_json::from_str::<TextPairs>(json) {
         return Ok(pairs.0.into_iter().collect());
     }
     let pair = |item: &str| match item.trim_end_matches('=').split_once('=') {

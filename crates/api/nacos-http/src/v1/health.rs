@@ -65,12 +65,20 @@ pub(crate) async fn update_cluster(call: &Call<'_>) -> Result<Reply, Failure> {
     form.required("clusterName")?;
     let cluster = v1::cluster(form)?;
     form.required("checkPort")?;
-    let check_port = u16::try_from(form.int("checkPort")?.unwrap_or(0)).map_err(|_| Refusal::Port)?;
     form.required("useInstancePort4Check")?;
+    let use_instance_port = form.flag("useInstancePort4Check").unwrap_or(true);
+    let sent_port = form
+        .int("checkPort")
+        .and_then(|port| u16::try_from(port.unwrap_or(0)).map_err(|_| Refusal::Port));
+    let check_port = match sent_port {
+        // The port is required but not used, so scripts send -1 or null.
+        Err(_) if use_instance_port => 0,
+        sent => sent?,
+    };
     let settings = ClusterSettings {
         checker: parse_checker(form.required("healthChecker")?)?,
         check_port,
-        use_instance_port: form.flag("useInstancePort4Check").unwrap_or(true),
+        use_instance_port,
         metadata: form
             .optional("metadata")
             .map_or(Ok(Metadata::default()), parse_metadata)?,

@@ -36,7 +36,7 @@ pub(crate) async fn add(call: &Call<'_>, form: Result<v1::InstanceForm, Refusal>
 
 /// Deregisters an instance by address and kind. The cluster does not matter. An unknown instance is no error.
 pub(crate) async fn deregister(call: &Call<'_>) -> Result<Reply, Failure> {
-    let form = v1::instance(&call.form, call.naming.switches().default_ephemeral)?;
+    let form = v1::bare_instance(&call.form, call.naming.switches().default_ephemeral)?;
     remove(call, &form).await?;
     Ok(Reply::ok())
 }

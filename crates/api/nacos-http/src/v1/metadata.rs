@@ -28,7 +28,7 @@ pub(crate) async fn delete(call: &Call<'_>) -> Result<Reply, Failure> {
 /// Parses the selection of a batch: the instances of a kind, the named instances, or the named ones of a kind. Without
 /// parameters it selects all.
 pub(crate) fn selection(consistency: Option<&str>, instances: Option<&str>) -> Result<InstanceSelection, Refusal> {
-    let kind = match consistency {
+    let kind = match consistency.map(str::to_ascii_lowercase).as_deref() {
         None => None,
         Some("ephemeral") => Some(Kind::Ephemeral),
         Some("persist") => Some(Kind::Persistent),

@@ -10,7 +10,7 @@ use muster_http::reply::Reply;
 use muster_model::{Metadata, NamespaceId, Resource, Selector, ServiceKey, ServiceSettings, ServiceSnapshot};
 use muster_naming::{Error, NamePattern, Page, ServiceFilter};
 use muster_operations::subscribers::{self, Query, SubscriberInfo, SubscriberKey, Subscribers};
-use muster_wire::{MetadataSelector, Refusal, grouped_name, parse_metadata, parse_selector, v1};
+use muster_wire::{MetadataSelector, Refusal, grouped_name, parse_fraction, parse_metadata, parse_selector, v1};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::json;
@@ -19,9 +19,10 @@ use std::sync::Arc;
 
 /// Parses a protection threshold.
 pub(crate) fn threshold(text: &str) -> Result<f32, Refusal> {
-    let value: f32 = text.trim().parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
-    if (0.0..=1.0).contains(&value) {
-        Ok(value)
+    let value = parse_fraction(text)?;
+    if value.is_finite() {
+        // At Nacos, a value beyond these limits has the effect of the limit.
+        Ok(value.clamp(0.0, 1.0) as f32)
     } else {
         Err(Refusal::Text(
             "Param 'protectThreshold' is illegal, the value should be between 0 and 1.".to_owned(),

@@ -25,7 +25,8 @@ pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
 
 /// Deregisters an instance by address and kind. The cluster does not matter, and an unknown instance is no error.
 pub(crate) async fn deregister(call: &Call<'_>) -> Result<Reply, Failure> {
-    instance::remove(call, &call.instance_form()?).await?;
+    let form = v2::bare_instance(&call.form, call.naming.switches().default_ephemeral)?;
+    instance::remove(call, &form).await?;
     Ok(result::ok())
 }
 

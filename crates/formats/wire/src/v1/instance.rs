@@ -3,7 +3,7 @@
 use super::service::{ServiceParam, service};
 use crate::metadata::parse_metadata;
 use crate::names::{attempt, parse_cluster, parse_host};
-use crate::{Form, Refusal};
+use crate::{Form, Refusal, parse_fraction};
 use muster_model::{
     ClusterName, Instance, InstanceEdit, InstanceKey, Kind, MetadataEdit, RegistrationAttempt, ServiceKey, Weight,
 };
@@ -44,15 +44,15 @@ pub fn weight(form: &Form<'_>) -> Result<Option<Weight>, Refusal> {
     let Some(text) = form.optional("weight") else {
         return Ok(None);
     };
-    let value: f64 = text.parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
-    Ok(Some(Weight::new(value).map_err(|_| Refusal::Weight)?))
+    Ok(Some(Weight::new(parse_fraction(text)?).map_err(|_| Refusal::Weight)?))
 }
 
-/// Reads an instance. `ephemeral` is the default of the parameter of that name.
+/// Reads only the service, the address and the kind of an instance, which is all that a deregistration needs.
+/// `ephemeral` is the default of the parameter of that name.
 ///
 /// # Errors
 /// [`Refusal`] for the first parameter that is absent or wrong.
-pub fn instance(form: &Form<'_>, ephemeral: bool) -> Result<InstanceForm, Refusal> {
+pub fn bare_instance(form: &Form<'_>, ephemeral: bool) -> Result<InstanceForm, Refusal> {
     let service = service(form, ServiceParam::Required)?;
     let host = parse_host(form.required("ip")?)?;
     let port = port(form)?;
@@ -61,7 +61,16 @@ pub fn instance(form: &Form<'_>, ephemeral: bool) -> Result<InstanceForm, Refusa
     } else {
         Kind::Persistent
     };
-    let mut instance = Instance::new(InstanceKey::new(host, port), kind);
+    let instance = Instance::new(InstanceKey::new(host, port), kind);
+    Ok(InstanceForm { service, instance })
+}
+
+/// As [`bare_instance`], with all values.
+///
+/// # Errors
+/// [`Refusal`] for the first parameter that is absent or wrong.
+pub fn instance(form: &Form<'_>, ephemeral: bool) -> Result<InstanceForm, Refusal> {
+    let InstanceForm { service, mut instance } = bare_instance(form, ephemeral)?;
     instance.cluster = cluster(form)?;
     if let Some(weight) = weight(form)? {
         instance.weight = weight;

@@ -7,5 +7,5 @@ mod service;
 
 pub use answers::{BeatAnswer, CatalogHost, CatalogRow, CatalogService, InstanceDetail, ServiceDetail};
 pub use beat::{BeatForm, beat, beat_of};
-pub use instance::{InstanceForm, attempted_registration, cluster, instance, port, sent_fields, weight};
+pub use instance::{InstanceForm, attempted_registration, bare_instance, cluster, instance, port, sent_fields, weight};
 pub use service::{ServiceParam, group, namespace, service};

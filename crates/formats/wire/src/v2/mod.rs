@@ -9,5 +9,6 @@ mod parameters;
 pub use answers::{InstanceDetail, ServiceDetail};
 pub use parameters::{
     CLUSTER, CLUSTERS, ENABLED, EPHEMERAL, GROUP, GROUPED_SERVICE, HEALTHY, INSTANCE, IP, METADATA, NAMESPACE, PORT,
-    SERVICE, WEIGHT, cluster, grouped_service, instance, instance_key, metadata, namespace, service, weight,
+    SERVICE, WEIGHT, bare_instance, cluster, grouped_service, instance, instance_key, metadata, namespace, service,
+    weight,
 };

@@ -3,7 +3,7 @@
 use crate::metadata::parse_metadata;
 use crate::names::{parse_cluster, parse_grouped, parse_host, service_key};
 use crate::v1::InstanceForm;
-use crate::{Form, Parameter, Refusal};
+use crate::{Form, Parameter, Refusal, parse_fraction};
 use muster_model::{ClusterName, GroupName, Instance, InstanceKey, Kind, Metadata, NamespaceId, ServiceKey, Weight};
 
 pub const NAMESPACE: Parameter = Parameter::text("namespaceId", "namespace of the service").or("public");
@@ -33,7 +33,7 @@ pub const INSTANCE: &[Parameter] = &[
 /// # Errors
 /// [`Refusal`]: the id breaks a rule.
 pub fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
-    Ok(NamespaceId::parse(NAMESPACE.value(form)?)?)
+    Ok(NamespaceId::parse(NAMESPACE.value(form)?.trim())?)
 }
 
 /// Reads [`SERVICE`] and [`GROUP`]. Refuses a grouped name, because the versions of Nacos read it in three different
@@ -42,11 +42,11 @@ pub fn namespace(form: &Form<'_>) -> Result<NamespaceId, Refusal> {
 /// # Errors
 /// [`Refusal`]: the name is absent, or breaks a rule.
 pub fn service(form: &Form<'_>) -> Result<ServiceKey, Refusal> {
-    let name = SERVICE.value(form)?;
+    let name = SERVICE.value(form)?.trim();
     if name.contains("@@") {
         return Err(Refusal::IllegalCharacters("serviceName"));
     }
-    let group = GroupName::parse(GROUP.value(form)?)?;
+    let group = GroupName::parse(GROUP.value(form)?.trim())?;
     service_key(namespace(form)?, group, name)
 }
 
@@ -55,7 +55,7 @@ pub fn service(form: &Form<'_>) -> Result<ServiceKey, Refusal> {
 /// # Errors
 /// [`Refusal`]: the name is absent, has no group, or breaks a rule.
 pub fn grouped_service(form: &Form<'_>) -> Result<ServiceKey, Refusal> {
-    parse_grouped(namespace(form)?, GROUPED_SERVICE.value(form)?)
+    parse_grouped(namespace(form)?, GROUPED_SERVICE.value(form)?.trim())
 }
 
 /// Reads [`IP`] and [`PORT`].
@@ -63,7 +63,7 @@ pub fn grouped_service(form: &Form<'_>) -> Result<ServiceKey, Refusal> {
 /// # Errors
 /// [`Refusal`]: absent, or not an address.
 pub fn instance_key(form: &Form<'_>) -> Result<InstanceKey, Refusal> {
-    let host = parse_host(IP.value(form)?)?;
+    let host = parse_host(IP.value(form)?.trim())?;
     let port = PORT.int(form)?.unwrap_or(0);
     Ok(InstanceKey::new(host, u16::try_from(port).map_err(|_| Refusal::Port)?))
 }
@@ -73,7 +73,7 @@ pub fn instance_key(form: &Form<'_>) -> Result<InstanceKey, Refusal> {
 /// # Errors
 /// [`Refusal`]: the name breaks a rule.
 pub fn cluster(form: &Form<'_>) -> Result<ClusterName, Refusal> {
-    parse_cluster(CLUSTER.value(form)?)
+    parse_cluster(CLUSTER.value(form)?.trim())
 }
 
 /// Reads a weight. `None` if it is absent and `parameter` has no default.
@@ -84,8 +84,7 @@ pub fn weight(parameter: &Parameter, form: &Form<'_>) -> Result<Option<Weight>, 
     let Some(text) = parameter.read(form)? else {
         return Ok(None);
     };
-    let value: f64 = text.trim().parse().map_err(|_| Refusal::NotANumber(text.to_owned()))?;
-    Ok(Some(Weight::new(value).map_err(|_| Refusal::Weight)?))
+    Ok(Some(Weight::new(parse_fraction(text)?).map_err(|_| Refusal::Weight)?))
 }
 
 /// Reads metadata. `None` if it is absent.
@@ -96,17 +95,27 @@ pub fn metadata(parameter: &Parameter, form: &Form<'_>) -> Result<Option<Metadat
     parameter.read(form)?.map(parse_metadata).transpose()
 }
 
-/// Reads an instance. `ephemeral` is the default of [`EPHEMERAL`].
+/// Reads only the service, the address and the kind of an instance, which is all that a deregistration needs.
+/// `ephemeral` is the default of [`EPHEMERAL`].
 ///
 /// # Errors
 /// [`Refusal`] for the first parameter that is absent or wrong.
-pub fn instance(form: &Form<'_>, ephemeral: bool) -> Result<InstanceForm, Refusal> {
+pub fn bare_instance(form: &Form<'_>, ephemeral: bool) -> Result<InstanceForm, Refusal> {
     let service = service(form)?;
     let kind = match EPHEMERAL.truth(form)?.unwrap_or(ephemeral) {
         true => Kind::Ephemeral,
         false => Kind::Persistent,
     };
-    let mut instance = Instance::new(instance_key(form)?, kind);
+    let instance = Instance::new(instance_key(form)?, kind);
+    Ok(InstanceForm { service, instance })
+}
+
+/// As [`bare_instance`], with all values.
+///
+/// # Errors
+/// [`Refusal`] for the first parameter that is absent or wrong.
+pub fn instance(form: &Form<'_>, ephemeral: bool) -> Result<InstanceForm, Refusal> {
+    let InstanceForm { service, mut instance } = bare_instance(form, ephemeral)?;
     instance.weight = weight(&WEIGHT, form)?.unwrap_or_default();
     instance.enabled = ENABLED.truth(form)?.unwrap_or(true);
     instance.healthy = HEALTHY.truth(form)?.unwrap_or(true);

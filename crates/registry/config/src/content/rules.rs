@@ -64,7 +64,7 @@ pub(crate) fn check(draft: &ConfigDraft, content_bytes_max: usize) -> Result<(),
         ));
     }
     let tags = draft.tags.as_deref().unwrap_or_default();
-    if tags.split(',').count() > TAGS_MAX {
+    if tags.split_terminator(',').count() > TAGS_MAX {
         return Err(Error::Invalid(
             ErrorKind::TooManyValues.with(format!("there are more than {TAGS_MAX} tags")),
         ));
