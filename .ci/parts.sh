@@ -150,6 +150,7 @@ part_java() {
   step eureka cargo xtask compat eureka-spring eureka-spring-2021 eureka-netflix-1.10 eureka-netflix-2.0 eureka-nacos eureka-server
   step dubbo cargo xtask compat dubbo-2.7 dubbo-modes
   step hoxton tests/compat/hoxton/run.sh "$muster"
+  step frameworks tests/compat/frameworks/run.py "$muster"
   step oauth cargo xtask oauth spring
 }
 

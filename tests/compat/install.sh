@@ -116,7 +116,7 @@ install_zipkin_java() {
 }
 
 # What lies in a folder of its own and says itself how it is installed.
-for own in collector dubbo eureka hoxton java2 migration nacos spring yaml; do
+for own in collector dubbo eureka frameworks hoxton java2 migration nacos spring yaml; do
   # shellcheck source=/dev/null
   if [ -f "$own/install.sh" ]; then . "$own/install.sh"; fi
 done
@@ -135,6 +135,7 @@ install_one() {
     java2) install_java2 ;;
     spring) install_spring ;;
     spring-shop) install_spring_shop ;;
+    frameworks) install_frameworks ;;
     hoxton) install_hoxton ;;
     yaml) install_yaml ;;
     dubbo) install_dubbo 3.3 ;;
@@ -167,7 +168,7 @@ all=(node java python python-1.0 python-2 python-3 go go2 rust java2 spring dubb
 declare -A lanes=()
 for name in "$@"; do
   case $name in
-    dubbo* | java* | *spring* | hoxton | yaml | eureka-server | zipkin | zipkin-java) lane=java ;;
+    dubbo* | java* | *spring* | frameworks | hoxton | yaml | eureka-server | zipkin | zipkin-java) lane=java ;;
     *python*) lane=python ;;
     go*) lane=go ;;
     eureka-netflix* | nacos-*) lane=java ;;
