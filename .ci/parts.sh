@@ -205,6 +205,7 @@ part_rehearsal() {
   build
   step languages install_java_and_go
   step servers apt_install mariadb-server-core mariadb-client-core nginx libnginx-mod-stream
+  step nginx tests/compat/migration/behind_nginx.py "$muster"
   step rehearsal tests/compat/migration/rehearsal.py "$muster"
 }
 

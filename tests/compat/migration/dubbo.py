@@ -7,6 +7,7 @@ import time
 from contextlib import ExitStack
 from pathlib import Path
 
+from nginx import Nginx
 from programs import CACHE, PASSWORD, USER
 from sides import Front, Registries, servers
 from testkit import eventually
@@ -46,9 +47,9 @@ class Application:
         self.process.wait(60)
 
 
-def play(sides: Registries) -> str:
+def play(sides: Registries, front: Front | Nginx) -> str:
     servers.install("dubbo")
-    nacos, muster, front = sides.nacos, sides.muster, Front(sides.nacos.port)
+    nacos, muster = sides.nacos, sides.muster
     answers: list[str] = []
     with ExitStack() as stack:
         old, consumer = (Application(role, 1, front.address, sides.folder, stack) for role in ("provider", "consumer"))

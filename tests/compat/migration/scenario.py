@@ -167,7 +167,7 @@ class Migration:
             client.call("GET", "/v1/ns/instance/list", serviceName="database")
 
     def dubbo_applications_call_each_other_while_they_move_and_deploy(self) -> str:
-        return dubbo.play(self.sides)
+        return dubbo.play(self.sides, Front(self.sides.nacos.port))
 
     def applications_at_nacos_are_found_on_both_sides(self) -> None:
         self.apps = {kind: self.program(kind, kind, self.front.address) for kind in self.commands if self.has_grpc or kind == "java1"}

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import threading
 import urllib.request
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
@@ -86,7 +87,10 @@ class Side:
 class Registries:
     """One Nacos server and a cluster of muster. Both enforce logins with the same key, except with Nacos 1.4.1, whose build has none."""
 
-    def __init__(self, program: Path, version: str, nodes: int, folder: Path, stack: contextlib.ExitStack, starter: Path | None) -> None:
+    def __init__(
+        self, program: Path, version: str, nodes: int, folder: Path, stack: contextlib.ExitStack, starter: Path | None, more: Sequence[str] = ()
+    ) -> None:
+        """`more` has further settings of muster."""
         self.program, self.version, self.folder, self.has_logins = program, version, folder, version != "1.4.1"
         self.release = tuple(map(int, version.split(".")))
         if not starter:
@@ -105,7 +109,7 @@ class Registries:
             self.nacos.token = self.nacos.log_in("nacos", servers.ADMIN_PASSWORD)
         if self.release < (2,):
             eventually("Nacos knows its version", lambda: '"version"' in self.nacos.send("GET", "/v1/core/cluster/nodes").text)
-        self.nodes = self.start_nodes(nodes, stack)
+        self.nodes = self.start_nodes(nodes, more, stack)
         # The last node never reads Nacos, unless it is alone.
         self.muster = Side(self.nodes[-1].port, is_v3=True)
         for node in self.nodes:
@@ -114,12 +118,12 @@ class Registries:
             servers.create_admin(program, self.nodes[0].port, self.nodes[0].folder / "data/bootstrap-token")
             self.muster.token = self.muster.log_in("nacos", servers.ADMIN_PASSWORD)
 
-    def start_nodes(self, count: int, stack: contextlib.ExitStack) -> list[Server]:
+    def start_nodes(self, count: int, more: Sequence[str], stack: contextlib.ExitStack) -> list[Server]:
         key = self.folder / "token.key"
         key.write_bytes(base64.b64encode(servers.TOKEN_KEY))
         ports, nodes = [free_port() for _ in range(count)], []
         members = [f"127.0.0.1:{port}" for port in ports]
-        settings = ["naming.metadata_chars_max=4096"] + ["access.mode=enforced", f"access.token_secret_file={key}"] * self.has_logins
+        settings = ["naming.metadata_chars_max=4096", *more] + ["access.mode=enforced", f"access.token_secret_file={key}"] * self.has_logins
         for number, port in enumerate(ports, 1):
             command = [self.program, *node_arguments(f"127.0.0.1:{port}", "data", settings, members)]
             nodes.append(Server(command, port, self.folder / f"node-{number}"))
