@@ -150,6 +150,7 @@ part_java() {
   step eureka cargo xtask compat eureka-spring eureka-spring-2021 eureka-netflix-1.10 eureka-netflix-2.0 eureka-nacos eureka-server
   step dubbo cargo xtask compat dubbo-2.7 dubbo-modes
   step hoxton tests/compat/hoxton/run.sh "$muster"
+  step frameworks tests/compat/frameworks/run.py "$muster"
   step oauth cargo xtask oauth spring
 }
 
@@ -197,12 +198,14 @@ part_migration-faults() {
   build
   step languages install_java_and_go
   step migration-faults tests/compat/migration/run.py "$muster" --bad-day
+  step odd-data tests/compat/migration/odd_data.py "$muster"
 }
 
 part_rehearsal() {
   build
   step languages install_java_and_go
   step servers apt_install mariadb-server-core mariadb-client-core nginx libnginx-mod-stream
+  step nginx tests/compat/migration/behind_nginx.py "$muster"
   step rehearsal tests/compat/migration/rehearsal.py "$muster"
 }
 

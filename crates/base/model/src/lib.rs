@@ -12,6 +12,7 @@
 //! crate `wire` encodes them for clients, and the crates that store or replicate them have formats of their own.
 
 mod access;
+mod attempt;
 mod audit_action;
 mod caller;
 mod change;
@@ -27,6 +28,7 @@ mod instance_change;
 mod list_entry;
 mod member;
 mod metadata;
+mod name_policy;
 mod names;
 mod namespace;
 mod networks;
@@ -41,9 +43,11 @@ mod site;
 mod snapshot;
 mod timings;
 mod token_scope;
+mod translation;
 mod until_restart;
 
 pub use access::{Access, Action};
+pub use attempt::RegistrationAttempt;
 pub use audit_action::AuditAction;
 pub use caller::{
     Bearer, Caller, External, ExternalSession, Login, NACOS_DEFAULT_PASSWORD, NACOS_LDAP_PREFIX, Principal,
@@ -60,6 +64,7 @@ pub use instance_change::{ChangeCause, InstanceChange, InstanceEvent, Replaced};
 pub use list_entry::{ListEntry, Withheld};
 pub use member::{Member, MemberError, MemberId, PEER_PORT_OFFSET};
 pub use metadata::Metadata;
+pub use name_policy::{NamePolicy, RefusedName};
 pub use names::{
     ClusterName, ConfigId, GroupName, Host, NameError, NameField, NameProblem, NamespaceId, ServiceKey, ServiceName,
 };
@@ -75,3 +80,4 @@ pub use site::SiteRule;
 pub use snapshot::{RenderKey, Renders, ServiceSnapshot};
 pub use timings::{BeatTimings, TimingsError};
 pub use token_scope::TokenScope;
+pub use translation::Translation;

@@ -5,8 +5,9 @@ use crate::decisions::{self, Finding, permitted};
 use crate::merge::{Doubt, MergeBase, Step, StoredBase};
 use crate::nacos::configs::md5;
 use crate::nacos::instances::NacosInstance;
+use crate::node::Node;
 use crate::reader::Connection;
-use crate::{Error, metrics};
+use crate::{Error, admission, metrics};
 use hyper::Method;
 use muster_admin_model::migration::Side;
 use muster_model::{
@@ -27,14 +28,25 @@ pub(crate) fn name_of(service: &ServiceKey) -> String {
 /// Returns the service that the name of a merge base belongs to.
 pub(crate) fn service_of(name: &str) -> Option<ServiceKey> {
     let of_instance = || Some(name.strip_prefix(INSTANCES)?.rsplit_once(' ')?.0);
-    let (namespace, rest) = name.strip_prefix(SETTINGS).or_else(of_instance)?.split_once('/')?;
-    let (group, name) = rest.split_once("@@")?;
-    ServiceKey::parse(namespace, group, name).ok()
+    ServiceKey::from_name(name.strip_prefix(SETTINGS).or_else(of_instance)?)
 }
 
 /// Returns the name of the merge base of a persistent instance.
 pub(crate) fn base_name(service: &ServiceKey, address: impl Display) -> String {
     format!("{INSTANCES}{} {address}", name_of(service))
+}
+
+/// Whether muster has a persistent instance, or both sides had it at the last comparison.
+pub(crate) fn is_known(node: &Node, service: &ServiceKey, key: &InstanceKey) -> bool {
+    let persistent = &node.parts.persistent;
+    let is_stored = persistent
+        .service(service)
+        .is_some_and(|own| own.instances.contains_key(key));
+    is_stored
+        || StoredBase::read(persistent, base_name(service, key))
+            .base
+            .digest
+            .is_some()
 }
 
 /// `None` for the default settings. If a later release writes them differently, they are copied once more.
@@ -60,7 +72,7 @@ pub(crate) async fn settings(
             .replace(MergeBase::of(base), persistent, link.node.deadline())
             .await;
     };
-    let settings = settings.as_ref().map_err(Error::failed)?;
+    let settings = admission::settings(link.node, settings).map_err(Error::Failed)?;
     let digest = settings_digest(settings);
     let digest = digest.as_deref();
     let is_watched = link.reader.with_service(service, |state| state.are_settings_watched);
@@ -212,6 +224,9 @@ async fn instance(
                 return Err(Error::behind(sent));
             }
             Step::ToMuster | Step::Conflict => {
+                if let Some(new) = &nacos {
+                    admission::instance(node, service, new).map_err(Error::Failed)?;
+                }
                 to_muster(link, service, muster, nacos).await.map_err(Error::failed)?;
                 metrics::written(Side::Muster);
                 pending.taken();

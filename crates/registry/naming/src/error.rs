@@ -3,7 +3,8 @@
 use muster_access::Denied;
 use muster_consensus::ProposeError;
 use muster_model::{
-    ClusterName, ErrorKind, ErrorMessage, HasKind, InstanceKey, Kind, NamespaceId, ServiceKey, TimingsError,
+    ClusterName, ErrorKind, ErrorMessage, HasKind, InstanceKey, Kind, NamespaceId, RefusedName, ServiceKey,
+    TimingsError,
 };
 use muster_persistent::{Conflicts, Rejection, WriteError};
 
@@ -13,6 +14,8 @@ pub enum Error {
     /// The caller may not do this.
     #[error(transparent)]
     Denied(#[from] Denied),
+    #[error(transparent)]
+    Name(#[from] RefusedName),
     #[error("service {service} holds {found} instances, not {asked}")]
     KindMismatch {
         service: ServiceKey,
@@ -68,6 +71,14 @@ pub enum Error {
     Internal(String),
 }
 
+impl Error {
+    /// Returns the message, unless the client's next attempt is likely to succeed.
+    pub fn lasting_reason(&self) -> Option<String> {
+        let is_temporary = matches!(self, Self::Consensus(_) | Self::BeatNotShared | Self::Internal(_));
+        (!is_temporary).then(|| self.to_string())
+    }
+}
+
 impl From<Rejection> for Error {
     fn from(rejection: Rejection) -> Self {
         match rejection {
@@ -113,6 +124,7 @@ impl HasKind for Error {
     fn kind(&self) -> ErrorKind {
         match self {
             Self::Denied(denied) => denied.kind(),
+            Self::Name(refused) => refused.kind(),
             Self::KindMismatch { .. } | Self::NotEmpty(_) | Self::CheckerWorks { .. } => ErrorKind::Conflict,
             Self::Timings | Self::BadSiteRule => ErrorKind::Invalid,
             Self::MetadataTooLong { .. } => ErrorKind::TooLong,

@@ -6,6 +6,7 @@ use crate::metrics::{self, REQUESTS};
 use crate::polls::Pollers;
 use crate::probes::{self, FailedProbe, Prober, ProberHandle};
 use crate::read_model::{Changes, ReadModel};
+use crate::refusals::Refusals;
 use crate::revocation;
 use crate::standing::StandingTracker;
 use crate::switches::{SwitchCache, Switches};
@@ -14,7 +15,7 @@ use crate::{Components, Config, Context, Counts, Error, Page, RaftGroup, Readine
 use muster_consensus::Status;
 use muster_ephemeral::Ephemeral;
 use muster_membership::Membership;
-use muster_model::{InstanceKey, NamespaceId, Resource, ServiceKey, ServiceSnapshot};
+use muster_model::{InstanceKey, NamePolicy, NamespaceId, Resource, ServiceKey, ServiceSnapshot};
 use muster_push::{Push, SubscribeOutcome, SubscriptionInfo, SubscriptionKey};
 use muster_runtime::{Shutdown, Tasks};
 use muster_standing::Conduct;
@@ -30,6 +31,7 @@ struct Inner {
     switches: Arc<SwitchCache>,
     standing: Arc<StandingTracker>,
     prober: ProberHandle,
+    refusals: Refusals,
     shutdown: Shutdown,
 }
 
@@ -66,6 +68,7 @@ impl Naming {
             switches,
             standing,
             prober: prober.start(tasks),
+            refusals: Refusals::default(),
             shutdown: tasks.shutdown().clone(),
         }))
     }
@@ -73,11 +76,37 @@ impl Naming {
     /// Returns the current list of a service on this node. An unknown service has an empty list.
     ///
     /// # Errors
-    /// [`Error::Denied`].
+    /// [`Error::Denied`], and [`Error::Name`] for an unknown service that nobody could register.
     pub fn snapshot(&self, context: &Context, service: &ServiceKey) -> Result<Arc<ServiceSnapshot>, Error> {
-        let checked = self.check_read(context, Resource::Service(service));
-        let answer = checked.map(|()| self.0.model.snapshot(service));
-        REQUESTS.query.count(answer)
+        REQUESTS.query.count(self.checked_snapshot(context, service))
+    }
+
+    fn checked_snapshot(&self, context: &Context, service: &ServiceKey) -> Result<Arc<ServiceSnapshot>, Error> {
+        self.check_read(context, Resource::Service(service))?;
+        let snapshot = self.0.model.snapshot(service);
+        if !snapshot.exists {
+            // An empty list would hide the reason from the caller.
+            self.check_name(service)?;
+        }
+        Ok(snapshot)
+    }
+
+    pub fn name_policy(&self) -> NamePolicy {
+        self.persistent().name_policy(self.config().relaxed_names)
+    }
+
+    /// Checks that this node takes registrations for a service with this name.
+    ///
+    /// # Errors
+    /// [`Error::Name`].
+    pub fn check_name(&self, service: &ServiceKey) -> Result<(), Error> {
+        Ok(self.name_policy().check(service.check_plain())?)
+    }
+
+    /// Checks the name of a service that a write may create, and that there is room for the service.
+    pub(crate) fn admit(&self, service: &ServiceKey) -> Result<(), Error> {
+        self.check_name(service)?;
+        self.model().room_for(service)
     }
 
     /// Notes that a client which gets no pushes was answered with `list`. If it asks repeatedly, drains wait for it.
@@ -147,15 +176,15 @@ impl Naming {
     /// Subscribes to a service and returns its current list. The subscriber is pushed every change after that list.
     ///
     /// # Errors
-    /// [`Error::Denied`].
+    /// Those of [`Naming::snapshot`].
     pub fn subscribe(
         &self,
         context: &Context,
         key: SubscriptionKey,
         info: SubscriptionInfo,
     ) -> Result<(Arc<ServiceSnapshot>, SubscribeOutcome), Error> {
-        let checked = self.check_read(context, Resource::Service(&key.service));
-        let answer = checked.map(|()| self.add_subscriber(key, info));
+        let checked = self.checked_snapshot(context, &key.service);
+        let answer = checked.map(|_| self.add_subscriber(key, info));
         REQUESTS.subscribe.count(answer)
     }
 
@@ -303,6 +332,10 @@ impl Naming {
     /// Returns the status of the Raft group as this member knows it.
     pub fn raft_status(&self) -> Status {
         self.consensus().status()
+    }
+
+    pub fn refusals(&self) -> &Refusals {
+        &self.0.refusals
     }
 
     pub fn push(&self) -> &Push {

@@ -5,6 +5,7 @@ use crate::key_values::Transaction;
 use crate::level::{CLUSTER_ID_KEY, KEY, recorded};
 use crate::{Persistent, Rejection, WriteError};
 use muster_consensus::{Level, MemberLevel, ProposeError};
+use muster_model::NamePolicy;
 use std::time::{Duration, Instant};
 
 /// Pause between two attempts of [`Persistent::settle_level`].
@@ -69,6 +70,15 @@ impl Persistent {
         self.store().levels.used().max(self.founding_level())
     }
 
+    /// Returns the policy of a node with this value of the setting `naming.relaxed_names`.
+    pub fn name_policy(&self, is_relaxed: bool) -> NamePolicy {
+        let is_upgraded = self.certain_level() >= Level::SEVENTH;
+        NamePolicy {
+            is_relaxed,
+            is_upgraded,
+        }
+    }
+
     /// Makes `action` safe to propose: raises the level of the cluster if the action needs that.
     pub(crate) async fn prepare(&self, action: &mut Action, deadline: Instant) -> Result<(), WriteError> {
         // The first release edits instances, too. So an edit works at its level, as it does there: without a mark.
@@ -78,7 +88,13 @@ impl Persistent {
         {
             edit.by = None;
         }
-        match action.level() {
+        // Older members store such a health check, but cannot run it. So it needs the level, although its command does not.
+        let needed = match &*action {
+            Action::SetCluster(_, _, cluster) if cluster.checker.needs_level_7() => Level::SEVENTH,
+            Action::CreateService(_, settings) if settings.needs_level_7() => Level::SEVENTH,
+            action => action.level(),
+        };
+        match needed {
             needed if self.has_recorded(needed) => Ok(()),
             // Boxed, because it is rare, and would enlarge the future of every write.
             needed => Box::pin(self.require(needed, deadline)).await,

@@ -19,16 +19,14 @@ use muster_wire::{Form, ProtectionRule, Refusal, check_cluster_filter, parse_clu
 use std::sync::Arc;
 
 pub(crate) async fn register(call: &Call<'_>) -> Result<Reply, Failure> {
-    let form = call.instance_form()?;
-    call.naming
-        .register(&call.context, &form.service, form.instance)
-        .await?;
+    instance::add(call, call.instance_form()).await?;
     Ok(result::ok())
 }
 
 /// Deregisters an instance by address and kind. The cluster does not matter, and an unknown instance is no error.
 pub(crate) async fn deregister(call: &Call<'_>) -> Result<Reply, Failure> {
-    instance::remove(call, &call.instance_form()?).await?;
+    let form = v2::bare_instance(&call.form, call.naming.switches().default_ephemeral)?;
+    instance::remove(call, &form).await?;
     Ok(result::ok())
 }
 
