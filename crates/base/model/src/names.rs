@@ -261,7 +261,7 @@ impl NamespaceId {
     /// [`NameError`]: the text breaks a rule.
     pub fn parse(text: &str) -> Result<Self, NameError> {
         // These end the namespace in keys and permissions.
-        let is_allowed = |c| is_in_relaxed_scope(c) && !matches!(c, '/' | ':');
+        let is_allowed = |c| is_in_relaxed_scope(c) && !matches!(c, '/' | ':' | '+' | '@');
         check_relaxed(text, NameField::Namespace, scope_chars_max(text), is_allowed)?;
         // Clients and exports use the id as the name of a folder, which must not be `..` or `.git`.
         if text.starts_with('.') {

@@ -162,7 +162,12 @@ impl Scope {
         if resource == CLUSTER {
             return Some(Scope::Cluster);
         }
-        let resource = long_form(resource);
+        let is_regex = resource.contains(".*") || resource.contains(['|', '(', '[', '\\']);
+        let resource = match long_form(resource) {
+            // It would be stored, and match nothing that its author means.
+            Cow::Owned(_) if is_regex => return None,
+            long => long,
+        };
         let (namespace, rest) = resource.split_once(':')?;
         // Groups and services may contain colons and slashes, but a group has no slash after a colon.
         let first_colon = rest.find(':')?;
@@ -447,6 +452,8 @@ mod tests {
     fn invalid_permissions_are_refused() {
         for resource in [
             "",
+            ".*",
+            "(a|b):*",
             "console/*",
             "n",
             "n:g",

@@ -193,6 +193,9 @@ impl TransferParams {
             bundle.namespaces.clear();
         }
         bundle.place(&into);
+        if !call.naming.name_policy().is_relaxed {
+            bundle.skip_relaxed_names();
+        }
         Ok(bundle)
     }
 
