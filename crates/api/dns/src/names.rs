@@ -37,8 +37,10 @@ fn with_hash(label: &str, hashed: &str) -> String {
 }
 
 fn label(text: &str) -> String {
+    // Without these characters, a relaxed name would collide with a plain one, and neither would resolve.
+    let has_chinese = text.chars().any(|c| ('\u{4e00}'..='\u{9fa5}').contains(&c));
     match simplified(text.as_bytes()) {
-        label if (1..=LABEL_BYTES_MAX).contains(&label.len()) => label,
+        label if !has_chinese && (1..=LABEL_BYTES_MAX).contains(&label.len()) => label,
         label => with_hash(&label, text),
     }
 }
@@ -120,6 +122,7 @@ mod tests {
         );
         let [one, other] = ["1", "2"].map(|end| name(&format!("{}{end}", "a".repeat(70))));
         assert!(one.len() == 63 && one != other, "{one} {other}");
+        assert!(name("\u{7ec4}orders").starts_with("orders--"));
         assert!(name("***").starts_with("x--"));
         let [plain, _] = of_service(&service_in("dev", "DEFAULT_GROUP", "a"));
         assert_eq!(shortened(&plain), "a.default-group.dev");

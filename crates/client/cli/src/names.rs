@@ -64,6 +64,13 @@ pub(crate) async fn service(
         let [namespace, group, name] = parts.or_options(connection, default_group.as_str());
         ServiceKey::parse(namespace, group, name)
     };
+    // Tables print a service of the relaxed group `team/a` as `team/a@@orders`, which can also name the namespace `team`.
+    if let Some((group, name)) = text.split_once("@@").filter(|(scope, _)| scope.contains('/'))
+        && let Ok(printed) = ServiceKey::parse(connection.namespace.as_str(), group, name)
+        && means_group(&printed, key(Parts::of(text)).ok(), client).await
+    {
+        return Ok(printed);
+    }
     let mut readings = Parts::readings(text);
     let whole = key(readings.pop().unwrap_or(Parts::of(text)))?;
     let mut split = Vec::new();
@@ -89,6 +96,16 @@ pub(crate) async fn service(
     };
     namespace_ids::check(service.namespace(), intent, connection, client).await?;
     Ok(service)
+}
+
+/// Whether the group of `printed` exists, and that of the reading with a namespace does not.
+async fn means_group(printed: &ServiceKey, with_namespace: Option<ServiceKey>, client: &Client) -> bool {
+    if let Some(other) = with_namespace
+        && has_group(&other, client).await.unwrap_or(true)
+    {
+        return false;
+    }
+    has_group(printed, client).await.unwrap_or(false)
 }
 
 async fn has_group(key: &ServiceKey, client: &Client) -> Result<bool, Error> {

@@ -138,7 +138,7 @@ pub fn changed_configs<'c>(changed: impl Iterator<Item = &'c ListenedConfig>) ->
     for ListenedConfig { key, tenant, .. } in changed {
         text += &format!("{}%02{}", escaped(key.id.as_str()), escaped(key.group.as_str()));
         if !tenant.is_empty() {
-            text += &format!("%02{tenant}");
+            text += &format!("%02{}", escaped(tenant));
         }
         text += "%01";
     }
@@ -163,6 +163,8 @@ mod tests {
         let text = "a b\u{2}G\u{2}\u{1}\u{914d}.yml\u{2}\u{7ec4}\u{2}\u{1}short\u{1}c\u{2}G\u{2}\u{1}";
         let configs = listening_configs(text).unwrap();
         assert_eq!(changed_configs(configs.iter()), "%E9%85%8D.yml%02%E7%BB%84%01c%02G%01");
+        let relaxed = listening_configs("c\u{2}G\u{2}\u{2}\u{7ec4}\u{1}").unwrap();
+        assert_eq!(changed_configs(relaxed.iter()), "c%02G%02%E7%BB%84%01");
     }
 
     #[test]

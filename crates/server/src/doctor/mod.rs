@@ -12,6 +12,7 @@ mod limits;
 mod logins;
 mod loopback;
 mod migration;
+mod names;
 mod nodes;
 mod pods;
 mod protections;

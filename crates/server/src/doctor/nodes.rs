@@ -2,7 +2,9 @@
 
 use super::answers::{Failure, Node, NodeReport, cluster_id, parse};
 use super::diagnosis::{is_unsettled, problems, reports};
-use super::{backups, disabled, ldap, logins, loopback, pods, protections, pushes, refusals, restores, switches};
+use super::{
+    backups, disabled, ldap, logins, loopback, names, pods, protections, pushes, refusals, restores, switches,
+};
 use muster_cli::{Connection, ask_members};
 use muster_runtime::Clock;
 use muster_sdk::Client;
@@ -73,6 +75,7 @@ pub(super) async fn examine(connection: &Connection) -> anyhow::Result<(Vec<Stri
     let clients: Vec<_> = ready.into_iter().map(client_of).collect();
     let (pod_problems, pod_notes) = pods::examine(&clients).await;
     found.extend(pod_problems);
+    found.extend(names::examine(&clients).await);
     let (ldap_problems, ldap_note) = ldap::examine(clients).await;
     found.extend(ldap_problems);
     match client.sites().await {

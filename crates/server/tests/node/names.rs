@@ -78,11 +78,14 @@ fn relaxed_names_need_the_setting_and_stored_ones_open_without_it() {
         );
         assert!(page.contains("127.0.0.1:2") && !page.contains("<b>\"a\""));
     }
+    let as_printed = ["instance", "list", "team/a@@Order Service", "-n", "dev.team"];
+    assert!(run(&relaxed, &as_printed, true).contains("127.0.0.1:2"));
     assert!(run(&plain, &["namespace", "create", "dev.team"], false).contains(SETTING));
     let folder = tempfile::tempdir().unwrap();
     let backup = folder.path().join("backup").display().to_string();
     run(&relaxed, &["snapshot", "save", &backup], true);
     run(&plain, &["snapshot", "restore", &backup], true);
+    assert!(run(&plain, &["doctor"], false).contains("naming.relaxed_names is off"));
     for names in all {
         assert!(call(&plain, list, &service(names), 200).contains(r#""port":2"#));
         assert!(call(&plain, get, &[("tenant", names[0])], 200).ends_with("kept"));
