@@ -180,6 +180,7 @@ mod tests {
     use proptest::prelude::*;
 
     const LIMITS: Limits = Limits {
+        relaxed_names: false,
         content_bytes_max: 100,
         entries_max: 3,
         bytes_max: 100,
