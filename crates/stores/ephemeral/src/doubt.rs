@@ -14,7 +14,7 @@ const REMOVED_WITHIN_MS: u64 = 1_500;
 pub enum Doubt {
     /// The client does not answer on its connection. The instance is marked unhealthy, although its lease still lasts.
     Unanswered,
-    /// This node has got no beats, and cannot end the lease, usually for lack of a quorum. The beats may go to other members.
+    /// This node has got no beats, and cannot end the lease for lack of a quorum. The beats may go to other members.
     Overdue,
     /// The members agree that the lease has ended, but hold the removal.
     Held,
@@ -47,13 +47,16 @@ impl Observer {
         let Some(listens_since) = self.listens_since else {
             return false;
         };
-        // Without a quorum, nobody marks the instance unhealthy at its beat timeout.
-        let limit_ms = match self.has_quorum {
-            true => lease.delete_ms() + REMOVED_WITHIN_MS,
-            false => lease.timeout_ms(),
-        };
-        let is_over = |since: MonotonicMs| self.now.since_ms(since) > limit_ms;
-        is_over(lease.last_seen()) && (is_over(listens_since) || lease.is_removal_held())
+        let silent_ms = self.now.since_ms(lease.last_seen());
+        match self.has_quorum {
+            // The members decide together. Over a broken link, this node alone can miss the beats of a living instance.
+            true => lease.is_removal_held() && silent_ms > lease.delete_ms() + REMOVED_WITHIN_MS,
+            // Nobody marks the instance unhealthy at its beat timeout.
+            false => {
+                silent_ms > lease.timeout_ms()
+                    && (lease.is_removal_held() || self.now.since_ms(listens_since) > lease.timeout_ms())
+            }
+        }
     }
 }
 

@@ -372,3 +372,24 @@ async fn instances_that_died_long_ago_and_are_kept_for_weeks_hold_no_removal() {
     seconds(33).await;
     assert_eq!(listed(&nodes), [(40, 0, 0); 3]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_node_with_a_quorum_doubts_no_instance_whose_beats_only_the_others_hear() {
+    let network = Network::new();
+    let nodes = ready_cluster(&network, 3).await;
+    nodes[1].register_all(&service("a"), 1..=8);
+    seconds(1).await;
+    network.close(nodes[1].id, nodes[0].id);
+    let living = tokio::spawn(beats(
+        nodes[1].store.clone(),
+        service("a"),
+        Vec::from_iter(1..=8),
+        5_000,
+    ));
+    for _ in 0..120 {
+        seconds(1).await;
+        assert_eq!(nodes[0].ports(&service("a")).len(), 8);
+        assert!(lapsed(&nodes[0], Doubt::Overdue).is_empty());
+    }
+    living.abort();
+}
