@@ -2,7 +2,7 @@
 
 use super::cluster::*;
 use crate::{Config, Doubt, Ending, Rules};
-use muster_model::{ConnectionId, Host, Instance, InstanceKey, Kind, ServiceKey};
+use muster_model::{ConnectionId, Host, Instance, InstanceKey, Kind, MemberId, ServiceKey};
 use muster_transport::memory::Network;
 use std::time::Duration;
 
@@ -379,7 +379,7 @@ async fn a_node_with_a_quorum_doubts_no_instance_whose_beats_only_the_others_hea
     let nodes = ready_cluster(&network, 3).await;
     nodes[1].register_all(&service("a"), 1..=8);
     seconds(1).await;
-    network.close(nodes[1].id, nodes[0].id);
+    network.close(MemberId(2), MemberId(1));
     let living = tokio::spawn(beats(
         nodes[1].store.clone(),
         service("a"),
