@@ -380,16 +380,15 @@ async fn a_node_with_a_quorum_doubts_no_instance_whose_beats_only_the_others_hea
     nodes[1].register_all(&service("a"), 1..=8);
     seconds(1).await;
     network.close(MemberId(2), MemberId(1));
-    let living = tokio::spawn(beats(
+    let mut living = Box::pin(beats(
         nodes[1].store.clone(),
         service("a"),
         Vec::from_iter(1..=8),
         5_000,
     ));
     for _ in 0..120 {
-        seconds(1).await;
+        assert!(tokio::time::timeout(Duration::from_secs(1), &mut living).await.is_err());
         assert_eq!(nodes[0].ports(&service("a")).len(), 8);
         assert!(lapsed(&nodes[0], Doubt::Overdue).is_empty());
     }
-    living.abort();
 }
