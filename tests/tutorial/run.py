@@ -102,6 +102,8 @@ def follow(text: str, folder: Path, terminals: dict[str, list[Job]]) -> int:
 
 
 def main() -> None:
+    # A job in the background of a script ignores Ctrl-C, and the commands would inherit that.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     program = Path(sys.argv[1]).resolve()
     pages = sys.argv[2:] or ["docs/guide/tutorial.md"]
     terminals: dict[str, list[Job]] = {}
