@@ -224,7 +224,7 @@ impl Servers {
 
     /// As [`Self::try_address`], without reading the answer.
     async fn send_past_refusals(&self, server: &Address, call: &Call<'_>) -> Result<hyper::Response<Incoming>, String> {
-        for _ in 0..MISDIRECTED_ATTEMPTS {
+        for _ in attempts_within(call.timeout) {
             let sent = self.http.request(self.request(server, call)?);
             let response = sent.await.map_err(|error| explain(&error))?;
             if response.status() != StatusCode::MISDIRECTED_REQUEST {
@@ -264,7 +264,7 @@ impl Servers {
     /// Behind a proxy, a node refuses with 421 instead of 503, so that the proxy keeps using it. A repetition can reach another node.
     async fn try_address(&self, server: &Address, call: &Call<'_>, headers: &[(&'static str, HeaderValue)]) -> Attempt {
         let mut refusal = Bytes::new();
-        for _ in 0..MISDIRECTED_ATTEMPTS {
+        for _ in attempts_within(call.timeout) {
             match self.try_one(server, call, headers).await {
                 Attempt::Answered(StatusCode::MISDIRECTED_REQUEST, body) => refusal = body,
                 other => return other,
@@ -302,6 +302,13 @@ impl Servers {
             Err(_) => Attempt::NoAnswer(format!("no answer within {:.1?}", call.timeout)),
         }
     }
+}
+
+/// Counts the attempts at an address that answers 421. None begins after `timeout`, because a node without a leader waits for seconds before
+/// it refuses. One that has begun keeps its whole timeout, so that the outcome of a write stays known.
+fn attempts_within(timeout: Duration) -> impl Iterator<Item = usize> {
+    let begun = Instant::now();
+    (0..MISDIRECTED_ATTEMPTS).take_while(move |attempt| *attempt == 0 || begun.elapsed() < timeout)
 }
 
 /// The header with a token. `None` if the text cannot be a token.
@@ -409,6 +416,18 @@ mod tests {
         }
         let said = address_of("http://ann:secret@h:8848").unwrap_err().to_string();
         assert!(said.starts_with("\"***@h:8848\" is not"), "{said}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_refusals_are_repeated_only_within_the_timeout() {
+        for (refusal_ms, expected) in [(10, 5), (5_000, 2), (9_000, 1)] {
+            let mut attempts = 0;
+            for _ in attempts_within(Duration::from_secs(8)) {
+                tokio::time::sleep(Duration::from_millis(refusal_ms)).await;
+                attempts += 1;
+            }
+            assert_eq!(attempts, expected, "{refusal_ms} ms");
+        }
     }
 
     #[test]
