@@ -105,6 +105,11 @@ impl Permission {
         long_form(resource) != resource || Scope::parse(resource).is_some_and(has_slash)
     }
 
+    /// Returns a resource with all its parts, as every version understands it.
+    pub fn long_form(resource: &str) -> Cow<'_, str> {
+        long_form(resource)
+    }
+
     /// Returns the patterns for namespace, group, kind and name. `None` for the cluster.
     pub fn parts(&self) -> Option<[&str; 4]> {
         let Scope::Data {
@@ -145,7 +150,7 @@ impl fmt::Display for Permission {
 }
 
 /// Adds the parts that a resource leaves out. As in Nacos, a `*` covers them: `dev:*` is `dev:*:*`.
-pub(crate) fn long_form(resource: &str) -> Cow<'_, str> {
+fn long_form(resource: &str) -> Cow<'_, str> {
     let has_kind = |part: &str| part.starts_with("config/") || part.starts_with("naming/");
     match resource.splitn(3, ':').collect::<Vec<_>>()[..] {
         [namespace] if namespace.ends_with('*') && !namespace.contains('/') => format!("{namespace}:*:*").into(),

@@ -3,7 +3,8 @@
 //! Nacos replaces each `*` by `.*`, and uses the result as a regular expression. An expression with a finite number of choices becomes
 //! one resource for each choice. The invariant: no resource matches a name that the expression does not match.
 
-use crate::permission::{Permission, long_form};
+use crate::pattern::matches_wildcards;
+use crate::permission::Permission;
 use std::iter::Peekable;
 use std::str::Chars;
 
@@ -17,6 +18,7 @@ const IRREGULAR: &str =
     "it is a regular expression that muster cannot translate; grant it again with * as the only wildcard";
 const NO_DATA: &str = "it names no services or configurations; a resource is `namespace:group:naming/service`, \
                        `namespace:group:config/id` or `namespace:group:*`";
+const ALSO_PUBLIC: &str = "its wildcard would also match the namespace public, which has no name at Nacos 2; grant each namespace by its name";
 const ONLY_DOT: &str =
     "the dot before * matches only a dot, and at Nacos any character; if that is too little, grant it without the dot";
 
@@ -48,9 +50,12 @@ impl Translation {
                 }
                 translation.caveat = Some(ONLY_DOT);
             }
-            let resource = long_form(&choice.replace(SOME_TEXT, ".*")).into_owned();
+            let resource = Permission::long_form(&choice.replace(SOME_TEXT, ".*")).into_owned();
             if !Permission::parse(&resource, "r").is_ok_and(|permission| permission.parts().is_some()) {
                 return Err(NO_DATA);
+            }
+            if matches_public_by_chance(&resource) {
+                return Err(ALSO_PUBLIC);
             }
             if !translation.resources.contains(&resource) {
                 translation.resources.push(resource);
@@ -58,6 +63,12 @@ impl Translation {
         }
         Ok(translation)
     }
+}
+
+/// Whoever writes `public` or `*` means the default namespace. `p*` is meant for `prod` and `pre`.
+fn matches_public_by_chance(resource: &str) -> bool {
+    let namespace = resource.split(':').next().unwrap_or_default();
+    matches_wildcards(namespace, "public") && !matches!(namespace.trim_matches('*'), "" | "public")
 }
 
 /// Groups and names are never empty, so `.*` in place of one is `*`. The default namespace is empty at Nacos 2.
@@ -194,6 +205,16 @@ mod tests {
         assert_eq!(Translation::of(&"(".repeat(100_000)), Err(IRREGULAR));
         for resource in ["cluster", "console/users", "dev"] {
             assert_eq!(Translation::of(resource), Err(NO_DATA));
+        }
+    }
+
+    #[test]
+    fn a_wildcard_for_other_namespaces_does_not_open_the_default_one() {
+        for resource in ["p*:*", "p*", "*c:*:*", "(dev|pu)*:*:*"] {
+            assert_eq!(Translation::of(resource), Err(ALSO_PUBLIC), "{resource}");
+        }
+        for resource in ["pr*:*", "*:*", ":*", "(dev|public):*"] {
+            assert!(Translation::of(resource).is_ok(), "{resource}");
         }
     }
 

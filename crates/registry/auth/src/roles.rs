@@ -88,28 +88,34 @@ impl Accounts {
         }
     }
 
-    /// Checks permissions, and that all members understand them. They keep their spelling, by which Nacos's API removes them.
-    async fn prepare(&self, grants: &[Grant], deadline: Instant) -> Result<(), AccountError> {
-        grants.iter().try_for_each(Grant::check)?;
-        if grants.iter().any(|grant| Permission::needs_level_7(&grant.resource)) {
+    /// Checks a permission, and returns it in a form that all members understand.
+    ///
+    /// Nacos lists a resource as it was written. But a spelling is no reason to raise the feature level, which ends the way back.
+    async fn prepare(&self, grant: &Grant, deadline: Instant) -> Result<PermissionRecord, AccountError> {
+        grant.check()?;
+        let resource = match self.persistent.certain_level() >= Level::SEVENTH {
+            true => grant.resource.clone(),
+            false => Permission::long_form(&grant.resource).into_owned(),
+        };
+        if Permission::needs_level_7(&resource) {
             self.persistent.require(Level::SEVENTH, deadline).await?;
         }
-        Ok(())
+        let action = grant.action.clone();
+        Ok(PermissionRecord { resource, action })
     }
 
     /// Adds a permission to a role. Does nothing if the role has it.
     pub(crate) async fn add_permission(&self, grant: &Grant, deadline: Instant) -> Result<(), AccountError> {
-        self.prepare(std::slice::from_ref(grant), deadline).await?;
+        let added = self.prepare(grant, deadline).await?;
         table::change(&self.persistent, deadline, |draft| {
             let mut record = self.read_role(draft, &grant.role)?;
-            let added = to_record(grant);
-            if record.permissions.contains(&added) {
+            if record.permissions.iter().any(|held| is_same(held, grant)) {
                 return Ok(());
             }
             if record.permissions.len() >= PERMISSIONS_PER_ROLE_MAX {
                 return Err(full("permissions of a role", PERMISSIONS_PER_ROLE_MAX));
             }
-            record.permissions.push(added);
+            record.permissions.push(added.clone());
             draft.put(role_key(&grant.role), &record);
             Ok(())
         })
@@ -123,10 +129,15 @@ impl Accounts {
         grants: &[Grant],
         deadline: Instant,
     ) -> Result<Vec<Grant>, AccountError> {
-        self.prepare(grants, deadline).await?;
+        grants.iter().try_for_each(Grant::check)?;
         if grants.len() > PERMISSIONS_PER_ROLE_MAX {
             return Err(full("permissions of a role", PERMISSIONS_PER_ROLE_MAX));
         }
+        let mut permissions = Vec::new();
+        for grant in grants {
+            permissions.push(self.prepare(grant, deadline).await?);
+        }
+        let record = RoleRecord { permissions };
         let to_grant = |permission: PermissionRecord| Grant {
             role: role.to_owned(),
             resource: permission.resource,
@@ -138,8 +149,7 @@ impl Accounts {
                 check_room(draft.persistent, ROLES, 1, "roles with permissions", ROLES_MAX)?;
             }
             let held = held.unwrap_or_default();
-            let permissions = grants.iter().map(to_record).collect();
-            draft.put(role_key(role), &RoleRecord { permissions });
+            draft.put(role_key(role), &record);
             Ok(held.permissions.into_iter().map(to_grant).collect::<Vec<_>>())
         })
         .await
@@ -179,8 +189,7 @@ impl Accounts {
             let Some(mut record) = draft.read::<RoleRecord>(&key) else {
                 return Ok(());
             };
-            let removed = to_record(grant);
-            record.permissions.retain(|held| *held != removed);
+            record.permissions.retain(|held| !is_same(held, grant));
             if record.permissions.is_empty() && grant.role != ADMIN_ROLE {
                 draft.delete(key);
             } else {
@@ -223,9 +232,7 @@ impl Grant {
     }
 }
 
-fn to_record(grant: &Grant) -> PermissionRecord {
-    PermissionRecord {
-        resource: grant.resource.clone(),
-        action: grant.action.clone(),
-    }
+/// `dev:*` and `dev:*:*` are one permission, so either spelling takes it away.
+fn is_same(held: &PermissionRecord, grant: &Grant) -> bool {
+    held.action == grant.action && Permission::long_form(&held.resource) == Permission::long_form(&grant.resource)
 }

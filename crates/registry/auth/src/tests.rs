@@ -132,6 +132,25 @@ fn may_write(caller: &Caller) -> bool {
 }
 
 #[tokio::test]
+async fn a_short_resource_raises_no_feature_level_and_either_spelling_removes_it() {
+    let member = Member::with_admin(Config::default()).await;
+    member.user("dev").await;
+    let (auth, admin) = (&member.auth, member.admin());
+    let listed = || Vec::from_iter(auth.grants(&admin).unwrap().into_iter().map(|grant| grant.resource));
+    for (stored, other) in [("dev:*:*", "dev:*"), ("dev:*", "dev:*:*")] {
+        let level = member.persistent.certain_level();
+        for resource in ["dev:*", "dev:*:*"] {
+            auth.add_permission(&admin, &grant("dev", resource, "r")).await.unwrap();
+        }
+        assert_eq!(listed(), [stored]);
+        assert_eq!(member.persistent.certain_level(), level);
+        auth.remove_permission(&admin, &grant("dev", other, "r")).await.unwrap();
+        assert!(listed().is_empty());
+        member.persistent.finish_upgrade(member.deadline()).await.unwrap();
+    }
+}
+
+#[tokio::test]
 async fn a_login_gives_a_token_with_the_permissions_of_the_user() {
     let member = Member::with_admin(Config::default()).await;
     member.user("ann").await;
