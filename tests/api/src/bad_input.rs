@@ -299,7 +299,6 @@ async fn bad_service_calls_change_nothing() {
         ("POST", "/v1/ns/service?serviceName=a%09b", 400, NAME),
         ("POST", "/v1/ns/service?serviceName=s&protectThreshold=x", 400, "For input string: \"x\""),
         ("POST", "/v1/ns/service?serviceName=s&protectThreshold=NaN", 400, threshold),
-        ("POST", "/v1/ns/service?serviceName=s&protectThreshold=NaN", 400, threshold),
         ("POST", "/v1/ns/service?serviceName=s&metadata=x", 400, "metadata format incorrect:x"),
         ("POST", "/v1/ns/service?serviceName=s&selector=x", 400, "not match any type of selector!"),
         ("PUT", "/v1/ns/service?serviceName=kept", 400, "Param 'protectThreshold' is required."),

@@ -109,6 +109,9 @@ pub struct ConfigLimits {
     /// The setting `naming.relaxed_names`. Servers before version 0.6.0 leave it out.
     #[serde(default)]
     pub relaxed_names: bool,
+    /// Whether the cluster has feature level 7, without which that setting has no effect.
+    #[serde(default)]
+    pub level_allows_relaxed_names: bool,
 }
 
 #[derive(Clone, Debug, Deserialize, Serialize)]

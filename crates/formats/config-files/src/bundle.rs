@@ -124,12 +124,8 @@ impl Bundle {
         of_items.chain(declared).any(|id| id.check_plain().is_err())
     }
 
-    /// Leaves out the namespaces with relaxed ids and their configurations, so that a node without the setting takes the rest.
-    pub fn skip_relaxed_names(&mut self) {
-        let policy = NamePolicy {
-            is_relaxed: false,
-            is_upgraded: true,
-        };
+    /// Leaves out the namespaces that `policy` refuses, with their configurations, so that the node takes the rest.
+    pub fn skip_refused_names(&mut self, policy: NamePolicy) {
         let mut is_kept = |id: &NamespaceId, path: &str| match policy.check(id.check_plain()) {
             Ok(()) => true,
             Err(refused) => {

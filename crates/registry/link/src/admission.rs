@@ -27,6 +27,10 @@ pub(crate) fn settings<'s>(
     parsed: &'s Result<ServiceSettings, String>,
 ) -> Result<&'s ServiceSettings, String> {
     let settings = parsed.as_ref().map_err(String::clone)?;
+    // The write would raise the feature level, which only an operator may do.
+    if settings.needs_level_7() && !node.parts.naming.name_policy().is_upgraded {
+        return Err("the headers of its health check need `muster cluster finish-upgrade`".to_owned());
+    }
     let checked = node.parts.naming.check_settings(settings);
     checked
         .map(|()| settings)

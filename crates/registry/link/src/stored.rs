@@ -94,12 +94,6 @@ pub(crate) async fn settings(
 async fn copy_settings(link: Connection<'_>, service: &ServiceKey, settings: &ServiceSettings) -> Result<(), Error> {
     let (parts, context) = (&link.node.parts, link.node.context());
     let naming = &parts.naming;
-    // The write would raise the feature level, which only an operator may do.
-    if settings.needs_level_7() && !naming.name_policy().is_upgraded {
-        return Err(Error::failed(
-            "the headers of its health check need `muster cluster finish-upgrade`",
-        ));
-    }
     let written = match naming.update_service(&context, service, settings.clone()).await {
         Err(muster_naming::Error::ServiceNotFound(_)) => {
             naming.create_service(&context, service, settings.clone()).await

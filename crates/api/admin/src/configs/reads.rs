@@ -105,6 +105,7 @@ pub(crate) async fn limits(State(admin): State<Arc<Admin>>) -> Result<Json<Confi
     limits.history_bytes_max = own.history_bytes_max as u64;
     limits.history_room = Some(admin.configs.history_room());
     limits.relaxed_names = own.relaxed_names;
+    limits.level_allows_relaxed_names = admin.naming.name_policy().is_upgraded;
     limits.cluster = admin.configs.cluster_id();
     Ok(Json(limits))
 }

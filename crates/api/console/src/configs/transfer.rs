@@ -193,9 +193,7 @@ impl TransferParams {
             bundle.namespaces.clear();
         }
         bundle.place(&into);
-        if !call.naming.name_policy().is_relaxed {
-            bundle.skip_relaxed_names();
-        }
+        bundle.skip_refused_names(call.naming.name_policy());
         Ok(bundle)
     }
 

@@ -9,7 +9,7 @@ use crate::Format;
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{Bundle, CONTENT_BYTES_MAX, Item, Namespace, Skipped, check_syntax};
-use muster_model::{ConfigKey, ErrorKind, NamespaceId};
+use muster_model::{ConfigKey, ErrorKind, NamePolicy, NamespaceId};
 use muster_sdk::configs::{GrayRelease, ImportEffect, ImportPolicy, ImportReport, ImportStep};
 use muster_sdk::{Client, ConfigWriter};
 use serde_json::json;
@@ -45,8 +45,12 @@ pub(super) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    if bundle.has_relaxed_names() && !client.config_limits().await?.is_some_and(|limits| limits.relaxed_names) {
-        bundle.skip_relaxed_names();
+    if bundle.has_relaxed_names() {
+        let limits = client.config_limits().await?.unwrap_or_default();
+        bundle.skip_refused_names(NamePolicy {
+            is_relaxed: limits.relaxed_names,
+            is_upgraded: limits.level_allows_relaxed_names,
+        });
     }
     for path in &bundle.garbled {
         note(format!(
