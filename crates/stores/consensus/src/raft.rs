@@ -1,7 +1,7 @@
 //! openraft with the types of this crate, and functions that read its metrics.
 
 use crate::state::applier::Applier;
-use crate::types::{LogId, Metrics, Types};
+use crate::types::{LogId, Membership, Metrics, Types};
 use muster_model::MemberId;
 use openraft::async_runtime::watch::WatchReceiver;
 
@@ -24,7 +24,25 @@ pub(crate) fn is_alone(metrics: &Metrics, member: MemberId) -> bool {
     metrics.membership_config.membership().voter_ids().eq([member.0])
 }
 
+/// Whether member `id` votes, and is neither halfway added nor halfway removed.
+///
+/// openraft changes one voter with one entry. But a leader before 0.6.0 takes two, and may have left a joint configuration.
+pub(crate) fn is_voter(membership: &Membership, id: u64) -> bool {
+    membership.get_joint_config().iter().all(|voters| voters.contains(&id))
+}
+
 /// The last entry that member `id` is known to have. Only the leader knows it.
 pub(crate) fn matched(metrics: &Metrics, id: u64) -> Option<LogId> {
     *metrics.replication.as_ref()?.get(&id)?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_of_one_half_of_a_joint_configuration_is_no_voter() {
+        let joint = Membership::new_with_defaults(vec![[1, 2].into(), [2, 3].into()], []);
+        assert_eq!([1, 2, 3].map(|id| is_voter(&joint, id)), [false, true, false]);
+    }
 }

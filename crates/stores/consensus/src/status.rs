@@ -3,7 +3,7 @@
 use crate::fault::Health;
 use crate::level::LevelStatus;
 use crate::metrics;
-use crate::raft::is_alone;
+use crate::raft::{is_alone, is_voter};
 use crate::types::Metrics;
 use muster_model::{Member, MemberId};
 use openraft::{Instant as _, ServerState};
@@ -66,12 +66,11 @@ impl Status {
     pub(crate) fn new(metrics: &Metrics, leader: Option<MemberId>, fatal: Option<String>) -> Self {
         let index = |id: &Option<crate::types::LogId>| id.as_ref().map_or(0, |id| id.index);
         let membership = metrics.membership_config.membership();
-        let is_voter = |id: &u64| membership.get_joint_config().iter().all(|voters| voters.contains(id));
         let members = membership
             .nodes()
             .map(|(id, peer)| RaftMember {
                 member: peer.member(*id),
-                voter: is_voter(id),
+                voter: is_voter(membership, *id),
                 matched_index: metrics
                     .replication
                     .as_ref()

@@ -4,7 +4,7 @@ use crate::batcher::failed_write;
 use crate::disk_io::blocking;
 use crate::leadership::successor::Cause;
 use crate::node::Node;
-use crate::raft::{CAUGHT_UP_ENTRIES, current, is_alone, matched};
+use crate::raft::{CAUGHT_UP_ENTRIES, current, is_alone, is_voter, matched};
 use crate::types::{Metrics, Peer};
 use crate::wire::{NodeMessage, Operation, Outcome, Readmit};
 use muster_model::MemberId;
@@ -51,11 +51,7 @@ impl Node {
         if let Err(failed) = self.record(&node, may_be_new, deadline).await {
             return failed;
         }
-        // A promotion has two steps, and an earlier request may have timed out after the first. Then only the new configuration
-        // has the member, and this request does the second step.
-        let membership = current(&self.raft).membership_config;
-        let configurations = membership.membership().get_joint_config();
-        if configurations.first().is_some_and(|old| old.contains(&node.id)) {
+        if is_voter(current(&self.raft).membership_config.membership(), node.id) {
             return Outcome::Member(node.id);
         }
         // Do not hold the lock here: a member with an empty folder asks to be readmitted before it accepts entries.

@@ -3,6 +3,7 @@
 use crate::cluster::{Cluster, eventually};
 use muster_model::MemberId;
 use std::fs;
+use std::time::Duration;
 
 /// Makes the members skip one command that the others apply.
 async fn skip_at(cluster: &Cluster, skipping: &[u64], command: &str) {
@@ -168,12 +169,17 @@ async fn members_keep_their_data_against_a_leader_that_differs_from_all_of_them(
     let mut cluster = Cluster::started(3).await;
     let [holder, one, other] = lose_writes(&mut cluster, 10).await;
     // The others compare their states with the holder's before the holder can campaign.
-    for id in [one, other] {
+    // They would not wait for its answer if they had each other's.
+    for (id, peer) in [(one, other), (other, one)] {
         cluster.network.close(MemberId(holder), MemberId(id));
+        cluster.network.close(MemberId(id), MemberId(peer));
     }
     cluster.start(holder).await;
     cluster.node(one).check_state().await;
     cluster.node(other).check_state().await;
+    // Only its log shows them that they must not follow it. A purge would take two checks of the disk.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert_eq!(cluster.status(holder).purged_index, 0);
     cluster.network.heal();
     cluster.network.cut(MemberId(one), MemberId(other));
     cluster.network.cut(MemberId(other), MemberId(one));

@@ -154,11 +154,12 @@ async fn a_new_leader_finds_the_end_of_a_shorter_log_within_six_round_trips() {
         write_entries(&cluster, old, 1_000).await;
     }
     cluster.settled().await;
-    cluster.network.cut(MemberId(old), MemberId(late));
-    write_entries(&cluster, old, 10).await;
-    cluster.crash(old).await;
     let round_trip = Duration::from_millis(400);
     cluster.delay_all_links(round_trip);
+    cluster.crash(late).await;
+    write_entries(&cluster, old, 10).await;
+    cluster.crash(old).await;
+    cluster.start(late).await;
     let new = cluster.leader().await;
     let deadline = cluster.clock.now() + 6 * round_trip;
     cluster.node(new).propose(command("after"), deadline).await.unwrap();
