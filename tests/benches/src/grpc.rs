@@ -6,7 +6,7 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use muster_testkit::{encode, naming_setup};
+use muster_testkit::{encode, encode_as, naming_setup};
 use serde_json::json;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -76,6 +76,8 @@ pub struct Client {
     /// Requests with a successful answer that has not ended.
     good: Vec<u32>,
     success: &'static [u8],
+    /// See [`Client::keep_answers`].
+    last_answer: Option<Vec<u8>>,
 }
 
 impl Client {
@@ -129,6 +131,7 @@ impl Client {
             told: BytesMut::new(),
             good: Vec::new(),
             success,
+            last_answer: None,
         };
         client.greet(path);
         Ok(client)
@@ -158,6 +161,15 @@ impl Client {
         self.put_frame(kind::DATA, 0, self.stream, &setup);
     }
 
+    /// Keeps the answer to the latest request from now on.
+    pub fn keep_answers(&mut self) {
+        self.last_answer = Some(Vec::new());
+    }
+
+    pub fn last_answer(&self) -> &[u8] {
+        self.last_answer.as_deref().unwrap_or_default()
+    }
+
     /// Queues a request and returns its number. It is sent with the next wait for an event.
     ///
     /// # Errors
@@ -167,6 +179,9 @@ impl Client {
         ensure!(self.window >= 0, "more is under way than the server takes");
         let request = self.next;
         self.next += 2;
+        if let Some(answer) = &mut self.last_answer {
+            answer.clear();
+        }
         if request > 1 {
             self.put_frame(kind::HEADERS, END_HEADERS, request, &KNOWN_HEADERS);
         }
@@ -294,6 +309,9 @@ impl Client {
                     self.told.extend_from_slice(&body);
                     return Ok(Some(self.whole_message().map(Event::Push)));
                 }
+                if let Some(answer) = self.last_answer.as_mut().filter(|_| stream + 2 == self.next) {
+                    answer.extend_from_slice(&body);
+                }
                 if find(&body, self.success).is_some() {
                     self.good.push(stream);
                 }
@@ -389,7 +407,7 @@ pub fn text_of<'a>(message: &'a [u8], member: &str) -> Option<&'a str> {
 pub fn push_ack(message: &[u8]) -> Option<Bytes> {
     let id = text_of(message, "requestId")?;
     let json = format!(r#"{{"resultCode":200,"errorCode":0,"success":true,"requestId":"{id}"}}"#);
-    Some(encode("NotifySubscriberResponse", json))
+    Some(encode_as(None, "NotifySubscriberResponse", json))
 }
 
 /// `InstanceRequest`, as Java sends it. The instance has no service name, because r-nacos would use it as that of the service.

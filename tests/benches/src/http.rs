@@ -129,6 +129,11 @@ impl Connection {
         self.read.len()
     }
 
+    /// With its head.
+    pub fn last_answer(&self) -> &[u8] {
+        &self.read
+    }
+
     /// Whether the last answer contains this text.
     pub fn has_received(&self, text: &str) -> bool {
         memchr::memmem::find(&self.read, text.as_bytes()).is_some()

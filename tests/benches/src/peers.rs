@@ -67,13 +67,14 @@ pub struct Running {
     pub cluster: Option<Cluster>,
     /// For servers in Java: how long at most to call it until its rate is stable.
     pub warming: Option<Duration>,
-    _programs: Vec<Program>,
+    programs: Vec<Program>,
 }
 
 /// A process that answers HTTP at a port, and gRPC at this port + 1000.
 pub struct Program {
     pub http: SocketAddr,
     pub grpc: SocketAddr,
+    command: Command,
     child: Child,
     folder: TempDir,
 }
@@ -190,6 +191,7 @@ fn spawn(mut command: Command, port: u16) -> Result<Program> {
     Ok(Program {
         http: loopback(port),
         grpc: loopback(port + SDK_OFFSET),
+        command,
         child,
         folder,
     })
@@ -204,7 +206,7 @@ impl From<Program> for Running {
             name: "server",
             cluster: None,
             warming: None,
-            _programs: vec![program],
+            programs: vec![program],
         }
     }
 }
@@ -282,15 +284,11 @@ impl Starts {
         Ok(Running {
             http: parsed(cluster.addresses())?,
             grpc: parsed(cluster.grpc_addresses())?,
-            pids: cluster
-                .ids()
-                .into_iter()
-                .filter_map(|id| cluster.node(id).pid())
-                .collect(),
+            pids: pids_of(&cluster),
             name: "muster",
             cluster: Some(cluster),
             warming: None,
-            _programs: Vec::new(),
+            programs: Vec::new(),
         })
     }
 
@@ -339,6 +337,11 @@ async fn constant() -> Result<Running> {
     Ok(start_program(command, port).await?.into())
 }
 
+fn pids_of(cluster: &Cluster) -> Vec<u32> {
+    let running = cluster.running().into_iter();
+    running.filter_map(|id| cluster.node(id).pid()).collect()
+}
+
 fn loopback(port: u16) -> SocketAddr {
     (Ipv4Addr::LOCALHOST, port).into()
 }
@@ -354,8 +357,39 @@ impl Running {
             name: "server",
             cluster: None,
             warming: None,
-            _programs: Vec::new(),
+            programs: Vec::new(),
         }
+    }
+
+    /// # Errors
+    /// Fails unless this is a cluster of muster with a leader and a follower.
+    pub async fn kill_follower(&mut self) -> Result<()> {
+        let cluster = self.cluster.as_mut().context("only muster has followers")?;
+        let leader = cluster.leader(READY_WITHIN).await?;
+        let follower = cluster.running().into_iter().find(|id| *id != leader);
+        cluster.kill(follower.context("no follower runs")?).await?;
+        self.pids = pids_of(cluster);
+        Ok(())
+    }
+
+    /// Kills the servers, and starts them with their data. Does not wait until they are ready.
+    ///
+    /// # Errors
+    /// Fails if one cannot be started.
+    pub async fn kill_and_start_all(&mut self) -> Result<()> {
+        self.pids.clear();
+        if let Some(cluster) = &mut self.cluster {
+            cluster.kill_all().await?;
+            cluster.ids().into_iter().try_for_each(|id| cluster.start(id))?;
+            self.pids = pids_of(cluster);
+        }
+        for program in &mut self.programs {
+            program.child.kill()?;
+            program.child.wait()?;
+            program.child = program.command.spawn()?;
+            self.pids.push(program.pid());
+        }
+        Ok(())
     }
 
     /// # Errors

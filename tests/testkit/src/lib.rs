@@ -46,7 +46,7 @@ pub use bad_link::{BadLink, LinkFault};
 pub use binary::{build, muster};
 pub use closed_port::{Closed, ClosedPort};
 pub use cluster::{Cluster, cluster, cluster_at, cluster_prepared, cluster_prepared_at, cluster_staggered};
-pub use grpc::{Frames, GrpcClient, Heard, encode, list_of, naming_setup};
+pub use grpc::{Frames, GrpcClient, Heard, encode, encode_as, list_of, naming_setup};
 pub use http::{Answer, Http};
 pub use netns::Hosts;
 pub use node::{Node, Place, Signal, confine};

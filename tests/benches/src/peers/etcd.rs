@@ -41,7 +41,7 @@ pub(super) async fn start(program: &Path, nodes: u64) -> Result<Running> {
     let pids = programs.iter().map(Program::pid).collect();
     Ok(Running {
         grpc: addresses.clone(),
-        _programs: programs,
+        programs,
         ..Running::at(addresses, pids)
     })
 }

@@ -12,7 +12,12 @@ const MESSAGE_BYTES_MAX: usize = 64 << 20;
 
 /// Returns a payload of the given type in a frame.
 pub fn encode(kind: &str, json: impl Into<Bytes>) -> Bytes {
-    let token = login::token().map(|token| ("accessToken".to_owned(), token));
+    encode_as(login::token(), kind, json)
+}
+
+/// As [`encode`], with the token of another user, or with none.
+pub fn encode_as(token: Option<String>, kind: &str, json: impl Into<Bytes>) -> Bytes {
+    let token = token.map(|token| ("accessToken".to_owned(), token));
     let payload = Payload {
         metadata: Some(Metadata {
             r#type: kind.to_owned(),

@@ -5,4 +5,4 @@ mod client;
 mod frames;
 
 pub use client::{GrpcClient, Heard, list_of, naming_setup};
-pub use frames::{Frames, encode};
+pub use frames::{Frames, encode, encode_as};

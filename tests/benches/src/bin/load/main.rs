@@ -11,6 +11,7 @@
 //! cargo xtask bench load configs                          the memory for 100 MB of configurations
 //! cargo xtask bench load fetch --nodes 3                  what Eureka clients fetch, with 100,000 instances
 //! cargo xtask bench load memory                           a million ephemeral instances come and go
+//! cargo xtask bench load storm --nodes 3 --logins         10,000 clients start at once, and come back after kills
 //! cargo xtask bench load soak                             what grows in an hour of churn on little data
 //! cargo xtask bench load restart                          the start of a node that has a million persistent ones
 //! cargo xtask bench load import                           new persistent instances, at the highest rate and at a steady one
@@ -50,6 +51,7 @@ mod servers;
 mod soak;
 mod sockets;
 mod spans;
+mod storm;
 mod sweep;
 mod turns;
 
@@ -76,6 +78,8 @@ enum What {
     All(all::All),
     /// Simulate a large fleet at three nodes, of which one is killed and started again
     Fleet(fleet::Fleet),
+    /// Start a whole fleet at once, kill a node, and restart all nodes
+    Storm(storm::Storm),
     /// Churn little data at three nodes for an hour, and report what grows
     Soak(soak::Soak),
     /// Measure what many busy gRPC clients cost one node
@@ -247,6 +251,7 @@ async fn main() -> Result<()> {
     match Command::parse().what {
         What::All(all) => all.run(),
         What::Fleet(fleet) => fleet.run().await,
+        What::Storm(storm) => storm.run().await,
         What::Soak(soak) => soak.run().await,
         What::Busy(busy) => busy.run().await,
         What::Scale(scale) => scale.run().await,
