@@ -5,8 +5,10 @@ use bytes::Bytes;
 use muster_auth::LoginError;
 use muster_consensus::ProposeError;
 use muster_naming::Error;
-use muster_wire::Refusal;
-use muster_wire::grpc::{ERROR_RESPONSE, RequestError, coded_error_response, error_response, failed_response};
+use muster_wire::grpc::{
+    BATCH_INSTANCE_RESPONSE, ERROR_RESPONSE, INSTANCE_RESPONSE, RequestError, coded_error_response, error_response,
+    failed_response,
+};
 use muster_wire::naming_errors::{BAD_BEAT_TIMES, kind_mismatch, metadata_too_long, refused_name};
 
 pub(super) const BAD_REQUEST: i32 = 400;
@@ -109,8 +111,10 @@ impl Failure {
             Failure::Request(wrong @ RequestError::UnsupportedType(_)) => {
                 error(coded_error_response(BAD_REQUEST, &wrong.to_string()))
             }
-            // Nacos checks this in its handler, and the other values in a filter before it.
-            Failure::Request(RequestError::Refused(wrong @ Refusal::ClusterUnderscore(_))) => {
+            // As `Report::Raised`.
+            Failure::Request(RequestError::Refused(wrong))
+                if [INSTANCE_RESPONSE, BATCH_INSTANCE_RESPONSE].contains(&response) =>
+            {
                 error(coded_error_response(BAD_REQUEST, &wrong.to_string()))
             }
             Failure::Request(wrong @ RequestError::Refused(_)) => typed(BAD_REQUEST, &wrong.to_string()),
@@ -132,7 +136,7 @@ impl Failure {
 
 enum Report {
     Typed(i32, String),
-    /// An `ErrorResponse` with code 400, for a registration that Nacos's handler refuses, or that Nacos 2.2 accepts. Go's client
+    /// An `ErrorResponse` with code 400, for each invalid registration, as in Nacos 2.2. Go's client
     /// returns the reason only from this type. After a typed refusal, its program runs unregistered without an error.
     Raised(String),
     /// An `ErrorResponse`. Java clients try up to four times within 3 s, then check the connection and use another server if

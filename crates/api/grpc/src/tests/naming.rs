@@ -93,16 +93,19 @@ async fn hyperf_gets_a_list_with_exactly_the_members_of_nacos_2() {
     assert_eq!(names.join(" "), recorded);
 }
 
-/// Nacos's SDK for Rust registers again after a reconnect until it gets no `ErrorResponse`.
+/// Nacos's SDK for Rust registers and subscribes again after a reconnect until it gets no `ErrorResponse`.
 #[tokio::test]
 async fn a_rust_client_gets_refusals_as_errors_so_that_it_tries_again() {
     let rig = Rig::open().await;
     let (mut java, _java_stream, _) = rig.java().await;
     let (mut rust, _rust_stream, _) = rig.rust().await;
-    let wrong = instance("registerInstance", 80).replace("10.0.0.1", "");
-    let expected = java.call("InstanceRequest", &wrong).await;
-    assert_eq!((&*expected.name, expected.codes()), ("InstanceResponse", (500, 400)));
-    let refused = rust.call("InstanceRequest", &wrong).await;
+    let wrong = r#"{"serviceName":"s","subscribe":true,"clusters":"a b"}"#;
+    let expected = java.call("SubscribeServiceRequest", wrong).await;
+    assert_eq!(
+        (&*expected.name, expected.codes()),
+        ("SubscribeServiceResponse", (500, 400))
+    );
+    let refused = rust.call("SubscribeServiceRequest", wrong).await;
     refused.is_error(400, &expected.text("message"));
     ok(&mut rust, "InstanceRequest", &instance("registerInstance", 80)).await;
 }

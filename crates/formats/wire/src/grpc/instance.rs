@@ -45,7 +45,8 @@ impl InstanceJson<'_> {
             instance.cluster = ClusterName::default_cluster();
         }
         if let Some(weight) = self.weight.number()? {
-            instance.weight = Weight::new(weight).map_err(|_| Refusal::Weight)?;
+            // Nacos checks the range only over HTTP. An application must not fail to start for its weight.
+            instance.weight = Weight::new(weight.clamp(0.0, 10_000.0)).map_err(|_| Refusal::Weight)?;
         }
         instance.healthy = self.healthy.flag()?.unwrap_or(true);
         instance.enabled = self.enabled.flag()?.unwrap_or(true);

@@ -135,51 +135,45 @@ async fn the_error_for_a_service_of_the_other_kind_has_the_type_of_the_request_a
 }
 
 #[tokio::test]
-async fn invalid_registrations_are_refused_in_the_type_of_the_request_and_change_nothing() {
+async fn invalid_registrations_are_refused_as_errors_and_change_nothing() {
     let rig = Rig::start();
     let (one, _asked) = rig.connect(1);
     let with = |pairs: Value| {
         json!({"serviceName":"s","type":"registerInstance","instance":{"ip":"1.1.1.1","port":80,"metadata":pairs}})
             .to_string()
     };
-    let (raised, filtered) = (("ErrorResponse", 400), ("InstanceResponse", 500));
     let in_cluster =
         json!({"serviceName":"s","type":"registerInstance","instance":{"ip":"1.1.1.1","port":80,"clusterName":"bj_1"}});
-    for ((response, code), body, message) in [
+    for (body, message) in [
         (
-            raised,
             in_cluster.to_string(),
             "Instance 'clusterName' should be characters with only 0-9a-zA-Z-. (current: bj_1)",
         ),
         (
-            raised,
             request("registerInstance", "a b", "1.1.1.1"),
             "Param 'serviceName' is illegal, illegal characters should not appear in the param. (the setting \
              naming.relaxed_names = true allows this name)",
         ),
         (
-            raised,
             with(json!({"preserved.heart.beat.interval":"20000"})),
             "Instance 'heart beat interval' must less than 'heart beat timeout' and 'ip delete timeout'.",
         ),
         (
-            raised,
             with(json!({"k":"x".repeat(16_384)})),
             "Param check invalid:Param 'Metadata' is illegal, the param length should not exceed LIMIT.",
         ),
         (
-            filtered,
             request("registerInstance", "a\tb", "1.1.1.1"),
-            "Param check invalid:Param 'serviceName' is illegal, illegal characters should not appear in the param.",
+            "Param 'serviceName' is illegal, illegal characters should not appear in the param.",
         ),
-        (filtered, register(""), "Param check invalid:Param 'ip' is required."),
+        (register(""), "Param 'ip' is required."),
     ] {
         for (kind, limit) in [("InstanceRequest", "16384"), ("PersistentInstanceRequest", "1024")] {
-            let answer = rig.json(&one, kind, response, &body).await;
+            let answer = rig.json(&one, kind, "ErrorResponse", &body).await;
             let message = message.replace("LIMIT", limit);
             assert_eq!(
                 answer,
-                json!({"resultCode":code,"errorCode":400,"message":message,"success":false})
+                json!({"resultCode":400,"errorCode":400,"message":message,"success":false})
             );
         }
     }

@@ -91,6 +91,14 @@ fn a_deregistration_needs_only_an_address_as_go_sends_it() {
 }
 
 #[test]
+fn a_weight_outside_the_range_becomes_the_nearest_one_inside() {
+    for (sent, kept) in [(-1, 0.0), (70_000, 10_000.0)] {
+        let read = registered(json!({"ip":"1.1.1.1","weight":sent})).unwrap();
+        assert_eq!(read.weight, Weight::new(kept).unwrap());
+    }
+}
+
+#[test]
 fn invalid_registrations_are_refused_with_the_messages_of_nacos() {
     let illegal = |name: &str| {
         format!("Param check invalid:Param '{name}' is illegal, illegal characters should not appear in the param.")
@@ -107,10 +115,6 @@ fn invalid_registrations_are_refused_with_the_messages_of_nacos() {
                 .to_owned(),
         ),
         (json!({}), "Param check invalid:Param 'ip' is required.".to_owned()),
-        (
-            json!({"ip":"1.1.1.1","weight":10_001}),
-            "Param check invalid:instance format invalid: The weights range from 0.0 to 10000.0".to_owned(),
-        ),
         (
             json!({"ip":"1.1.1.1","port":"x"}),
             "Param check invalid:For input string: \"x\"".to_owned(),
