@@ -10,11 +10,12 @@ import tempfile
 from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, urlencode
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit"))
 import servers
+from nacos_grpc import Connection
 
 APIS = {"1.4.1": ["v1"], "2.2.4": ["v1", "v2"], "3.1.0": ["v3"]}
 
@@ -32,10 +33,10 @@ CHECKERS = [
 ]
 SELECTORS = ["{}", "null", '{"type":"NONE"}', '{"type":"unknown"}', '{"type":"label"}', '{"type":"label","expression":""}']
 VALUES = {
-    "serviceName groupName group namespaceId tenant customNamespaceId clusterName dataId tag": NAMES,
+    "serviceName groupName group namespaceId tenant customNamespaceId clusterName dataId tag username role": NAMES,
     "enabled healthy ephemeral useInstancePort4Check": TRUTHS,
     "weight port checkPort protectThreshold": NUMBERS,
-    "content type appName desc config_tags configTags namespaceName namespaceShowName namespaceDesc": TEXTS,
+    "content type appName desc config_tags configTags namespaceName namespaceShowName namespaceDesc password newPassword": TEXTS,
     "metadata": MAPS,
     "healthChecker": CHECKERS,
     "selector": SELECTORS,
@@ -43,15 +44,26 @@ VALUES = {
     "consistencyType": ["persist", "EPHEMERAL", "other"],
     "instances": ["[]", '[{"ip":"127.0.0.1","port":"1"}]', '[{"ip":"127.0.0.1"}]', "null"],
     "entry": ["serverMode", "doubleWriteEnabled", "other"],
+    "resource": ["*", "*:*", ":*", "n", "n:G", "n::*", "n:G:naming", "console/*"],
+    "action": ["R", "wr", "r,w", "*"],
+    "beat": ["{}", "null", *('{"ip":"127.0.0.1",' + rest + "}" for rest in ('"port":"1"', '"port":1,"cluster":null', '"port":1,"metadata":{"a":1}'))],
 }
+# Over gRPC, values have the types of JSON. Texts get those of VALUES.
+JSON_VALUES: dict[type, list[Any]] = {
+    bool: [False, "true", 1],
+    int: [0, -1, 70000, 1.0, "1"],
+    float: [0, -1, 70000, 0.001, "1"],
+    dict: [{}, {"a": 1}, {"a": None}, {"": ""}, {"a": "t" * 2000}, {"preserved.heart.beat.interval": "20000"}, {"preserved.ip.delete.timeout": "x"}],
+}
+ODD = {name: values for names, values in VALUES.items() for name in names.split()}
 
 
 class Write(NamedTuple):
     method: str
     path: str
     query: str
-    # The path of a POST with the same parameters that creates what the write needs.
-    after: str | None = None
+    # The paths of POSTs with the same parameters that create what the write needs, separated by spaces.
+    after: str = ""
 
 
 def writes(api: str) -> Iterator[Write]:
@@ -88,6 +100,51 @@ def writes(api: str) -> Iterator[Write]:
     }[api]
     yield Write("POST", namespace, f"{identity}=$&namespaceName=$&namespaceDesc=d")
     yield Write("DELETE", namespace, "namespaceId=$")
+    if api == "v1":
+        yield Write("PUT", f"{instance}/beat", f"{names}&ip=127.0.0.1&port=1&clusterName=DEFAULT&beat=", instance)
+    if api != "v2":
+        user, role, permission = (f"/v1/auth/{kind}s" if api == "v1" else f"/v3/auth/{kind}" for kind in ("user", "role", "permission"))
+        account = "username=$&password=p"
+        yield Write("POST", user, account)
+        yield Write("PUT", user, f"{account}&newPassword=q", user)
+        yield Write("DELETE", user, "username=$")
+        for method in ("POST", "DELETE"):
+            yield Write(method, role, f"{account}&role=$", user)
+            yield Write(method, permission, f"{account}&role=$&resource=n:*:*&action=r", f"{user} {role}")
+
+
+def variations(usual: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
+    """Yields copies of a JSON object with one odd member each, after a label for it."""
+    for name, value in usual.items():
+        for odd in [None, *JSON_VALUES.get(type(value), ["", *ODD.get(name, [])])]:
+            yield f"{name}={odd!r:.50}", usual | {name: odd}
+
+
+def grpc_writes(version: str) -> Iterator[tuple[str, str, dict[str, Any]]]:
+    """Yields the type, a label and the body of each request."""
+    service = {"namespace": "n", "groupName": "G", "serviceName": "$"}
+    instance = {"ip": "127.0.0.1", "port": 1, "weight": 1.0, "healthy": True, "clusterName": "DEFAULT", "metadata": {}}
+    kinds = {"InstanceRequest": True} | ({"PersistentInstanceRequest": False} if version >= "3" else {})
+    for kind, is_ephemeral in kinds.items():
+        usual = instance | {"ephemeral": is_ephemeral}
+        for act in ("registerInstance", "deregisterInstance"):
+            yield from ((kind, f"{act}\t{label}", odd | {"type": act, "instance": usual}) for label, odd in variations(service))
+            yield from ((kind, f"{act}\t{label}", service | {"type": act, "instance": odd}) for label, odd in variations(usual))
+    for label, odd in variations(instance | {"ephemeral": True}):
+        yield "BatchInstanceRequest", f"\t{label}", service | {"type": "batchRegisterInstance", "instances": [odd]}
+    key = {"tenant": "n", "group": "G", "dataId": "$"}
+    yield from (("ConfigPublishRequest", f"\t{label}", odd) for label, odd in variations(key | {"content": "c", "casMd5": "", "additionMap": {}}))
+    yield from (("ConfigRemoveRequest", f"\t{label}", odd) for label, odd in variations(key))
+
+
+def grpc_refusals(port: int, version: str, login: dict[str, str]) -> dict[str, str | None]:
+    """Each refusal begins with the type of its answer, by which clients decide whether they report or repeat it."""
+    found: dict[str, str | None] = {}
+    with contextlib.closing(Connection(port, login)) as connection:
+        for kind, label, body in grpc_writes(version):
+            response, answer = connection.call(kind, json.loads(json.dumps(body).replace("$", f"g{len(found)}")))
+            found[f"gRPC {kind} {label}"] = None if answer["resultCode"] == 200 else f"{response} {answer.get('message')!s:.160}"
+    return found
 
 
 def refusal(port: int, method: str, path: str, form: dict[str, str]) -> str | None:
@@ -104,20 +161,34 @@ def refusal(port: int, method: str, path: str, form: dict[str, str]) -> str | No
     return None if is_success else f"{answer.status} {text[:160]}"
 
 
-def refusals(port: int, version: str) -> dict[str, str | None]:
+def refusals(port: int, version: str, login: dict[str, str]) -> dict[str, str | None]:
     """Returns the refusal of each generated request, by its route and its odd parameter."""
-    odd = {name: values for names, values in VALUES.items() for name in names.split()}
     found: dict[str, str | None] = {}
     for write in (write for api in APIS[version] for write in writes(api)):
         usual = dict(parse_qsl(write.query, keep_blank_values=True))
         for name in usual:
-            for value in ["", *odd.get(name, [])]:
+            for value in ["", *ODD.get(name, [])]:
                 form = {key: text.replace("$", f"x{len(found)}") for key, text in (usual | {name: value}).items()}
-                if write.after:
-                    identity = {key: text for key, text in form.items() if odd.get(key) == NAMES or key in ("ip", "port")}
-                    refusal(port, "POST", write.after, usual | identity)
-                found[f"{write.method} {write.path}\t{name}={value[:50]!r}"] = refusal(port, write.method, write.path, form)
-    return found
+                for path in write.after.split():
+                    identity = {key: text for key, text in form.items() if ODD.get(key) == NAMES or key in ("ip", "port")}
+                    refusal(port, "POST", path, usual | identity | login)
+                found[f"{write.method} {write.path}\t{name}={value[:50]!r}"] = refusal(port, write.method, write.path, form | login)
+    return found | (grpc_refusals(port, version, login) if version >= "2" else {})
+
+
+def log_in(port: int) -> dict[str, str]:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=30)) as connection:
+        connection.request("POST", f"/nacos/v1/auth/login?username=nacos&password={servers.ADMIN_PASSWORD}")
+        return {"accessToken": json.load(connection.getresponse())["accessToken"]}
+
+
+def print_by_parameter(answers: dict[str, str]) -> None:
+    by_parameter = defaultdict(list)
+    for request, answer in answers.items():
+        route, parameter = request.split("\t")
+        by_parameter[parameter].append((route, answer))
+    for parameter, cases in sorted(by_parameter.items()):
+        print(f"{parameter} in {', '.join(route for route, _ in cases)}\n    {cases[0][1]}")
 
 
 def main() -> None:
@@ -131,18 +202,18 @@ def main() -> None:
         answers = options.answers or Path(folder, "answers.json")
         if not answers.exists():
             with servers.nacos(options.version, False, Path(folder, "nacos")) as port:
-                answers.write_text(json.dumps(refusals(port, options.version)))
+                answers.write_text(json.dumps(refusals(port, options.version, {})))
         of_nacos = json.loads(answers.read_text())
-        with servers.muster(options.program.resolve(), False, Path(folder, "muster"), options.set) as port:
-            of_muster = refusals(port, options.version)
+        # Only an administrator changes accounts at muster.
+        with servers.muster(options.program.resolve(), True, Path(folder, "muster"), options.set) as port:
+            of_muster = refusals(port, options.version, log_in(port))
     stricter = {request: answer for request, answer in of_muster.items() if answer and not of_nacos[request]}
-    by_parameter = defaultdict(list)
-    for request, answer in stricter.items():
-        route, parameter = request.split("\t")
-        by_parameter[parameter].append((route, answer))
-    for parameter, cases in sorted(by_parameter.items()):
-        print(f"{parameter} in {', '.join(route for route, _ in cases)}\n    {cases[0][1]}")
+    print_by_parameter(stricter)
     print(f"only Nacos accepts {len(stricter)} of {len(of_muster)} requests")
+    of_both = {request: answer for request, answer in of_muster.items() if answer and of_nacos[request] and request.startswith("gRPC")}
+    other_type = {request: f"{answer}; Nacos: {of_nacos[request]}" for request, answer in of_both.items() if answer.split()[0] != of_nacos[request].split()[0]}
+    print_by_parameter(other_type)
+    print(f"{len(other_type)} of {len(of_both)} refusals of both over gRPC have another type")
 
 
 if __name__ == "__main__":
