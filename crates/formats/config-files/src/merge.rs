@@ -18,6 +18,24 @@ pub enum MergeError {
 /// # Errors
 /// [`MergeError`].
 pub fn merge(base: &str, ours: &str, theirs: &str) -> Result<String, MergeError> {
+    merge_with(base, ours, theirs, OnConflict::Fail)
+}
+
+/// As [`merge`], with the lines of `theirs` where the changes touch.
+///
+/// # Errors
+/// [`MergeError::TooLong`].
+pub fn merge_preferring_theirs(base: &str, ours: &str, theirs: &str) -> Result<String, MergeError> {
+    merge_with(base, ours, theirs, OnConflict::TakeTheirs)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OnConflict {
+    Fail,
+    TakeTheirs,
+}
+
+fn merge_with(base: &str, ours: &str, theirs: &str, on_conflict: OnConflict) -> Result<String, MergeError> {
     let contents = [base, ours, theirs];
     let count = |content: &&str| content.matches('\n').count() + content.replace("\r\n", "").matches('\r').count();
     if contents.iter().map(count).any(|lines| lines > LINES_MAX) {
@@ -30,14 +48,20 @@ pub fn merge(base: &str, ours: &str, theirs: &str) -> Result<String, MergeError>
     let found = TextMerge::from_lines(base.as_str(), ours.as_str(), theirs.as_str());
     let mut merged = String::new();
     for region in found.regions() {
-        merged.extend(lines_of(&found, region).ok_or(MergeError::Conflict(region.ours_range().start + 1))?);
+        let lines = lines_of(&found, region, on_conflict);
+        merged.extend(lines.ok_or(MergeError::Conflict(region.ours_range().start + 1))?);
     }
     let stays_open = merge_value(is_open[0], is_open[1], is_open[2]) == Some(true);
     let open = merged.strip_suffix(line_break).filter(|_| stays_open);
     Ok(open.unwrap_or(&merged).to_owned())
 }
 
-fn lines_of<'m>(found: &'m TextMerge<'_, '_, '_, str>, region: &MergeRegion) -> Option<Vec<&'m str>> {
+fn lines_of<'m>(
+    found: &'m TextMerge<'_, '_, '_, str>,
+    region: &MergeRegion,
+    on_conflict: OnConflict,
+) -> Option<Vec<&'m str>> {
+    let takes_theirs = on_conflict == OnConflict::TakeTheirs;
     let base = region.base_range().filter_map(|index| found.base_line(index));
     let ours = region.ours_range().filter_map(|index| found.ours_line(index));
     let theirs = region.theirs_range().filter_map(|index| found.theirs_line(index));
@@ -49,10 +73,10 @@ fn lines_of<'m>(found: &'m TextMerge<'_, '_, '_, str>, region: &MergeRegion) -> 
         _ if region.ours_range().len() == length && region.theirs_range().len() == length => {
             let lines = base.zip(ours).zip(theirs);
             lines
-                .map(|((base, ours), theirs)| merge_value(base, ours, theirs))
+                .map(|((base, ours), theirs)| merge_value(base, ours, theirs).or(takes_theirs.then_some(theirs)))
                 .collect()
         }
-        _ => None,
+        _ => takes_theirs.then(|| theirs.collect()),
     }
 }
 

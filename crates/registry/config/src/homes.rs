@@ -37,6 +37,11 @@ impl ConfigPattern {
         (ConfigKey::from_name(&example)?.to_string() == example).then(|| Self(parts.map(str::to_owned)))
     }
 
+    /// Namespace, group and id.
+    pub fn parts(&self) -> &[String; 3] {
+        &self.0
+    }
+
     /// Also accepts `namespace:group:*`, with which a permission covers services too, and no namespace for `public`.
     pub fn of_permission(text: &str) -> Option<Self> {
         let namespace = if text.starts_with(':') { "public" } else { "" };

@@ -43,6 +43,8 @@ pub use approval::proposal_events::ProposalEvents;
 pub use approval::proposal_records::ProposalEnd;
 pub use approval::proposals::{Proposal, ProposalState};
 pub use approval::proposed_change::ProposedChange;
+pub use approval::rebase::{LaterChange, RebasedFile};
+pub use approval::undoing::{FileUndo, UndoEffect};
 pub use approval_error::ApprovalError;
 pub use content::change::Expect;
 pub use content::current::{Current, ServedVersion};

@@ -1,5 +1,6 @@
 //! Tests of the store with the real replicated state, without Raft.
 
+mod after_proposals;
 mod approval;
 mod approval_model;
 mod changes;

@@ -1,6 +1,6 @@
 //! The search for services: what a person types to find one.
 
-use muster_model::{ServiceKey, ServiceSnapshot, ServiceState};
+use muster_model::{ServiceKey, ServiceSnapshot, ServiceState, matches_wildcards};
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -130,7 +130,9 @@ fn has_address(snapshot: &ServiceSnapshot, start: &str) -> bool {
 }
 
 fn is_in_name(key: &ServiceKey, word: &str) -> bool {
-    contains(key.name().as_str(), word) || contains(key.group().as_str(), word)
+    let name = key.name().as_str();
+    let fits_pattern = word.contains('*') && matches_wildcards(&word.to_ascii_lowercase(), &name.to_ascii_lowercase());
+    fits_pattern || contains(name, word) || contains(key.group().as_str(), word)
 }
 
 /// Whether `text` contains `part`. ASCII letters match in any case.

@@ -74,7 +74,7 @@ pub(crate) async fn author(call: &Visit) -> Result<Request, Failure> {
 }
 
 /// The visitor, if it is an administrator. Accounts need one in every mode.
-pub(super) async fn administrator(call: &Visit) -> Result<Request, Failure> {
+pub(crate) async fn administrator(call: &Visit) -> Result<Request, Failure> {
     let visitor = author(call).await?;
     match call.auth.check_admin(&visitor, AuditAction::ManageAccounts) {
         Ok(()) => Ok(visitor),
@@ -167,8 +167,8 @@ async fn logins_of(call: &Visit, kind: AccountKind, name: &str, is_new: bool) ->
     Some((call.logins_of)(name.to_owned()).await)
 }
 
-/// The form with what the account contains now.
-fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Result<AccountQuestion, Failure> {
+/// The names of the roles that forms offer.
+pub(crate) fn known_roles(call: &Visit, visitor: &Request) -> Result<Vec<String>, Failure> {
     let auth = &call.auth;
     let known = roles(
         &auth.users(visitor)?,
@@ -176,8 +176,14 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
         auth.grants(visitor)?,
         "",
     );
+    Ok(known.into_iter().map(|role| role.name).collect())
+}
+
+/// The form with what the account contains now.
+fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Result<AccountQuestion, Failure> {
+    let auth = &call.auth;
     let mut question = AccountQuestion {
-        known_roles: known.into_iter().map(|role| role.name).collect(),
+        known_roles: known_roles(call, visitor)?,
         namespaces: match kind {
             AccountKind::Role => namespaces(call, &NamespaceId::public()),
             AccountKind::User | AccountKind::Client => Vec::new(),

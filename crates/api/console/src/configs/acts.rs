@@ -131,18 +131,9 @@ impl Question {
         self.gray.as_ref()?.gray.as_ref().map(|gray| &gray.rule)
     }
 
-    /// A protection lets a writer take a way back alone. Only the store can tell which act is one, so it gets a dry run.
     async fn outcome(&self, call: &Visit) -> Result<Outcome, Failure> {
-        let of_edit = Outcome::of(call, [&self.key]);
-        if !matches!(of_edit, Outcome::Proposal { .. }) || !may_write(call, &self.key) {
-            return Ok(of_edit);
-        }
         let store = self.options.dry_run_store(call)?;
-        Ok(match self.write(call, &store).await {
-            Ok(()) if store.collected_needs_reviewer() => of_edit,
-            // A passing error must not turn an urgent undo into a proposal. The real write reports a lasting one.
-            Ok(()) | Err(_) => Outcome::Publication,
-        })
+        Ok(Outcome::of_way_back(call, &[&self.key], &store, self.write(call, &store)).await)
     }
 
     /// The outcome that the question announces.

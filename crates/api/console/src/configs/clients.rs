@@ -1,6 +1,6 @@
 //! Shows which clients have the version that they should have.
 
-use super::parts::nothing;
+use super::parts::{link_in, link_to, nothing};
 use crate::html::Texts;
 use crate::html::format::or_dash;
 use crate::html::icons::icon;
@@ -40,7 +40,14 @@ pub(super) fn summary(texts: Texts, delivery: &Delivery, kept: usize) -> Markup 
     }
 }
 
-pub(super) fn table(texts: Texts, clients: &[ListenerStatus]) -> Markup {
+/// What the rows of a table differ in.
+#[derive(Clone, Copy)]
+pub(super) enum Subject {
+    Address,
+    Config,
+}
+
+pub(super) fn table(texts: Texts, clients: &[ListenerStatus], subject: Subject) -> Markup {
     if clients.is_empty() {
         return nothing(texts.no_listeners());
     }
@@ -48,7 +55,7 @@ pub(super) fn table(texts: Texts, clients: &[ListenerStatus]) -> Markup {
         div.card { table.fit {
             thead { tr {
                 th.state scope="col" { (texts.state()) }
-                th scope="col" { (texts.address()) }
+                th scope="col" { @match subject { Subject::Address => (texts.address()), Subject::Config => (texts.config()) } }
                 th scope="col" { (texts.application()) }
                 th.mid scope="col" { (texts.gets()) }
                 th.wide scope="col" { "MD5" }
@@ -58,7 +65,14 @@ pub(super) fn table(texts: Texts, clients: &[ListenerStatus]) -> Markup {
             tbody { @for row in clients.iter().take(ROWS_MAX) { tr {
                 @if row.is_current { td.state.well { (icon("healthy", 14)) i { (texts.has_it()) } } }
                 @else { td.state.warn { (icon("degraded", 14)) i { (texts.has_other()) } } }
-                th.address scope="row" { (row.client.address) }
+                @match subject {
+                    Subject::Address => th.address scope="row" {
+                        a href=(link_in("listening", &row.key.namespace, &[("q", &row.client.address)])) { (row.client.address) }
+                    },
+                    Subject::Config => th scope="row" {
+                        a.name href=(link_to("config", &row.key, &[])) { (row.key.id) } " " small { (row.key.namespace) " / " (row.key.group) }
+                    },
+                }
                 td { (or_dash(texts, &row.client.app)) }
                 td.mid { (row.gray.as_deref().unwrap_or(texts.main_version())) }
                 td.wide { code { (or_dash(texts, &row.md5)) } }

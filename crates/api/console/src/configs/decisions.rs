@@ -2,8 +2,8 @@
 //!
 //! A proposal never changes, so its id stands for what the visitor has seen.
 
-use super::parts::{frame, link_to_proposal, may_write, page};
-use super::proposals::{namespaces_of, subject};
+use super::parts::{link_to_proposal, may_write, page};
+use super::proposals::{frame_of, namespaces_of, subject};
 use crate::html::Texts;
 use crate::html::format::{hidden_fields, link};
 use crate::html::notice::FormError;
@@ -80,7 +80,7 @@ pub(super) fn obstacle(call: &Visit, texts: Texts, proposal: &Proposal) -> Optio
 impl DecisionForm {
     fn render(&self, call: &Visit, decision: Decision, refused: Option<&FormError>) -> Result<Reply, Failure> {
         let (proposal, changes) = call.configs.proposal(&call.context, &self.id)?;
-        let frame = frame(call);
+        let frame = frame_of(call, &proposal);
         let texts = frame.texts();
         let verb = verb(texts, &proposal, decision);
         let title = format!("{verb} · {} · {}", namespaces_of(&proposal), subject(texts, &proposal));

@@ -7,7 +7,9 @@ use super::parts::{
     ConfigParams, audience, author, code, editor_script, find_gray, frame, gray_named, link_in, link_to, page, path,
     rule_kinds,
 };
-use super::proposing::{ConfirmButton, Outcome, check_may_change};
+use super::proposal::editable_text;
+use super::proposals;
+use super::proposing::{ConfirmButton, Outcome, check_may_change, replacement_notice};
 use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
@@ -16,7 +18,7 @@ use crate::request::key::namespace;
 use crate::request::visit::{Visit, options};
 use hyper::StatusCode;
 use maud::{Markup, html};
-use muster_config::{Entry, Expect, Gray, Rule};
+use muster_config::{Entry, Expect, Gray, RebasedFile, Rule};
 use muster_config_files::{PastedMask, SyntaxError, check_masks, check_syntax, format_of};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -24,6 +26,7 @@ use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
 use muster_model::{ConfigDraft, ConfigKey, GroupName, Resource};
 use muster_runtime::long_work;
+use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
@@ -89,6 +92,36 @@ impl EditorForm {
             version: entry.version,
             ..Self::default()
         }
+    }
+
+    /// Takes the text of a proposal, merged with what has changed since. Returns a warning if both conflict.
+    fn fill_from(&mut self, call: &Visit, key: &ConfigKey, id: &str) -> Result<Markup, Failure> {
+        let (proposal, _) = call.configs.proposal(&call.context, id)?;
+        let files = call.configs.rebase(&call.context, id)?;
+        let is_editable = |file: &&RebasedFile| file.changes.is_empty() || editable_text(&file.changes).is_some();
+        let Some(file) = files
+            .iter()
+            .find(is_editable)
+            .filter(|file| files.len() == 1 && file.key == *key)
+        else {
+            let rule = "the editor opens only a proposal of one main content, which must be that of this configuration";
+            return Err(Refusal::Text(rule.to_owned()).into());
+        };
+        self.options = WriteParams::replacing(&proposal);
+        if let Some(draft) = editable_text(&file.changes).cloned() {
+            self.content = draft.content;
+            self.format = draft.format.unwrap_or_default();
+            self.description = draft.description.unwrap_or_default();
+            self.app = draft.app.unwrap_or_default();
+            self.tags = draft.tags.unwrap_or_default();
+        }
+        let texts = options(&call.headers).texts;
+        Ok(html! { @if let Some(later) = &file.conflict {
+            p.note.warn role="alert" { (texts.proposal_conflicts()) }
+            h2.part { (texts.changed_since_proposal()) }
+            // The editor shows the secrets anyway.
+            (difference(texts, &draft_of(later.from.as_ref()), &draft_of(later.to.as_ref()), None))
+        } })
     }
 
     fn format<'a>(&'a self, id: &'a str) -> &'a str {
@@ -210,6 +243,10 @@ impl EditorForm {
             (path(texts, &namespace, key.as_ref()))
             div.head { h1.long { (title) } }
             @if review.is_none() { (Outcome::of(call, key.as_ref()).notice(texts)) }
+            @if let Some(old) = self.options.replaced(call) {
+                p.note { (texts.edits_proposal()) " " (replacement_notice(call, texts, &old)) }
+            }
+            @if let Ok(key) = names.key() { (proposals::of_file(call, texts, &key, &self.options.replaces)) }
             @if let Some(key) = &key { @for gray in &running {
                 p.note.long {
                     (texts.gray_runs(&audience(texts, &gray.rule))) " "
@@ -218,6 +255,7 @@ impl EditorForm {
             } }
             form #editing .card.form.whole method="post" action="edit-config#review" data-stay {
                 (hidden_fields(&[("ns", namespace.as_str()), ("gray", &self.gray), ("basis", &basis), ("version", &self.version.to_string())]))
+                (hidden_fields(&[("replaces", &self.options.replaces)]))
                 (self.fields(texts, names))
                 (code(texts, &self.format, place, &area))
                 small.with-script { (texts.editor_keys()) }
@@ -355,6 +393,7 @@ impl Review {
             (self.outcome.notice(texts))
             div.acts.first.wraps {
                 (call.label_or_address().in_confirmation(texts))
+                (self.outcome.draft_button(call, texts, button.digest))
                 (self.outcome.buttons(call, texts, &button))
             }
         }
@@ -365,6 +404,7 @@ pub(crate) async fn show(
     call: Visit,
     Params(names): Params<ConfigParams>,
     Params(params): Params<EditorForm>,
+    Params(options): Params<WriteParams>,
 ) -> Result<Reply, Failure> {
     check_may_change(&call, Resource::Anything)?;
     let entry = match (&*names.id, &*params.gray) {
@@ -372,11 +412,12 @@ pub(crate) async fn show(
         (_, "") => call.configs.query(&call.context, &names.key()?)?,
         (_, name) => Some(gray_named(&call, &names.key()?, name)?),
     };
-    entry
-        .as_ref()
-        .map(EditorForm::of)
-        .unwrap_or_default()
-        .render(&call, &names, None, &html! {})
+    let mut form = entry.as_ref().map(EditorForm::of).unwrap_or_default();
+    let conflict = match &*options.replaces {
+        "" => html! {},
+        id => form.fill_from(&call, &names.key()?, id)?,
+    };
+    form.render(&call, &names, None, &conflict)
 }
 
 /// Returns the first syntax error of the text that is being typed, or `null`. The review has the same check.

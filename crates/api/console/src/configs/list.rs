@@ -1,6 +1,7 @@
 //! The list of the configurations of a namespace, and of those that were deleted.
 
-use super::parts::{audience, author, frame, link_in, link_to, nothing, page};
+use super::listening::ip_in;
+use super::parts::{audience, author, frame, link_in, link_to, link_to_proposal, nothing, page};
 use super::proposals;
 use super::proposing::may_change;
 use super::protections::{self, visible_protections};
@@ -12,7 +13,7 @@ use crate::html::number::grouped;
 use crate::request::namespace::listed_namespace;
 use crate::request::visit::{Visit, may};
 use maud::{Markup, html};
-use muster_config::{Entry, Page, Protection};
+use muster_config::{Entry, Page, Proposal, ProposalState, Protection};
 use muster_config_files::mask;
 use muster_http::endpoint::WRITE;
 use muster_http::extract::Params;
@@ -46,6 +47,7 @@ struct List<'a> {
     wanted: ConfigSearch,
     offset: usize,
     protections: Vec<Protection>,
+    proposals: Vec<Proposal>,
 }
 
 pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Reply, Failure> {
@@ -54,6 +56,9 @@ pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Re
     let list = List {
         call: &call,
         protections: visible_protections(&call),
+        proposals: call
+            .configs
+            .undecided_proposals_of(&call.context, |key| key.namespace == namespace),
         texts: frame.texts(),
         wanted: ConfigSearch::parse(&namespace, &query.q),
         offset: query.page.saturating_sub(1).saturating_mul(PAGE_ROWS),
@@ -69,7 +74,7 @@ impl List<'_> {
             return self.wanted.find(self.call, self.offset, PAGE_ROWS);
         }
         let mut removed = self.call.configs.removed(&self.call.context, &self.namespace)?;
-        removed.retain(|(key, _)| self.wanted.is_in(&selector(key)));
+        removed.retain(|(key, _)| self.wanted.finds_name(key));
         removed.sort_by_key(|(_, version)| std::cmp::Reverse(version.entry.modified_ms));
         let total = removed.len();
         let shown = removed.into_iter().skip(self.offset).take(PAGE_ROWS);
@@ -97,19 +102,17 @@ impl List<'_> {
             div.head {
                 h1.grows { (texts.configs()) }
                 (proposals::counted_link(self.call, texts, &to("proposals")))
+                (protections::protect_link(self.call, texts, &to("protect-configs")))
                 @if may_change {
                     a.btn href=(to("import-configs")) { (texts.import()) }
                     a.btn.main href=(to("edit-config")) { (texts.new_config()) }
                 }
             }
-            ul.sieve {
-                @for (deleted, label) in [(false, texts.present()), (true, texts.deleted())] {
-                    li { a href=(self.link(deleted, 1)) aria-current=[(deleted == query.deleted).then_some("true")] {
-                        (label) @if deleted == query.deleted { " " b { (grouped(found.total)) } }
-                    } }
-                }
-            }
+            (self.toolbar(found.total))
             section #list {
+                @if let Some(ip) = ip_in(&query.q) {
+                    p.add { a href=(link_in("listening", &self.namespace, &[("q", &query.q)])) { (texts.listening_of(&ip.to_string())) } }
+                }
                 @if let Some(count) = query.written { p.note.well role="status" { (texts.configs_written(count)) } }
                 @if is_empty { div.card { div.none { h2 { (texts.no_configs()) } p.dim { (texts.no_configs_is()) } } } }
                 @else if found.entries.is_empty() { (nothing(texts.nothing_found())) }
@@ -123,6 +126,30 @@ impl List<'_> {
                 }
             }
         })
+    }
+
+    /// The filters, and what can be done with all `total` results.
+    fn toolbar(&self, total: usize) -> Markup {
+        let (texts, query) = (self.texts, &self.query);
+        let of_results = |page: &str| link_in(page, &self.namespace, &[("q", &query.q)]);
+        html! { div.toolbar {
+            ul.sieve {
+                @for (deleted, label) in [(false, texts.present()), (true, texts.deleted())] {
+                    li { a href=(self.link(deleted, 1)) aria-current=[(deleted == query.deleted).then_some("true")] {
+                        (label) @if deleted == query.deleted { " " b { (grouped(total)) } }
+                    } }
+                }
+            }
+            @if total > 0 && !query.deleted { div.acts.wraps {
+                span.dim { @if query.q.is_empty() { (texts.all_configs(total)) } @else { (texts.found_configs(total)) } }
+                a.btn.small href=(of_results("export-configs")) { (texts.export()) }
+                a.btn.small href=(of_results("clone-configs")) { (texts.clone_verb()) "…" }
+            } }
+            div.acts.wraps {
+                a.btn.small href=(link_in("compare-configs", &self.namespace, &[])) { (texts.compare_namespaces()) }
+                a.btn.small href=(link_in("listening", &self.namespace, &[])) { (texts.listening()) }
+            }
+        } }
     }
 
     fn table(&self, found: &Page) -> Markup {
@@ -149,6 +176,7 @@ impl List<'_> {
     fn row(&self, key: &ConfigKey, entry: &Entry) -> Markup {
         let (texts, is_deleted) = (self.texts, self.query.deleted);
         let grays = self.call.configs.grays(&self.call.context, key);
+        let is_waiting = |it: &&Proposal| it.state == ProposalState::Open && it.keys.contains(key);
         let restore = || {
             link_to(
                 "config-act",
@@ -166,6 +194,9 @@ impl List<'_> {
                     (protections::badge(texts, &self.protections, key))
                     @for gray in grays.iter().flatten().filter_map(|entry| entry.gray.as_ref()) {
                         " " span.badge.warn title=(audience(texts, &gray.rule)) { (texts.gray()) }
+                    }
+                    @if let Some(proposal) = self.proposals.iter().find(is_waiting) {
+                        " " a.badge href=(link_to_proposal(&proposal.id)) aria-label=(action_on(texts.proposal(), key)) { (texts.proposal()) }
                     }
                     div.slim.dim { (key.group) }
                     @if let Some((number, line)) = self.excerpt(&entry.content) { div { code { span.dim { (number) " " } (line) } } }
@@ -203,15 +234,9 @@ impl List<'_> {
     fn foot(&self, found: &Page) -> Markup {
         let (texts, query, page) = (self.texts, &self.query, self.query.page.max(1));
         let last = self.offset + found.entries.len();
-        let of_all = |page: &str| link_in(page, &self.namespace, &[("q", &query.q)]);
         html! {
             div.foot {
                 span { (texts.page_of(self.offset + 1, last, found.total)) }
-                @if !query.deleted { span.acts.wraps {
-                    a.btn.small href=(of_all("export-configs")) { (texts.export()) }
-                    a.btn.small href=(of_all("clone-configs")) { (texts.clone_verb()) "…" }
-                    a.btn.small href=(link_in("compare-configs", &self.namespace, &[])) { (texts.compare_namespaces()) }
-                } }
                 @if found.total > PAGE_ROWS { span.turn {
                     @if page > 1 { a.btn.small href=(self.link(query.deleted, page - 1)) { (texts.previous()) } }
                     @if last < found.total { a.btn.small href=(self.link(query.deleted, page + 1)) { (texts.next()) } }

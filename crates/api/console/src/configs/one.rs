@@ -7,7 +7,7 @@ use super::parts::{
 use super::proposing::may_change;
 use super::protections::{self, visible_protections};
 use super::selection::selector;
-use super::{clients, history};
+use super::{clients, history, proposals};
 use crate::html::Texts;
 use crate::html::format::{age, or_dash};
 use crate::html::number::grouped;
@@ -65,7 +65,7 @@ pub(crate) async fn show(
         .map(|(_, clients)| clients.len())
         .sum();
     let (tab, body) = match (&*query.tab, &entry) {
-        ("clients", _) => ("clients", clients::table(texts, clients)),
+        ("clients", _) => ("clients", clients::table(texts, clients, clients::Subject::Address)),
         ("history", _) | (_, None) => {
             let versions = long_work(|| store.history(context, key))?;
             let table = history::table(texts, key, &versions, may_change, now_ms);
@@ -87,12 +87,13 @@ pub(crate) async fn show(
     let whole = html! {
         (editor_script())
         (path(texts, &key.namespace, Some(key)))
-        (head(texts, key, entry.is_some(), may_change))
+        (head(&call, texts, key, entry.is_some(), may_change))
         p.sum #delivery role="status" {
             (protections::badge(texts, &visible_protections(&call), key))
             @if entry.is_none() { span.badge.ill { (texts.config_is_gone()) } }
             @match &delivery { Some(delivery) => (clients::summary(texts, delivery, kept)), None => span.warn { (texts.listeners_unknown()) } }
         }
+        (proposals::of_file(&call, texts, key, ""))
         div #grays { @for version in &grays { (gray(texts, key, version, delivery.as_ref(), may_change)) } }
         nav.tabs #tabs aria-label=(texts.config()) {
             @for (name, label) in tabs.into_iter().filter(|(name, _)| entry.is_some() || !name.is_empty()) {
@@ -106,11 +107,18 @@ pub(crate) async fn show(
     Ok(page(frame.live(key.id.as_str(), &whole)))
 }
 
-fn head(texts: Texts, key: &ConfigKey, exists: bool, may_change: bool) -> Markup {
+fn head(call: &Visit, texts: Texts, key: &ConfigKey, exists: bool, may_change: bool) -> Markup {
+    let is_protected = !protections::reviewers_of(&visible_protections(call), &[key]).is_empty();
+    let protect = link_in(
+        "protect-configs",
+        &key.namespace,
+        &[("group", key.group.as_str()), ("id", key.id.as_str())],
+    );
     let selected = |page: &str| link_in(page, &key.namespace, &[("key", &selector(key))]);
     html! {
         div.head {
             h1.long.grows { (key.id) }
+            @if exists && !is_protected { (protections::protect_link(call, texts, &protect)) }
             @if exists { a.btn href=(selected("clone-configs")) { (texts.clone_verb()) "…" } }
             @if exists && may_change { a.btn href=(selected("delete-configs")) data-dialog { (texts.delete()) "…" } }
             @if may_change { a.btn.main href=(link_to("edit-config", key, &[])) { (if exists { texts.edit() } else { texts.new_config() }) } }

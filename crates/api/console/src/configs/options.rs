@@ -1,11 +1,11 @@
 //! The fields that all forms that publish share: the note, and the consent to what a publication also does.
 
 use super::parts::{audience, link_to_proposal};
-use super::proposing::Outcome;
+use super::proposing::{Outcome, may_withdraw};
 use crate::html::Texts;
 use crate::request::visit::{Visit, see_other};
 use maud::{Markup, html};
-use muster_config::{Gray, NOTE_CHARS_MAX, Rollback, Store, WriteMode, WriteOptions};
+use muster_config::{Gray, NOTE_CHARS_MAX, Proposal, Rollback, Store, WriteMode, WriteOptions};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigDraft, ConfigKey, ErrorKind};
@@ -30,18 +30,31 @@ pub(crate) struct WriteParams {
     raise_level: bool,
     /// The digest that an administrator confirms as an emergency. It takes the place of `seen`.
     emergency: Option<String>,
+    /// The same for a change that is saved as a draft.
+    draft: Option<String>,
+    /// The id of the proposal from which the form was filled.
+    pub(super) replaces: String,
 }
 
 impl WriteParams {
-    /// Returns the digest that the visitor has confirmed, with either button.
+    /// The options with which a form begins that is filled from a proposal.
+    pub(super) fn replacing(proposal: &Proposal) -> Self {
+        Self {
+            note: proposal.note.clone(),
+            replaces: proposal.id.clone(),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the digest that the visitor has confirmed, with any button.
     pub(super) fn confirmed<'a>(&'a self, seen: Option<&'a str>) -> Option<&'a str> {
-        self.emergency.as_deref().or(seen)
+        self.emergency.as_deref().or(self.draft.as_deref()).or(seen)
     }
 
     fn mode(&self, outcome: &Outcome) -> WriteMode {
         if self.emergency.is_some() {
             WriteMode::Emergency
-        } else if self.propose || outcome.is_proposal() {
+        } else if self.propose || self.draft.is_some() || outcome.is_proposal() {
             WriteMode::Propose
         } else {
             WriteMode::Publish
@@ -55,14 +68,31 @@ impl WriteParams {
 
     /// Ends the writes of `store`. Leads to the proposal if they have become one, and otherwise to the page `published`.
     pub(super) async fn finish(&self, call: &Visit, store: &Store, published: &str) -> Result<Reply, Failure> {
-        if self.propose && self.emergency.is_none() && !self.raise_level && call.configs.approval_raises_level() {
+        if self.proposes(&Outcome::Publication) && !self.raise_level && call.configs.approval_raises_level() {
             let text = "nothing is proposed yet; confirm that the proposal raises the feature level";
             return Err(Refusal::Rule(ErrorKind::UpgradeNeeded.with(text)).into());
         }
-        Ok(match store.submit(&call.context).await? {
+        let proposed = store.submit(&call.context).await?;
+        // An unchanged proposal keeps its id.
+        if let Some(old) = self
+            .replaced(call)
+            .filter(|old| Some(&old.id) != proposed.as_ref() && may_withdraw(call, old))
+        {
+            // The change is made, so an error would mislead. The old proposal then stays in the list, and can be withdrawn there.
+            let _ = call.configs.withdraw(&call.context, &old.id, "").await;
+        }
+        Ok(match proposed {
             Some(id) => see_other(&link_to_proposal(&id)),
             None => see_other(published),
         })
+    }
+
+    pub(super) fn replaced(&self, call: &Visit) -> Option<Proposal> {
+        if self.replaces.is_empty() {
+            return None;
+        }
+        let (proposal, _) = call.configs.proposal(&call.context, &self.replaces).ok()?;
+        Some(proposal)
     }
 
     /// Returns the store that writes with these options. Pass it to [`Self::finish`] after the writes.

@@ -93,13 +93,18 @@ pub(crate) fn namespaces(call: &Visit, chosen: &NamespaceId) -> Result<Vec<Names
 pub(super) fn path(texts: Texts, namespace: &NamespaceId, key: Option<&ConfigKey>) -> Markup {
     html! {
         p.path {
-            a href="configs" { (texts.configs()) } " / " a href=(link_in("configs", namespace, &[])) { (namespace) }
+            a href=(link_in("configs", namespace, &[])) { (texts.configs()) " / " (namespace) }
             @if let Some(key) = key {
                 " / " a href=(link_in("configs", namespace, &[("q", &format!("group:{}", key.group))])) { (key.group) }
                 " / " a href=(link_to("config", key, &[])) { (key.id) }
             }
         }
     }
+}
+
+/// The heading of one configuration on a page with several.
+pub(super) fn file_heading(key: &ConfigKey) -> Markup {
+    html! { h2.part.long.plain { a href=(link_to("config", key, &[])) { (key.id) } " " small { (key.namespace) " / " (key.group) } } }
 }
 
 /// Who has written a version: the user, or else the address.

@@ -2,15 +2,16 @@
 
 use super::decisions;
 use super::difference::{difference, draft_of, reveal_link};
-use super::parts::{audience, frame, link_to, link_to_proposal, page};
-use super::proposals::{state_badge, subject};
+use super::parts::{audience, file_heading, link_to, link_to_proposal, page};
+use super::proposals::{frame_of, path_to, state_badge, subject};
+use super::proposing::may_change;
 use crate::html::Texts;
-use crate::html::format::{age, or_dash};
-use crate::html::frame::Section;
-use crate::request::frame::frame_in;
+use crate::html::format::{age, link, or_dash};
 use crate::request::visit::Visit;
 use maud::{Markup, html};
-use muster_config::{ApprovalError, Caution, Error, Gray, Proposal, ProposalState, ProposedChange};
+use muster_config::{
+    ApprovalError, Caution, Decision, Error, FileUndo, Gray, Proposal, ProposalState, ProposedChange, UndoEffect,
+};
 use muster_config_files::mask;
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -36,20 +37,26 @@ pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Re
         }
         found => found?,
     };
-    let frame = match proposal.keys.first() {
-        Some(key) => frame_in(&call, Some(Section::Configs), &key.namespace),
-        None => frame(&call),
-    };
+    let is_approved = proposal
+        .state
+        .end()
+        .is_some_and(|end| end.decision == Decision::Approved);
+    let undo = is_approved
+        .then(|| call.configs.undo_plan(&call.context, &proposal.id, true))
+        .transpose()?;
+    let frame = frame_of(&call, &proposal);
     let texts = frame.texts();
     let now_ms = call.server.clock.wall_ms();
     let title = format!("{} · {}", texts.proposal(), subject(texts, &proposal));
     let reveal = reveal_link(texts, &link_to_proposal(&proposal.id), query.secrets);
     let content = html! {
-        p.path {
-            a href=(frame.link("configs")) { (texts.configs()) } " / " a href=(frame.link("proposals")) { (texts.proposals()) }
-            " / " a href=(link_to_proposal(&proposal.id)) { (proposal.id) }
+        (path_to(&frame, &proposal))
+        div.head {
+            h1.long.grows { (title) }
+            @if !is_approved { (edit_link(&call, texts, &proposal, &changes)) }
+            (decisions::buttons(&call, texts, &proposal))
+            (next_step(&call, texts, &proposal, undo.as_deref()))
         }
-        div.head { h1.long.grows { (title) } (decisions::buttons(&call, texts, &proposal)) }
         p.sum {
             span { span.dim { (texts.proposer()) } " " b { (or_dash(texts, &proposal.author)) } }
             span.dim { (proposal.source) }
@@ -58,9 +65,44 @@ pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Re
         }
         p.note #standing role="status" { (state_badge(texts, &proposal)) " · " (standing(texts, &proposal, now_ms)) }
         @if let Some(reason) = decisions::obstacle(&call, texts, &proposal) { p.dim { (reason) } }
-        @for change in &changes { (long_work(|| render_change(texts, change, reveal.as_ref()))) }
+        @if let Some(undo) = &undo { (undone(texts, &changes, undo)) }
+        @for change in &changes { section { (file_heading(&change.key)) (long_work(|| render_change(texts, change, reveal.as_ref()))) } }
     };
     Ok(page(frame.around(&title, &content)))
+}
+
+/// The new main content, if that is all that `changes` have. The editor shows only one text.
+pub(super) fn editable_text(changes: &[ProposedChange]) -> Option<&ConfigDraft> {
+    match changes {
+        [only] if only.gray.is_none() => only.after.as_ref(),
+        _ => None,
+    }
+}
+
+pub(super) fn edit_link(call: &Visit, texts: Texts, proposal: &Proposal, changes: &[ProposedChange]) -> Markup {
+    html! { @if editable_text(changes).is_some() && may_change(call, &changes[0].key) {
+        a.btn href=(link_to("edit-config", &changes[0].key, &[("replaces", &proposal.id)])) { (texts.edit()) }
+    } }
+}
+
+/// The link for a proposal that is not open any more. An approved one has the plan of its `undo`.
+fn next_step(call: &Visit, texts: Texts, proposal: &Proposal, undo: Option<&[FileUndo]>) -> Markup {
+    if proposal.state == ProposalState::Open || !proposal.keys.iter().all(|key| may_change(call, key)) {
+        return html! {};
+    }
+    let to = |page| link(page, &[("id", &proposal.id)]);
+    let is_in_effect = undo.is_some_and(|files| files.iter().any(|file| file.effect != UndoEffect::AsBefore));
+    html! {
+        @if is_in_effect { a.btn href=(to("undo-proposal")) { (texts.undo()) "…" } }
+        @else { a.btn .main[proposal.state.end().is_none()] href=(to("propose-again")) { (texts.propose_again()) "…" } }
+    }
+}
+
+/// Says how many configurations are as before an approved proposal.
+fn undone(texts: Texts, changes: &[ProposedChange], undo: &[FileUndo]) -> Markup {
+    let only_ends_grays = changes.iter().all(|it| it.gray.is_some() && it.after.is_none());
+    let count = undo.iter().filter(|file| file.effect == UndoEffect::AsBefore).count();
+    html! { @if count > 0 && !only_ends_grays { p.note.warn role="status" { (texts.proposal_undone(count, undo.len())) } } }
 }
 
 fn standing(texts: Texts, proposal: &Proposal, now_ms: u64) -> Markup {
@@ -75,11 +117,9 @@ fn standing(texts: Texts, proposal: &Proposal, now_ms: u64) -> Markup {
     }
 }
 
-fn render_change(texts: Texts, change: &ProposedChange, reveal: Option<&Markup>) -> Markup {
-    let key = &change.key;
+pub(super) fn render_change(texts: Texts, change: &ProposedChange, reveal: Option<&Markup>) -> Markup {
     let before = draft_of(change.before.as_ref());
-    html! { section {
-        h2.part.long.plain { a href=(link_to("config", key, &[])) { (key.id) } " " small { (key.namespace) " / " (key.group) } }
+    html! {
         p.add.long { (effect(texts, change)) }
         @if change.is_before_lost { p.note.warn { (texts.versions_dropped()) } }
         @match (&change.after, &change.gray) {
@@ -93,7 +133,7 @@ fn render_change(texts: Texts, change: &ProposedChange, reveal: Option<&Markup>)
             // Its clients get the main content, and not an empty one.
             (None, Some(_)) => {}
         }
-    } }
+    }
 }
 
 fn effect(texts: Texts, change: &ProposedChange) -> Markup {
@@ -140,7 +180,7 @@ fn rare_details(texts: Texts, old: &ConfigDraft, new: &ConfigDraft) -> Markup {
     }
 }
 
-/// A long difference is cut, and the author of an outdated proposal needs its text back.
+/// A long difference is cut.
 fn whole_text(texts: Texts, content: &str, reveal: Option<&Markup>) -> Markup {
     let shown = if reveal.is_some() {
         mask(content)

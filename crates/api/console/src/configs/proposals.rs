@@ -3,9 +3,11 @@
 use super::parts::{frame, link_to_proposal, nothing, page};
 use super::protections::{self, visible_protections};
 use crate::html::Texts;
-use crate::html::format::{age, link, or_dash, wrappable};
+use crate::html::format::{action_on, age, link, or_dash, wrappable};
+use crate::html::frame::{Frame, Section};
 use crate::html::number::grouped;
 use crate::request::forms::ListForm;
+use crate::request::frame::frame_in;
 use crate::request::visit::{Visit, may};
 use maud::{Markup, html};
 use muster_config::{Decision, Proposal, ProposalState};
@@ -13,7 +15,10 @@ use muster_http::endpoint::READ;
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::Resource;
+use muster_model::{ConfigKey, Resource};
+
+/// The proposals that the page of a configuration names.
+const NAMED_MAX: usize = 5;
 
 pub(crate) async fn show(call: Visit, Params(query): Params<ListForm>) -> Result<Reply, Failure> {
     let all = call.configs.proposals(&call.context)?;
@@ -34,12 +39,12 @@ pub(crate) async fn show(call: Visit, Params(query): Params<ListForm>) -> Result
         .find(|tab| *tab == query.tab)
         .unwrap_or_default();
     let body = match current {
-        "protections" => protections::table(&call, texts, &protections),
+        "protections" => protections::table(&call, &frame, &protections),
         tab => table(texts, &in_tab(tab), call.server.clock.wall_ms()),
     };
     let content = html! {
         p.path { a href=(frame.link("configs")) { (texts.configs()) } }
-        div.head { h1 { (texts.proposals()) } }
+        div.head { h1.grows { (texts.proposals()) } (protections::protect_link(&call, texts, &frame.link("protect-configs"))) }
         nav.tabs #tabs aria-label=(texts.proposals()) { @for (tab, label, count) in tabs {
             a href=(link("proposals", &[("ns", &frame.namespace), ("tab", tab)])) aria-current=[(tab == current).then_some("page")] {
                 (label) " " span.dim { (grouped(count)) }
@@ -67,6 +72,41 @@ pub(super) fn counted_link(call: &Visit, texts: Texts, address: &str) -> Markup 
     let count = undecided.unwrap_or(0);
     html! { @if undecided.is_some() || call.configs.has_protections() {
         a.btn href=(address) { (texts.proposals()) @if count > 0 { " " b.warn { (texts.undecided_proposals(count)) } } }
+    } }
+}
+
+/// The frame of a page about a proposal, whose address names no namespace.
+pub(super) fn frame_of(call: &Visit, proposal: &Proposal) -> Frame {
+    match proposal.keys.first() {
+        Some(key) => frame_in(call, Some(Section::Configs), &key.namespace),
+        None => frame(call),
+    }
+}
+
+pub(super) fn path_to(frame: &Frame, proposal: &Proposal) -> Markup {
+    let texts = frame.texts();
+    html! { p.path {
+        a href=(frame.link("configs")) { (texts.configs()) } " / " a href=(frame.link("proposals")) { (texts.proposals()) }
+        " / " a href=(link_to_proposal(&proposal.id)) { (proposal.id) }
+    } }
+}
+
+/// The undecided proposals of a configuration, the open ones first, except the one with the id `hidden`.
+pub(super) fn of_file(call: &Visit, texts: Texts, key: &ConfigKey, hidden: &str) -> Markup {
+    let mut all = call.configs.undecided_proposals_of(&call.context, |it| it == key);
+    all.retain(|it| it.id != hidden);
+    all.sort_by_key(|it| it.state != ProposalState::Open);
+    html! { div #proposed {
+        @for proposal in all.iter().take(NAMED_MAX) { div.card.gray {
+            span.long.grows {
+                b { (texts.proposal()) } " · " (state_badge(texts, proposal)) " · " (or_dash(texts, &proposal.author))
+                " · " (age(texts, proposal.created_ms, call.server.clock.wall_ms()))
+                @if !proposal.note.is_empty() { " · " bdi { (proposal.note) } }
+                @if proposal.state == ProposalState::Open { br; span.dim { (texts.change_outdates_it()) } }
+            }
+            a.btn.small href=(link_to_proposal(&proposal.id)) aria-label=(action_on(texts.show_proposal(), &proposal.id)) { (texts.show_proposal()) }
+        } }
+        @if all.len() > NAMED_MAX { p.first.dim { (texts.left_out(&grouped(all.len() - NAMED_MAX))) } }
     } }
 }
 

@@ -7,7 +7,7 @@ use super::protections::{reviewers_of, visible_protections};
 use crate::html::Texts;
 use crate::request::visit::Visit;
 use maud::{Markup, html};
-use muster_config::Privilege;
+use muster_config::{Decision, Privilege, Proposal, Store};
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
 use muster_model::{ConfigKey, Resource};
@@ -16,6 +16,9 @@ use muster_model::{ConfigKey, Resource};
 #[derive(Clone, PartialEq, Eq)]
 pub(super) enum Outcome {
     Publication,
+    /// A publication that a protection allows without a reviewer, such as an undo.
+    WithoutReviewer,
+    Draft,
     Proposal {
         reviewers: Vec<String>,
     },
@@ -50,14 +53,35 @@ impl Outcome {
         Self::Proposal { reviewers }
     }
 
+    /// A protection lets a writer take a way back alone. Only the store can tell which write is one, so `dry_run` writes to `store`,
+    /// which only collects.
+    pub(super) async fn of_way_back<E>(
+        call: &Visit,
+        keys: &[&ConfigKey],
+        store: &Store,
+        dry_run: impl Future<Output = Result<(), E>>,
+    ) -> Self {
+        let of_edit = Self::of(call, keys.iter().copied());
+        if !matches!(of_edit, Self::Proposal { .. }) || !keys.iter().all(|key| may_write(call, key)) {
+            return of_edit;
+        }
+        match dry_run.await {
+            Ok(()) if store.collected_needs_reviewer() => of_edit,
+            Ok(()) => Self::WithoutReviewer,
+            // A passing error must not turn an urgent undo into a proposal. The real write reports a lasting one.
+            Err(_) => Self::Publication,
+        }
+    }
+
     pub(super) fn is_proposal(&self) -> bool {
-        matches!(self, Self::Proposal { .. } | Self::FirstProposal)
+        matches!(self, Self::Proposal { .. } | Self::FirstProposal | Self::Draft)
     }
 
     /// Tells the visitor beforehand.
     pub(super) fn notice(&self, texts: Texts) -> Markup {
         match self {
-            Self::Publication => html! {},
+            Self::Publication | Self::Draft => html! {},
+            Self::WithoutReviewer => html! { p.note { (texts.needs_no_reviewer()) } },
             Self::Proposal { reviewers } => html! { p.note.warn { (texts.will_be_proposed(&reviewers.join(", "))) } },
             Self::FirstProposal => html! { p.note.warn role="alert" { (texts.proposal_raises_level()) } },
             Self::DependsOnRule => html! { p.note.warn { (texts.rule_may_be_proposed()) } },
@@ -65,7 +89,7 @@ impl Outcome {
     }
 
     pub(super) fn buttons(&self, call: &Visit, texts: Texts, button: &ConfirmButton<'_>) -> Markup {
-        let verb = if self.is_proposal() {
+        let verb = if self.is_proposal() && *self != Self::Draft {
             texts.propose()
         } else {
             button.verb
@@ -80,6 +104,28 @@ impl Outcome {
             @if *self == Self::FirstProposal { input type="hidden" name="raise_level" value="true"; }
         }
     }
+
+    /// The button that saves a change in place of publishing it.
+    pub(super) fn draft_button(&self, call: &Visit, texts: Texts, digest: &str) -> Markup {
+        // Without a digest, the form comes again and asks about the feature level.
+        let (name, value) = if call.configs.approval_raises_level() {
+            ("propose", "true")
+        } else {
+            ("draft", digest)
+        };
+        html! { @if *self == Self::Publication { button name=(name) value=(value) { (texts.save_draft()) } } }
+    }
+}
+
+/// Only its author withdraws the proposal that a form replaces.
+pub(super) fn may_withdraw(call: &Visit, proposal: &Proposal) -> bool {
+    call.configs
+        .check_decision(&call.context, proposal, Decision::Withdrawn)
+        .is_ok()
+}
+
+pub(super) fn replacement_notice(call: &Visit, texts: Texts, replaced: &Proposal) -> Markup {
+    html! { @if may_withdraw(call, replaced) { (texts.withdraws_replaced()) } }
 }
 
 /// Whether pages offer to change a configuration that the visitor may read. A proposal needs no permission to write.

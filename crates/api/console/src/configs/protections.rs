@@ -1,10 +1,11 @@
-//! Shows which configurations are protected. Administrators set that with the command line.
+//! Shows which configurations are protected.
 
 use crate::html::Texts;
-use crate::html::format::or_dash;
+use crate::html::format::{action_on, link, or_dash};
+use crate::html::frame::Frame;
 use crate::request::visit::{Visit, may};
 use maud::{Markup, html};
-use muster_config::{ConfigPattern, Protection};
+use muster_config::{ConfigPattern, Privilege, Protection};
 use muster_http::endpoint::READ;
 use muster_model::{ConfigKey, NamespaceId, Resource};
 use std::collections::BTreeSet;
@@ -43,7 +44,38 @@ pub(super) fn badge(texts: Texts, protections: &[Protection], key: &ConfigKey) -
     } }
 }
 
-pub(super) fn table(call: &Visit, texts: Texts, protections: &[Protection]) -> Markup {
+fn may_protect(call: &Visit) -> bool {
+    Privilege::OverrideProtections.is_held(&call.context)
+}
+
+/// The link to the form at `address`, for administrators.
+pub(super) fn protect_link(call: &Visit, texts: Texts, address: &str) -> Markup {
+    html! { @if may_protect(call) { a.btn href=(address) { (texts.protect()) "…" } } }
+}
+
+fn actions(frame: &Frame, protection: &Protection) -> Markup {
+    let (texts, pattern) = (frame.texts(), protection.pattern.to_string());
+    let [within, group, id] = protection.pattern.parts();
+    let edit = link(
+        "protect-configs",
+        &[
+            ("ns", &frame.namespace),
+            ("within", within),
+            ("group", group),
+            ("id", id),
+            ("reviewers", &protection.reviewers),
+            ("exempt", &protection.exempt.join(", ")),
+        ],
+    );
+    let remove = link("unprotect-configs", &[("ns", &frame.namespace), ("pattern", &pattern)]);
+    html! { div.acts {
+        a.btn.small href=(edit) aria-label=(action_on(texts.edit(), &pattern)) { (texts.edit()) }
+        a.btn.small href=(remove) data-dialog aria-label=(action_on(texts.unprotect(), &pattern)) { (texts.unprotect()) "…" }
+    } }
+}
+
+pub(super) fn table(call: &Visit, frame: &Frame, protections: &[Protection]) -> Markup {
+    let texts = frame.texts();
     html! {
         @if call.naming.is_linked() && !protections.is_empty() { p.note.warn { (texts.nacos_passes_protections()) } }
         div.card {
@@ -53,6 +85,7 @@ pub(super) fn table(call: &Visit, texts: Texts, protections: &[Protection]) -> M
                         th scope="col" { (texts.configs()) }
                         th scope="col" { (texts.reviewers_role()) }
                         th scope="col" { (texts.exempt_roles()) }
+                        @if may_protect(call) { th.acts-column scope="col" { span.hidden { (texts.actions()) } } }
                     } }
                     tbody { @for protection in protections { tr {
                         th scope="row" { code { (protection.pattern) } }
@@ -61,10 +94,11 @@ pub(super) fn table(call: &Visit, texts: Texts, protections: &[Protection]) -> M
                             @if call.configs.lacks_reviewers(protection) { " " span.badge.ill { (texts.lacks_reviewers()) } }
                         }
                         td { (or_dash(texts, &protection.exempt.join(", "))) }
+                        @if may_protect(call) { td.acts-column { (actions(frame, protection)) } }
                     } } }
                 }
             }
         }
-        p.first.dim { (texts.how_to_protect()) " " code { "muster config protect PATTERN --reviewers ROLE" } }
+        p.first.dim { (texts.protect_is()) @if !may_protect(call) { " " (texts.how_to_protect()) } }
     }
 }

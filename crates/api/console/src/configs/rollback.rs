@@ -4,18 +4,26 @@ use super::difference::{difference, draft_of};
 use super::parts::audience;
 use crate::html::Texts;
 use maud::{Markup, html};
-use muster_config::{Entry, Rollback};
+use muster_config::{Entry, Rollback, RollbackChange};
 
 /// `main` is the main content before the rollback.
 pub(super) fn plan(texts: Texts, rollback: &Rollback, main: Option<&Entry>, reveal: Option<&Markup>) -> Markup {
-    let new_main = rollback.main().map_or(main, |step| step.to.as_ref());
+    html! {
+        (steps(texts, &rollback.steps, main, reveal))
+        @if rollback.forgets_base { p.note.warn { (texts.base_is_forgotten()) } }
+    }
+}
+
+pub(super) fn steps(texts: Texts, steps: &[RollbackChange], main: Option<&Entry>, reveal: Option<&Markup>) -> Markup {
+    let main_step = steps.iter().find(|step| !step.is_gray);
+    let new_main = main_step.map_or(main, |step| step.to.as_ref());
     let name =
         |entry: Option<&Entry>| entry.map_or_else(|| texts.none().to_owned(), |it| texts.version_number(it.version));
     let clients = |entry: &Option<Entry>| Some(audience(texts, &entry.as_ref()?.gray.as_ref()?.rule));
     html! {
-        @for step in &rollback.steps {
+        @for step in steps {
             @let (now, then) = (step.from.as_ref().or(main), step.to.as_ref().or(new_main));
-            p.long {
+            p.long.add {
                 b { @match (clients(&step.from), clients(&step.to)) {
                     _ if !step.is_gray => (texts.clients_of_main()),
                     (Some(old), Some(new)) if old != new => { (texts.gray()) " · " (old) " → " (new) }
@@ -23,10 +31,10 @@ pub(super) fn plan(texts: Texts, rollback: &Rollback, main: Option<&Entry>, reve
                 } }
                 br; (name(now)) " → " (name(then))
                 @if step.is_gray && step.to.is_none() { " · " (texts.gray_ends()) }
+                @if !step.is_gray && step.to.is_none() { " · " b.ill { (texts.removed()) } }
             }
             (difference(texts, &draft_of(now), &draft_of(then), reveal))
         }
-        @if rollback.forgets_base { p.note.warn { (texts.base_is_forgotten()) } }
-        @if let Some(main) = main.filter(|_| rollback.main().is_none()) { p.dim { (texts.others_keep(main.version)) } }
+        @if let Some(main) = main.filter(|_| main_step.is_none()) { p.dim { (texts.others_keep(main.version)) } }
     }
 }

@@ -1,9 +1,12 @@
 //! The routes of the pages in this folder, with their permissions. A form that only proposes needs no permission to write.
 
-use super::{acts, compare, decisions, editor, list, one, proposal, proposals, transfer};
+use super::{
+    acts, compare, decisions, editor, list, listening, one, proposal, proposals, propose_again, protect, transfer,
+    undo_proposal,
+};
 use crate::request::state::Console;
 use muster_http::budget::Work::{Edit, Inspection};
-use muster_http::endpoint::{BodyKind, Endpoint, READ, WRITE};
+use muster_http::endpoint::{ADMIN_WRITE, BodyKind, Endpoint, READ, WRITE};
 use muster_http::routes::Routes;
 use std::time::Duration;
 
@@ -13,7 +16,7 @@ const UPLOAD_BYTES_MAX: usize = 16 << 20;
 const IMPORT_WAIT: Duration = Duration::from_secs(60);
 
 pub(crate) fn routes() -> Routes<Console> {
-    config_routes().merge(proposal_routes())
+    config_routes().merge(proposal_routes()).merge(protection_routes())
 }
 
 fn config_routes() -> Routes<Console> {
@@ -24,6 +27,11 @@ fn config_routes() -> Routes<Console> {
                 .budgeted(Inspection),
         )
         .route(Endpoint::get("/ui/config", READ, one::show).named("ui_config", "Shows a configuration"))
+        .route(
+            Endpoint::get("/ui/listening", READ, listening::show)
+                .named("ui_listening", "Shows what the clients at an address listen to")
+                .budgeted(Inspection),
+        )
         .route(
             Endpoint::get("/ui/edit-config", WRITE, editor::show)
                 .named("ui_config_edit", "Shows the editor for a configuration"),
@@ -156,5 +164,45 @@ fn proposal_routes() -> Routes<Console> {
             Endpoint::post("/ui/withdraw-proposal", READ, decisions::withdraw)
                 .named("ui_proposal_withdraw", "Withdraws a proposal")
                 .budgeted(Edit),
+        )
+        .route(
+            Endpoint::get("/ui/propose-again", READ, propose_again::ask)
+                .named("ui_proposal_again_ask", "Merges a proposal with later changes")
+                .budgeted(Inspection),
+        )
+        .route(
+            Endpoint::post("/ui/propose-again", WRITE, propose_again::answer)
+                .named("ui_proposal_again", "Proposes the changes of a proposal again")
+                .budgeted(Edit),
+        )
+        .route(
+            Endpoint::get("/ui/undo-proposal", READ, undo_proposal::ask)
+                .named("ui_proposal_undo_ask", "Asks whether to undo an approved proposal")
+                .budgeted(Inspection),
+        )
+        .route(
+            Endpoint::post("/ui/undo-proposal", WRITE, undo_proposal::answer)
+                .named("ui_proposal_undo", "Undoes an approved proposal")
+                .budgeted(Edit),
+        )
+}
+
+fn protection_routes() -> Routes<Console> {
+    Routes::new()
+        .route(
+            Endpoint::get("/ui/protect-configs", ADMIN_WRITE, protect::ask)
+                .named("ui_protect_ask", "Shows the form for a protection"),
+        )
+        .route(
+            Endpoint::post("/ui/protect-configs", ADMIN_WRITE, protect::answer)
+                .named("ui_protect", "Previews or sets a protection"),
+        )
+        .route(
+            Endpoint::get("/ui/unprotect-configs", ADMIN_WRITE, protect::ask_remove)
+                .named("ui_unprotect_ask", "Asks whether to remove a protection"),
+        )
+        .route(
+            Endpoint::post("/ui/unprotect-configs", ADMIN_WRITE, protect::remove)
+                .named("ui_unprotect", "Removes a protection"),
         )
 }

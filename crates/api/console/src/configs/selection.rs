@@ -4,10 +4,10 @@ use crate::request::forms::ListForm;
 use crate::request::visit::Visit;
 use muster_config::{Entry, Page, Search};
 use muster_http::failure::Failure;
-use muster_model::{ConfigKey, NamespaceId};
+use muster_model::{ConfigKey, NamespaceId, matches_wildcards};
 use muster_wire::Refusal;
 
-/// A search as it is typed: `redis group:shop`.
+/// A search as it is typed: `redis group:shop`, or `ord*`.
 pub(super) struct ConfigSearch {
     filters: Search,
     /// The words without a prefix, in lower case.
@@ -34,6 +34,11 @@ impl ConfigSearch {
         text.to_ascii_lowercase().contains(&self.text)
     }
 
+    /// A `*` stands for any text only in a data ID, as in Nacos. Contents have stars of their own, such as `/api/**`.
+    pub(super) fn finds_name(&self, key: &ConfigKey) -> bool {
+        self.is_in(&selector(key)) || matches_wildcards(&self.text, &key.id.as_str().to_ascii_lowercase())
+    }
+
     /// Returns a part of the results. Those with the text in their name come before those with it in their content.
     pub(super) fn find(&self, call: &Visit, offset: usize, limit: usize) -> Result<Page, Failure> {
         let store = &call.configs;
@@ -44,11 +49,7 @@ impl ConfigSearch {
             .search(&call.context, &self.filters, 0, usize::MAX)?
             .entries
             .into_iter();
-        let is_named = |(key, entry): &(ConfigKey, Entry)| {
-            [key.id.as_str(), key.group.as_str(), &entry.description]
-                .iter()
-                .any(|text| self.is_in(text))
-        };
+        let is_named = |(key, entry): &(ConfigKey, Entry)| self.finds_name(key) || self.is_in(&entry.description);
         let (mut found, others): (Vec<_>, Vec<_>) = all.partition(is_named);
         found.extend(others.into_iter().filter(|(_, entry)| self.is_in(&entry.content)));
         Ok(Page {

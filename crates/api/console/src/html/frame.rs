@@ -150,7 +150,7 @@ impl Frame {
             (document(self.options, &self.label.title(title), &html! {
                 a.skip href="#main" { (texts.skip()) }
                 header.top data-colour=(self.label.colour) {
-                    a.brand href="services" { (icon("mark", 16)) "muster" }
+                    a.brand href=(self.link("services")) { (icon("mark", 16)) "muster" }
                     (self.label.badge())
                     nav #pages aria-label=(texts.pages()) {
                         @for section in &self.sections {

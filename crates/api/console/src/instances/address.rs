@@ -1,7 +1,7 @@
 //! What is registered at a host, and what the host subscribes to.
 
-use crate::html::format::or_dash;
 use crate::html::format::wrappable;
+use crate::html::format::{link, or_dash};
 use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
 use crate::html::number::grouped;
@@ -99,13 +99,14 @@ pub(crate) struct AddressPage {
 
 impl AddressPage {
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
-        let texts = frame.texts();
-        frame.around(&self.host, &self.content(texts))
+        frame.around(&self.host, &self.content(frame))
     }
 
-    fn content(&self, texts: Texts) -> Markup {
+    fn content(&self, frame: &Frame) -> Markup {
+        let texts = frame.texts();
+        let listening = link("listening", &[("ns", &frame.namespace), ("q", &self.host)]);
         html! {
-            p.path { a href="services" { (texts.services()) } }
+            p.path { a href=(frame.link("services")) { (texts.services()) } }
             div.head {
                 h1.long { (self.host) }
                 @if self.may_write && !self.instances.is_empty() {
@@ -117,7 +118,7 @@ impl AddressPage {
                     }
                 }
             }
-            p.sum.dim { (texts.address_is()) }
+            p.sum.dim { (texts.address_is()) a href=(listening) { (texts.listening_of(&self.host)) } }
             @if self.is_cut { p.note.warn { (texts.address_is_cut()) } }
             div.card.first {
                 @if self.instances.is_empty() { div.none { h2 { (texts.no_instances()) } } } @else {

@@ -75,12 +75,13 @@ pub(crate) fn shown(call: &Visit, handled: Result<Reply, Failure>) -> Result<Rep
 }
 
 /// The pages that show something without a query, besides the list of services.
-const WHOLE: [&str; 11] = [
+const WHOLE: [&str; 12] = [
     "access",
     "changes",
     "compare",
     "configs",
     "connect",
+    "listening",
     "map",
     "namespaces",
     "nodes",

@@ -23,7 +23,7 @@ impl ServicesPage {
                     @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
                     @if !self.is_complete && self.silent.is_empty() { p.note.warn { (texts.subscribers_missing()) } }
                     @if is_address(&self.query.search) {
-                        p.add { a href=(link("address", &[("host", &self.query.search)])) { (texts.everything_at(&self.query.search)) } }
+                        p.add { a href=(link("address", &[("host", &self.query.search), ("ns", &frame.namespace)])) { (texts.everything_at(&self.query.search)) } }
                     }
                     div.card {
                         @if self.rows.is_empty() { (self.nothing(frame)) } @else { (self.table(texts)) }

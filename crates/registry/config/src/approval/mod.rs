@@ -7,3 +7,5 @@ pub(crate) mod proposal_records;
 pub(crate) mod proposals;
 pub(crate) mod proposed_change;
 pub(crate) mod proposing;
+pub(crate) mod rebase;
+pub(crate) mod undoing;

@@ -108,6 +108,18 @@ impl Store {
         (!all.is_empty()).then(|| all.iter().filter(|it| it.end.is_none()).count())
     }
 
+    /// Returns the open and outdated proposals that the caller sees and that change a `wanted` configuration, newest first.
+    pub fn undecided_proposals_of(&self, context: &Context, wanted: impl Fn(&ConfigKey) -> bool) -> Vec<Proposal> {
+        let table = self.persistent().table();
+        let protections = self.protections_in(&table);
+        long_work(|| {
+            let mut all = StoredProposal::all(&table);
+            all.retain(|it| it.end.is_none() && it.keys.iter().any(&wanted) && self.shows_all(context, &it.keys));
+            all.sort_by_key(|it| Reverse(it.record.created_ms));
+            all.iter().map(|it| Proposal::new(it, &table, &protections)).collect()
+        })
+    }
+
     /// Returns a proposal with its contents, which are not masked.
     ///
     /// # Errors

@@ -10,7 +10,7 @@ use muster_model::{ConfigDraft, ConfigKey};
 use muster_persistent::{ConfigChange, KeyValues, ProposalBase, VersionMark};
 
 /// The name of the main content in a [`VersionMark`].
-const MAIN: &str = "";
+pub(super) const MAIN: &str = "";
 
 /// What a proposal does with the main content or one gray version.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,13 +30,13 @@ pub struct ProposedChange {
 }
 
 /// The versions of a configuration from which a proposal was made.
-struct Base<'p> {
+pub(super) struct Base<'p> {
     marks: &'p [VersionMark],
     history: Vec<Version>,
 }
 
 impl<'p> Base<'p> {
-    fn read(table: &KeyValues, bases: &'p [ProposalBase], name: &str) -> Self {
+    pub(super) fn read(table: &KeyValues, bases: &'p [ProposalBase], name: &str) -> Self {
         let base = bases.iter().find(|base| base.name == name);
         Self {
             marks: base.map_or(&[], |base| &base.versions),
@@ -44,15 +44,27 @@ impl<'p> Base<'p> {
         }
     }
 
-    fn mark(&self, name: &str) -> Option<&VersionMark> {
+    pub(super) fn mark(&self, name: &str) -> Option<&VersionMark> {
         self.marks.iter().find(|mark| mark.gray == name)
     }
 
     /// Returns `None` if there was no such version, or if the history has dropped it.
-    fn entry(&self, name: &str) -> Option<&Entry> {
+    pub(super) fn entry(&self, name: &str) -> Option<&Entry> {
         let mark = self.mark(name)?;
         let mut entries = self.history.iter().map(|version| &version.entry);
         entries.find(|entry| entry.version == mark.version && entry.md5 == mark.md5)
+    }
+
+    /// Whether the proposal was made from this version.
+    pub(super) fn has(&self, entry: &Entry) -> bool {
+        self.marks
+            .iter()
+            .any(|mark| mark.version == entry.version && mark.md5 == entry.md5)
+    }
+
+    /// The number of the newest version that the configuration has now, or 0.
+    pub(super) fn newest(&self) -> u64 {
+        self.history.first().map_or(0, |version| version.entry.version)
     }
 
     fn gray(&self, name: &str) -> Option<&Gray> {

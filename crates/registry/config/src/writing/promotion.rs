@@ -109,7 +109,12 @@ pub(crate) fn base_record(history: &[Version], gray: &Entry) -> Option<ConfigBas
     gray.base.clone().or_else(found)
 }
 
-fn merged(key: &ConfigKey, base: Option<&Entry>, main: &Entry, gray: &Entry) -> Result<ConfigDraft, MergeObstacle> {
+pub(crate) fn merged(
+    key: &ConfigKey,
+    base: Option<&Entry>,
+    main: &Entry,
+    gray: &Entry,
+) -> Result<ConfigDraft, MergeObstacle> {
     let detail = |name, of: fn(&Entry) -> &str| {
         let value = merge_value(base.map_or("", of), of(main), of(gray));
         value.map(|it| Some(it.to_owned())).ok_or(MergeObstacle::Detail(name))

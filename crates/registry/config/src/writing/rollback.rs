@@ -132,24 +132,25 @@ impl Store {
         })
     }
 
+    /// A rollback that writes what an undo would write is an undo, however its caller has named the target.
     fn intent_of(&self, key: &ConfigKey, target: RollbackTarget, plan: &Rollback) -> Intent {
-        let undoes_last_change = match target {
-            RollbackTarget::LastChange => true,
-            // In place of a deletion, it goes further back.
-            RollbackTarget::LastChangeWithoutDeletion => {
-                self.plan_rollback(key, RollbackTarget::LastChange).as_ref() == Ok(plan)
-            }
-            RollbackTarget::PreviousMain => return Intent::UndoOfMain,
-            RollbackTarget::Version(_) | RollbackTarget::VersionToAll(_) => false,
-        };
-        if undoes_last_change {
-            Intent::Undo { newest: plan.newest }
-        } else {
-            Intent::Edit
+        let undo = Intent::Undo { newest: plan.newest };
+        match target {
+            RollbackTarget::LastChange => undo,
+            RollbackTarget::PreviousMain => Intent::UndoOfMain,
+            _ if self.plan_rollback(key, RollbackTarget::LastChange).as_ref() == Ok(plan) => undo,
+            // The protection checks that this is the previous main content.
+            RollbackTarget::Version(_) if plan.main().is_some() => Intent::UndoOfMain,
+            _ => Intent::Edit,
         }
     }
 
-    fn change_of<'k>(&self, context: &Context, key: &'k ConfigKey, step: &RollbackChange) -> Result<Change<'k>, Error> {
+    pub(crate) fn change_of<'k>(
+        &self,
+        context: &Context,
+        key: &'k ConfigKey,
+        step: &RollbackChange,
+    ) -> Result<Change<'k>, Error> {
         let (from, to) = (step.from.as_ref(), step.to.as_ref());
         let draft = to.map(Entry::draft);
         if let Some(draft) = &draft {

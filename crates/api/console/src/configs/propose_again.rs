@@ -1,0 +1,185 @@
+//! The page that proposes the changes of an outdated, rejected or withdrawn proposal again, merged with what has changed since.
+
+use super::difference::{difference, draft_of, reveal_button};
+use super::options::WriteParams;
+use super::parts::{file_heading, link_to_proposal, page};
+use super::proposal::{edit_link, render_change};
+use super::proposals::{frame_of, path_to, subject};
+use super::proposing::{ConfirmButton, Outcome, replacement_notice};
+use crate::html::Texts;
+use crate::html::bars::short_id;
+use crate::html::format::hidden_fields;
+use crate::html::notice::FormError;
+use crate::request::failure::form_error;
+use crate::request::visit::Visit;
+use hyper::StatusCode;
+use maud::{Markup, html};
+use muster_config::{Proposal, RebasedFile};
+use muster_http::extract::Params;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_runtime::long_work;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct AgainForm {
+    id: String,
+    /// The digest of what the visitor has confirmed.
+    seen: Option<String>,
+    #[serde(default)]
+    secrets: bool,
+}
+
+struct AgainPage {
+    form: AgainForm,
+    options: WriteParams,
+    proposal: Proposal,
+    /// Those with a conflict come first.
+    files: Vec<RebasedFile>,
+}
+
+/// The field with the choice for a conflict. A choice does not hold for a newer version.
+fn choice_field(file: &RebasedFile) -> String {
+    short_id('c', &(&file.key, file.newest))
+}
+
+/// Whether a file is proposed again. `None` if the visitor has yet to choose.
+fn is_included(call: &Visit, file: &RebasedFile) -> Option<bool> {
+    match file.conflict {
+        None => Some(!file.changes.is_empty()),
+        Some(_) => call.form.verbatim(&choice_field(file))?.parse().ok(),
+    }
+}
+
+impl AgainPage {
+    fn read(call: &Visit, form: AgainForm, options: Option<WriteParams>) -> Result<Self, Failure> {
+        let (proposal, _) = call.configs.proposal(&call.context, &form.id)?;
+        let mut files = call.configs.rebase(&call.context, &form.id)?;
+        files.sort_by_key(|file| (file.conflict.is_none(), file.changes.is_empty()));
+        Ok(Self {
+            options: options.unwrap_or_else(|| WriteParams::replacing(&proposal)),
+            form,
+            proposal,
+            files,
+        })
+    }
+
+    fn digest(&self) -> String {
+        short_id('b', &self.files.iter().map(choice_field).collect::<Vec<_>>())
+    }
+
+    fn outcome(&self) -> Outcome {
+        match self.proposal.reviewers.clone() {
+            reviewers if reviewers.is_empty() => Outcome::Draft,
+            reviewers => Outcome::Proposal { reviewers },
+        }
+    }
+
+    async fn carry_out(&self, call: &Visit, files: &[&RebasedFile]) -> Result<Reply, Failure> {
+        let store = self.options.store(call, &self.outcome())?;
+        store.write_rebased(&call.context, files).await?;
+        self.options
+            .finish(call, &store, &link_to_proposal(&self.form.id))
+            .await
+    }
+
+    fn replaces_cipher_text(&self, call: &Visit) -> Result<bool, Failure> {
+        for change in self.files.iter().flat_map(|file| &file.changes) {
+            if let Some(after) = &change.after
+                && call
+                    .configs
+                    .replaces_cipher_text(&call.context, &change.key, change.gray.as_ref(), after)?
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn file(&self, call: &Visit, texts: Texts, file: &RebasedFile) -> Markup {
+        let reveal = reveal_button(texts, self.form.secrets);
+        let choices = [(true, texts.propose_as_shown()), (false, texts.leave_file_out())];
+        html! { section {
+            (file_heading(&file.key))
+            @if file.changes.is_empty() { p.dim { (texts.has_change_already()) } }
+            @if let Some(later) = &file.conflict {
+                p.note.warn { (texts.proposal_conflicts()) }
+                h3 { (texts.changed_since_proposal()) }
+                (difference(texts, &draft_of(later.from.as_ref()), &draft_of(later.to.as_ref()), reveal.as_ref()))
+                h3 { (texts.your_proposal()) }
+            }
+            @for change in &file.changes { (long_work(|| render_change(texts, change, reveal.as_ref()))) }
+            @if file.conflict.is_some() {
+                div.choices role="radiogroup" aria-label=(file.key.id) { @for (value, label) in choices { label {
+                    input.pick type="radio" name=(choice_field(file)) value=(value) checked[is_included(call, file) == Some(value)];
+                    (label)
+                } } }
+            }
+        } }
+    }
+
+    fn render(&self, call: &Visit, refusal: &Markup) -> Result<Reply, Failure> {
+        let (frame, outcome) = (frame_of(call, &self.proposal), self.outcome());
+        let texts = frame.texts();
+        let title = format!("{} · {}", texts.propose_again(), subject(texts, &self.proposal));
+        let button = ConfirmButton {
+            verb: texts.save_draft(),
+            digest: &self.digest(),
+            is_risky: false,
+            has_focus: false,
+        };
+        let content = html! {
+            (path_to(&frame, &self.proposal))
+            div.head { h1.long { (title) } }
+            form #again .card.form.whole.files method="post" action="propose-again" data-stay {
+                (hidden_fields(&[("id", &self.form.id), ("replaces", &self.form.id)]))
+                p { (texts.propose_again_is()) " " (replacement_notice(call, texts, &self.proposal)) }
+                @for file in &self.files { (self.file(call, texts, file)) }
+                div #review tabindex="-1" {
+                    (refusal)
+                    (self.options.cipher_warning(texts, self.replaces_cipher_text(call)?))
+                    (outcome.notice(texts))
+                    div.fields.first {
+                        (self.options.note_field(texts))
+                        div.acts.grows.wraps {
+                            (frame.label.in_confirmation(texts))
+                            a.btn href=(link_to_proposal(&self.form.id)) { (texts.cancel()) }
+                            @if let [only] = &*self.files { (edit_link(call, texts, &self.proposal, &only.changes)) }
+                            (outcome.buttons(call, texts, &button))
+                        }
+                    }
+                }
+            }
+        };
+        Ok(page(frame.around(&title, &content)))
+    }
+}
+
+pub(crate) async fn ask(call: Visit, Params(form): Params<AgainForm>) -> Result<Reply, Failure> {
+    AgainPage::read(&call, form, None)?.render(&call, &html! {})
+}
+
+pub(crate) async fn answer(
+    call: Visit,
+    Params(form): Params<AgainForm>,
+    Params(options): Params<WriteParams>,
+) -> Result<Reply, Failure> {
+    let again = AgainPage::read(&call, form, Some(options))?;
+    let texts = frame_of(&call, &again.proposal).texts();
+    let is_undecided = again.files.iter().any(|file| is_included(&call, file).is_none());
+    let included = again.files.iter().filter(|file| is_included(&call, file) == Some(true));
+    let included: Vec<_> = included.collect();
+    let refused = |text: &str| (StatusCode::BAD_REQUEST, html! { p.note.ill role="alert" { (text) } });
+    let (status, refusal) = match again.options.confirmed(again.form.seen.as_deref()) {
+        None => (StatusCode::OK, html! {}),
+        Some(seen) if seen != again.digest() => (StatusCode::CONFLICT, FormError::Outdated.note(texts)),
+        Some(_) if is_undecided => refused(texts.decide_conflicts()),
+        Some(_) if included.is_empty() => refused(texts.nothing_to_write()),
+        Some(_) => match again.carry_out(&call, &included).await {
+            Ok(reply) => return Ok(reply),
+            Err(failure) => form_error(failure).map(|(status, error)| (status, error.note(texts)))?,
+        },
+    };
+    Ok(again.render(&call, &refusal)?.with_status(status))
+}

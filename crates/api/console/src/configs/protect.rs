@@ -1,0 +1,238 @@
+//! The forms with which an administrator sets and removes a protection. Setting one shows first what it would affect.
+
+use super::parts::{frame, link_in, namespaces, page, path};
+use crate::access::handlers::{administrator, known_roles};
+use crate::html::Texts;
+use crate::html::bars::short_id;
+use crate::html::format::{age, hidden_fields, or_dash};
+use crate::html::notice::FormError;
+use crate::html::question::question;
+use crate::html::switcher::options;
+use crate::request::failure::{form_error, show_again};
+use crate::request::key::namespace;
+use crate::request::visit::{Visit, see_other};
+use hyper::StatusCode;
+use maud::{Markup, html};
+use muster_config::{ConfigPattern, Protection, ProtectionPlan, RecentWriter};
+use muster_http::extract::Params;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_wire::Refusal;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use std::collections::BTreeSet;
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default)]
+pub(crate) struct ProtectForm {
+    /// The namespaces of the pattern. The default is that of the page.
+    within: String,
+    /// The default of both is `*`.
+    group: String,
+    id: String,
+    reviewers: String,
+    /// Roles, separated by commas.
+    exempt: String,
+    /// The digest of the plan that the visitor confirms.
+    seen: Option<String>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct UnprotectForm {
+    pattern: String,
+}
+
+fn parse_pattern(text: &str) -> Result<ConfigPattern, Refusal> {
+    let rule = "a pattern needs a valid namespace, group and data ID, in which * stands for any text";
+    ConfigPattern::parse(text).ok_or_else(|| Refusal::Text(rule.to_owned()))
+}
+
+fn link_to_list(call: &Visit) -> Result<String, Refusal> {
+    Ok(link_in("proposals", &namespace(&call.form)?, &[("tab", "protections")]))
+}
+
+fn digest(protection: &Protection, plan: &ProtectionPlan) -> String {
+    let replaced = plan.replaces.as_ref().map(|old| (&old.reviewers, &old.exempt));
+    let Protection {
+        pattern,
+        reviewers,
+        exempt,
+    } = protection;
+    short_id('b', &(pattern.parts(), reviewers, exempt, replaced))
+}
+
+impl ProtectForm {
+    fn parts(&self, call: &Visit) -> Result<[String; 3], Refusal> {
+        let own = namespace(&call.form)?;
+        let typed = [(&self.within, own.as_str()), (&self.group, "*"), (&self.id, "*")];
+        Ok(typed.map(|(text, default)| match text.trim() {
+            "" => default.to_owned(),
+            text => text.to_owned(),
+        }))
+    }
+
+    fn protection(&self, call: &Visit) -> Result<Protection, Refusal> {
+        let [within, group, id] = self.parts(call)?;
+        // Chinese keyboards type the full-width comma.
+        let exempt: BTreeSet<_> = self.exempt.split([',', '\u{ff0c}']).map(str::trim).collect();
+        Ok(Protection {
+            pattern: parse_pattern(&format!("{within}:{group}:config/{id}"))?,
+            reviewers: self.reviewers.trim().to_owned(),
+            exempt: exempt
+                .into_iter()
+                .filter(|role| !role.is_empty())
+                .map(str::to_owned)
+                .collect(),
+        })
+    }
+
+    /// Sets the protection if the visitor has confirmed its plan. Returns that plan otherwise.
+    async fn protect_or_plan(&self, call: &Visit, texts: Texts) -> Result<Option<Markup>, Failure> {
+        let protection = self.protection(call)?;
+        let plan = call.configs.plan_protection(&call.context, &protection).await?;
+        if self.seen == Some(digest(&protection, &plan)) {
+            call.configs.protect(&call.context, &protection).await?;
+            return Ok(None);
+        }
+        Ok(Some(html! {
+            @if self.seen.is_some() { p.note.warn role="alert" { (texts.review_again()) } }
+            (render_plan(call, texts, &protection, &plan))
+        }))
+    }
+
+    fn render(&self, call: &Visit, roles: &[String], review: &Markup) -> Result<Reply, Failure> {
+        let (frame, own) = (frame(call), namespace(&call.form)?);
+        let (texts, offered) = (frame.texts(), namespaces(call, &own)?);
+        let [within, group, id] = self.parts(call)?;
+        let content = html! {
+            (path(texts, &own, None))
+            div.head { h1 { (texts.protect_configs()) } }
+            p.sum.dim { (texts.protect_is()) }
+            form #protecting .card.form.whole method="post" action="protect-configs" data-stay {
+                (hidden_fields(&[("ns", own.as_str())]))
+                div.fields {
+                    label { b { (texts.namespace()) } select name="within" {
+                        (options(&offered, &within))
+                        option value="*" selected[within == "*"] { (texts.all()) }
+                        @if within != "*" && offered.iter().all(|row| row.id != within) { option selected { (within) } }
+                    } }
+                    @for (name, label, value) in [("group", texts.group(), &group), ("id", texts.data_id(), &id)] {
+                        label { b { (label) } input name=(name) value=(value) autocomplete="off" spellcheck="false"; small { (texts.star_is()) } }
+                    }
+                }
+                div.fields {
+                    label { b { (texts.reviewers_role()) }
+                        input name="reviewers" value=(self.reviewers) list="roles" autocomplete="off" required;
+                        small { (texts.reviewers_are()) }
+                    }
+                    label { b { (texts.exempt_roles()) }
+                        input name="exempt" value=(self.exempt) list="roles" autocomplete="off";
+                        small { (texts.exempt_are()) }
+                    }
+                    datalist #roles { @for role in roles { option value=(role) {} } }
+                }
+                div.acts { a.btn href=(link_to_list(call)?) { (texts.cancel()) } button #check .main[review.0.is_empty()] { (texts.preview()) } }
+                div #review tabindex="-1" { (review) }
+            }
+        };
+        Ok(page(frame.around(texts.protect_configs(), &content)))
+    }
+}
+
+fn render_plan(call: &Visit, texts: Texts, protection: &Protection, plan: &ProtectionPlan) -> Markup {
+    html! {
+        h2.part { (texts.preview()) }
+        p.long .warn[plan.configs == 0] { code { (protection.pattern) } " · " (texts.protection_covers(plan.configs)) }
+        @if let Some(old) = &plan.replaces {
+            p.note.warn {
+                (texts.replaces_protection()) " " (texts.reviewers_role()) ": " (old.reviewers)
+                " · " (texts.exempt_roles()) ": " (or_dash(texts, &old.exempt.join(", ")))
+            }
+        }
+        @if protection.exempt.contains(&protection.reviewers) { p.note.warn { (texts.reviewers_are_exempt()) } }
+        @if call.naming.is_linked() { p.note.warn { (texts.nacos_passes_protections()) } }
+        @if call.configs.approval_raises_level() { p.note.warn role="alert" { (texts.protection_raises_level()) } }
+        @if !plan.writers.is_empty() { (writers(texts, &plan.writers, call.server.clock.wall_ms())) }
+        div.acts.first.wraps {
+            (call.label_or_address().in_confirmation(texts))
+            button.main name="seen" value=(digest(protection, plan)) { (texts.protect()) }
+        }
+    }
+}
+
+fn writers(texts: Texts, writers: &[RecentWriter], now_ms: u64) -> Markup {
+    html! {
+        h2.part { (texts.recent_writers()) }
+        p.add.dim { (texts.recent_writers_are()) }
+        div.card { table.fit {
+            thead { tr {
+                th scope="col" { (texts.who()) }
+                th.num scope="col" { (texts.changes()) }
+                th.mid scope="col" { (texts.last_write()) }
+                th.wide scope="col" { (texts.address()) }
+            } }
+            tbody { @for writer in writers { tr {
+                th scope="row" { (or_dash(texts, &writer.author)) }
+                td.num { (writer.writes) }
+                td.mid.long { (age(texts, writer.last_ms, now_ms)) " " small { (writer.last_name) } }
+                td.wide { (writer.last_source) }
+            } } }
+        } }
+    }
+}
+
+/// The roles to choose from. Fails unless the visitor is an administrator.
+async fn offered_roles(call: &Visit) -> Result<Vec<String>, Failure> {
+    let mut roles = known_roles(call, &administrator(call).await?)?;
+    roles.retain(|role| call.auth.is_role_given(role));
+    Ok(roles)
+}
+
+pub(crate) async fn ask(call: Visit, Params(form): Params<ProtectForm>) -> Result<Reply, Failure> {
+    let roles = offered_roles(&call).await?;
+    form.render(&call, &roles, &html! {})
+}
+
+pub(crate) async fn answer(call: Visit, Params(form): Params<ProtectForm>) -> Result<Reply, Failure> {
+    let roles = offered_roles(&call).await?;
+    let texts = frame(&call).texts();
+    let (status, review) = match form.protect_or_plan(&call, texts).await {
+        Ok(None) => return Ok(see_other(&link_to_list(&call)?)),
+        Ok(Some(plan)) if form.seen.is_some() => (StatusCode::CONFLICT, plan),
+        Ok(Some(plan)) => (StatusCode::OK, plan),
+        Err(failure) => form_error(failure).map(|(status, error)| (status, error.note(texts)))?,
+    };
+    Ok(form.render(&call, &roles, &review)?.with_status(status))
+}
+
+fn removal(call: &Visit, pattern: &ConfigPattern, refused: Option<&FormError>) -> Result<Reply, Failure> {
+    let (frame, pattern) = (frame(call), pattern.to_string());
+    let texts = frame.texts();
+    let fields =
+        html! { (hidden_fields(&[("ns", &frame.namespace), ("pattern", &pattern)])) p { (texts.unprotect_is()) } };
+    let confirm = html! { button.main.bad { (texts.unprotect()) } };
+    let (title, back) = (texts.unprotect_title(&pattern), link_to_list(call)?);
+    Ok(page(question(
+        &frame,
+        "unprotect-configs",
+        &title,
+        refused,
+        &fields,
+        &back,
+        &confirm,
+    )))
+}
+
+pub(crate) async fn ask_remove(call: Visit, Params(form): Params<UnprotectForm>) -> Result<Reply, Failure> {
+    administrator(&call).await?;
+    removal(&call, &parse_pattern(&form.pattern)?, None)
+}
+
+pub(crate) async fn remove(call: Visit, Params(form): Params<UnprotectForm>) -> Result<Reply, Failure> {
+    administrator(&call).await?;
+    let (pattern, list) = (parse_pattern(&form.pattern)?, link_to_list(&call)?);
+    match call.configs.unprotect(&call.context, &pattern).await {
+        Ok(()) => Ok(see_other(&list)),
+        Err(error) => show_again(error, |refused| removal(&call, &pattern, Some(&refused))),
+    }
+}

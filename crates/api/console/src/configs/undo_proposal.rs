@@ -1,0 +1,172 @@
+//! The page that undoes an approved proposal in all its configurations at once.
+
+use super::difference::reveal_button;
+use super::options::WriteParams;
+use super::parts::{audience, file_heading, link_to, link_to_proposal, page};
+use super::proposals::{frame_of, path_to, subject};
+use super::proposing::{ConfirmButton, Outcome};
+use super::rollback;
+use crate::html::Texts;
+use crate::html::bars::short_id;
+use crate::html::format::{hidden_fields, link};
+use crate::html::notice::FormError;
+use crate::request::failure::form_error;
+use crate::request::visit::Visit;
+use hyper::StatusCode;
+use maud::{Markup, html};
+use muster_config::{Entry, FileUndo, Proposal, UndoEffect};
+use muster_http::extract::Params;
+use muster_http::failure::Failure;
+use muster_http::reply::Reply;
+use muster_model::ConfigKey;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Deserialize, JsonSchema)]
+pub(crate) struct UndoForm {
+    id: String,
+    /// Also deletes the configurations that the proposal has created.
+    #[serde(default)]
+    delete: bool,
+    /// The digest of what the visitor has confirmed.
+    seen: Option<String>,
+    #[serde(default)]
+    secrets: bool,
+}
+
+struct UndoPage {
+    form: UndoForm,
+    options: WriteParams,
+    proposal: Proposal,
+    files: Vec<FileUndo>,
+    outcome: Outcome,
+}
+
+fn written_keys(files: &[FileUndo]) -> Vec<&ConfigKey> {
+    let written = files.iter().filter(|file| !file.steps().is_empty());
+    written.map(|file| &file.key).collect()
+}
+
+impl UndoPage {
+    async fn read(call: &Visit, form: UndoForm, options: WriteParams) -> Result<Self, Failure> {
+        let (proposal, _) = call.configs.proposal(&call.context, &form.id)?;
+        let files = call.configs.undo_plan(&call.context, &form.id, form.delete)?;
+        let store = options.dry_run_store(call)?;
+        let dry_run = store.undo(&call.context, &files);
+        let outcome = Outcome::of_way_back(call, &written_keys(&files), &store, dry_run).await;
+        Ok(Self {
+            form,
+            options,
+            proposal,
+            files,
+            outcome,
+        })
+    }
+
+    fn digest(&self) -> String {
+        let newest: Vec<_> = self.files.iter().map(|file| file.newest).collect();
+        short_id('b', &(self.form.delete, newest))
+    }
+
+    async fn carry_out(&self, call: &Visit) -> Result<Reply, Failure> {
+        let store = self.options.store(call, &self.outcome)?;
+        store.undo(&call.context, &self.files).await?;
+        self.options
+            .finish(call, &store, &link_to_proposal(&self.form.id))
+            .await
+    }
+
+    fn replaces_cipher_text(&self, call: &Visit) -> Result<bool, Failure> {
+        for file in &self.files {
+            for to in file.steps().iter().filter_map(|step| step.to.as_ref()) {
+                if call
+                    .configs
+                    .replaces_cipher_text(&call.context, &file.key, to.gray.as_ref(), &to.draft())?
+                {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    fn file(&self, call: &Visit, texts: Texts, file: &FileUndo) -> Result<Markup, Failure> {
+        let reveal = reveal_button(texts, self.form.secrets);
+        let history = html! { a href=(link_to("config", &file.key, &[("tab", "history")])) { (texts.history()) } };
+        let deleting = link("undo-proposal", &[("id", &self.form.id), ("delete", "true")]);
+        let grays = call.configs.grays(&call.context, &file.key)?;
+        let stays = |gray: &&Entry| file.steps().iter().all(|step| step.from.as_ref() != Some(*gray));
+        Ok(html! { section {
+            (file_heading(&file.key))
+            @match &file.effect {
+                UndoEffect::Steps(steps) => (rollback::steps(texts, steps, file.main.as_ref(), reveal.as_ref())),
+                UndoEffect::AsBefore => p.dim { (texts.is_as_before()) },
+                UndoEffect::StaysCreated => p.note.warn { (texts.created_file_stays()) " " a href=(deleting) { (texts.delete_created()) } },
+                UndoEffect::ChangedSince => p.note.warn { (texts.changed_file_stays()) " " (history) },
+                UndoEffect::BaseLost => p.note.warn { (texts.lost_file_stays()) " " (history) },
+            }
+            @for gray in grays.iter().filter(stays).filter_map(|it| it.gray.as_ref()) {
+                p.note.warn { (texts.gray_goes_on(&audience(texts, &gray.rule))) }
+            }
+        } })
+    }
+
+    fn render(&self, call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
+        let frame = frame_of(call, &self.proposal);
+        let texts = frame.texts();
+        let title = format!("{} · {}", texts.undo(), subject(texts, &self.proposal));
+        let written = written_keys(&self.files).len();
+        let button = ConfirmButton {
+            verb: texts.undo(),
+            digest: &self.digest(),
+            is_risky: self.form.delete,
+            has_focus: false,
+        };
+        let content = html! {
+            (path_to(&frame, &self.proposal))
+            div.head { h1.long { (title) } }
+            form #undoing .card.form.whole.files method="post" action="undo-proposal" data-stay {
+                (hidden_fields(&[("id", &self.form.id), ("delete", &self.form.delete.to_string())]))
+                p { (texts.undo_proposal_is(written, self.files.len())) }
+                @for file in &self.files { (self.file(call, texts, file)?) }
+                div #review tabindex="-1" {
+                    @if let Some(refused) = refused { (refused.note(texts)) }
+                    (self.options.cipher_warning(texts, self.replaces_cipher_text(call)?))
+                    (self.outcome.notice(texts))
+                    div.fields.first {
+                        (self.options.note_field(texts))
+                        div.acts.grows.wraps {
+                            (frame.label.in_confirmation(texts))
+                            a.btn href=(link_to_proposal(&self.form.id)) { (texts.cancel()) }
+                            @if written > 0 { (self.outcome.buttons(call, texts, &button)) }
+                        }
+                    }
+                }
+            }
+        };
+        Ok(page(frame.around(&title, &content)))
+    }
+}
+
+pub(crate) async fn ask(call: Visit, Params(form): Params<UndoForm>) -> Result<Reply, Failure> {
+    UndoPage::read(&call, form, WriteParams::default())
+        .await?
+        .render(&call, None)
+}
+
+pub(crate) async fn answer(
+    call: Visit,
+    Params(form): Params<UndoForm>,
+    Params(options): Params<WriteParams>,
+) -> Result<Reply, Failure> {
+    let undo = UndoPage::read(&call, form, options).await?;
+    let (status, refused) = match undo.options.confirmed(undo.form.seen.as_deref()) {
+        None => return undo.render(&call, None),
+        Some(seen) if seen != undo.digest() => (StatusCode::CONFLICT, FormError::Outdated),
+        Some(_) => match undo.carry_out(&call).await {
+            Ok(reply) => return Ok(reply),
+            Err(failure) => form_error(failure)?,
+        },
+    };
+    Ok(undo.render(&call, Some(&refused))?.with_status(status))
+}

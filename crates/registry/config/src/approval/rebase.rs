@@ -1,0 +1,138 @@
+//! Applies the changes of a proposal to the present versions of its configurations, so that they can be proposed again.
+//!
+//! The invariant: what others have changed since the proposal stays, or the configuration is marked as a conflict.
+
+use crate::approval::proposal_records::base_in;
+use crate::approval::proposals::damaged;
+use crate::approval::proposed_change::{Base, MAIN};
+use crate::content::change::Change;
+use crate::protection::write_facts::{act_of, result_of};
+use crate::protection::write_rule::Act;
+use crate::writing::promotion::merged;
+use crate::{Current, Entry, Error, Expect, MergeObstacle, ProposedChange, Store};
+use muster_access::Context;
+use muster_config_files::merge_preferring_theirs;
+use muster_model::{AuditAction, ConfigDraft, ConfigKey};
+use muster_persistent::{ConfigChange, KeyValues};
+use muster_runtime::long_work;
+
+/// The changes of a proposal in one configuration, applied to its present versions.
+#[derive(Clone)]
+pub struct RebasedFile {
+    pub key: ConfigKey,
+    /// As a reviewer would see them. Empty if the configuration has them already.
+    pub changes: Vec<ProposedChange>,
+    /// If there is one, `changes` replace at least a part of it.
+    pub conflict: Option<LaterChange>,
+    /// The number of the newest version. Each write makes it grow.
+    pub newest: u64,
+    stored: Vec<ConfigChange>,
+}
+
+/// What has happened to a version since a proposal was made.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LaterChange {
+    /// `None` if there was none, or if the history has dropped it.
+    pub from: Option<Entry>,
+    pub to: Option<Entry>,
+}
+
+/// Returns the new version, and whether it keeps all of `later`.
+fn combined(key: &ConfigKey, later: &LaterChange, proposed: &Entry) -> (ConfigDraft, bool) {
+    let (Some(from), Some(to)) = (&later.from, &later.to) else {
+        return (proposed.draft(), later.from.is_none() && later.to.is_none());
+    };
+    match merged(key, Some(from), to, proposed) {
+        Ok(draft) => (draft, true),
+        Err(MergeObstacle::Conflict(_)) => {
+            let mut draft = proposed.draft();
+            if let Ok(content) = merge_preferring_theirs(&from.content, &to.content, &proposed.content) {
+                draft.content = content;
+            }
+            (draft, false)
+        }
+        Err(_) => (proposed.draft(), false),
+    }
+}
+
+/// Returns the new change with its conflict, or `None` if there is nothing left to change.
+fn rebased(table: &KeyValues, base: &Base<'_>, old: &Change<'_>) -> Option<(ConfigChange, Option<LaterChange>)> {
+    let current = Current::read(table, old.key);
+    let gray = old.stored.gray.as_ref().map(|gray| &*gray.name);
+    let name = gray.unwrap_or(MAIN);
+    let replaced = current.version(gray);
+    // The clients of a gray version that does not exist have the main content.
+    let base_name = if base.mark(name).is_some() { name } else { MAIN };
+    let later = LaterChange {
+        from: base.entry(base_name).cloned(),
+        to: replaced.or(current.version(None)).cloned(),
+    };
+
+    let (draft, keeps_content) = if old.stored.put.is_some() {
+        let (draft, keeps_content) = combined(old.key, &later, &result_of(table, old)?);
+        (Some(draft), keeps_content)
+    } else {
+        // A deletion also removes the gray versions.
+        let mut removed = current.entries().filter(|it| gray.is_none() || it.is_gray(name));
+        (None, removed.all(|it| base.has(it)))
+    };
+    let is_removed_since = base.mark(name).is_some() && replaced.is_none();
+    let keeps_rule = base.entry(name).and_then(|it| it.gray.as_ref()) == replaced.and_then(|it| it.gray.as_ref());
+    let is_clean = keeps_content && keeps_rule && !is_removed_since;
+
+    let mut new = Change::new(
+        AuditAction::ProposeChange,
+        old.key,
+        draft.as_ref(),
+        Expect::unchanged(replaced),
+    );
+    if let Some(gray) = &old.stored.gray {
+        new = new.of_gray(gray.clone());
+    }
+    (act_of(table, &new) != Act::Nothing).then(|| (new.stored, (!is_clean).then_some(later)))
+}
+
+impl Store {
+    /// Merges a proposal with what has changed since it was made, as a promotion merges a gray version. Writes nothing.
+    ///
+    /// # Errors
+    /// [`Error::Approval`] if there is no such proposal.
+    pub fn rebase(&self, context: &Context, id: &str) -> Result<Vec<RebasedFile>, Error> {
+        let table = self.persistent().table();
+        let proposal = self.find_proposal(context, &table, id)?;
+        let changes = proposal.changes(&table).ok_or_else(|| damaged(id))?;
+        let of_file = |key: &ConfigKey| {
+            let name = key.to_string();
+            let base = Base::read(&table, &proposal.record.bases, &name);
+            let own = changes.iter().filter(|(other, _)| *other == key);
+            let (stored, conflicts): (Vec<_>, Vec<_>) = own
+                .filter_map(|(_, old)| rebased(&table, &base, &Change::proposed(key, old.clone())))
+                .unzip();
+            let with_keys: Vec<_> = stored.iter().map(|change| (key, change.clone())).collect();
+            RebasedFile {
+                key: key.clone(),
+                changes: ProposedChange::all(&table, &[base_in(&table, &name)], &with_keys),
+                conflict: conflicts.into_iter().flatten().last(),
+                newest: base.newest(),
+                stored,
+            }
+        };
+        Ok(long_work(|| proposal.keys.iter().map(of_file).collect()))
+    }
+
+    /// Writes the changes of these files together. A handle that proposes collects them for [`Store::submit`].
+    ///
+    /// # Errors
+    /// Those of a write, and [`Error::Changed`] if a version has changed since [`Store::rebase`].
+    pub async fn write_rebased(&self, context: &Context, files: &[&RebasedFile]) -> Result<(), Error> {
+        let mut changes = Vec::new();
+        for file in files {
+            self.check_write(context, &file.key)?;
+            for draft in file.changes.iter().filter_map(|change| change.after.as_ref()) {
+                self.check_draft(context, &file.key, draft)?;
+            }
+            changes.extend(file.stored.iter().map(|it| Change::proposed(&file.key, it.clone())));
+        }
+        self.write(context, None, changes).await.map(drop)
+    }
+}
