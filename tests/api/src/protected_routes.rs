@@ -31,7 +31,7 @@ const REFUSED: &[&str] = &[
     "DELETE /v3/admin/muster/config?$A",
     r#"POST /v3/admin/muster/configs/import?policy=overwrite [{"namespace":"public","group":"DEFAULT_GROUP","id":"a","value":{"content":"new"}}]"#,
     "POST /v3/admin/muster/config/rollback?$A&version=1",
-    "POST /v3/admin/muster/config/undo?$A&version=3&toAll=true",
+    "POST /v3/admin/muster/config/undo?$A&version=4&toAll=true",
     "PUT /v3/admin/muster/config/rollout?$A&percent=50",
     "POST /v3/admin/muster/config/gray/promote?$A&grayName=rollout",
 ];
@@ -57,17 +57,23 @@ const FREE: &[&str] = &[
     "POST /v3/admin/muster/config/undo?$A&keepGray=true",
     "PUT /v3/admin/muster/config/rollout?$A&percent=5",
     "POST /ui/config-act id=a&act=undo",
+    "POST /ui/config-act id=a&act=rollback&version=2",
+    "POST /v3/admin/muster/config/rollback?$A&version=2",
     "POST /ui/config-act id=a&act=end&gray=rollout",
     "POST /ui/config-act id=a&act=rule&gray=rollout&rule=5",
 ];
 
-/// Routes that change no configuration, and those whose rules `muster_config` tests: decisions and restores.
+/// Routes that change no configuration, and those whose rules `muster_config` tests: protections, what follows a proposal, and restores.
 const WITHOUT_CASE: &[&str] = &[
     "/v1/cs/configs/listener",
     "/ui/check-config",
     "/ui/approve-proposal",
     "/ui/reject-proposal",
     "/ui/withdraw-proposal",
+    "/ui/propose-again",
+    "/ui/undo-proposal",
+    "/ui/protect-configs",
+    "/ui/unprotect-configs",
     "/v3/admin/muster/proposal/approve",
     "/v3/admin/muster/proposal/reject",
     "/v3/admin/muster/proposal/withdraw",
@@ -160,7 +166,7 @@ fn each_route_that_writes_has_a_case() {
     assert_eq!(missing, []);
 }
 
-/// A server on which `a` is protected, and has two versions, a rollout and a beta release.
+/// A server on which `a` is protected, and has three versions, a rollout and a beta release.
 struct Stage {
     rig: Rig,
     writer: String,
@@ -177,6 +183,7 @@ impl Stage {
         let exempt = rig.token_of("robot", &all).await;
         let reviewer = rig.token_of("lead", &all).await;
         for (target, content) in [
+            ("config?dataId=a", "zero"),
             ("config?dataId=a", "one"),
             ("config?dataId=a", "two"),
             ("config?dataId=a&rule=share&expression=10", "rollout"),

@@ -45,7 +45,7 @@ pub(crate) async fn show(call: Visit, Params(query): Params<ListForm>) -> Result
             h1 { (texts.listening()) }
             form #find .find action="listening" {
                 (hidden_fields(&[("ns", &frame.namespace)]))
-                (search_field(typed, texts.client_address(), texts.client_address()))
+                (search_field(typed, texts.listener_address(), texts.listener_address()))
                 button { (texts.search()) }
             }
         }

@@ -93,7 +93,7 @@ texts! {
     no_listeners "No client listens to it" "没有客户端监听该配置"
     listeners_unknown "The clients cannot be counted without a leader." "没有 Leader，无法统计客户端。"
     listening "Clients by address" "按 IP 查询监听"
-    client_address "IP address of a client" "客户端 IP"
+    listener_address "IP address of a client" "客户端 IP"
     listening_is "Type an address to see the configurations that it listens to" "输入客户端 IP，查看其监听的配置"
     listens_to_nothing "This address listens to no configuration that you may read" "该地址没有监听您有权查看的配置"
     has_it "has it" "已更新"

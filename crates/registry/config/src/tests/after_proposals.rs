@@ -131,6 +131,7 @@ async fn a_rollback_to_the_number_of_the_previous_version_is_an_undo() {
     rig.protect("*").await;
     rig.review("good", None).await;
     rig.review("bad", None).await;
+    assert!(rig.app_rolls_back(RollbackTarget::VersionToAll(1)).await.is_err());
     for (number, is_free) in [(1, false), (2, true), (3, false)] {
         let outcome = rig.app_rolls_back(RollbackTarget::Version(number)).await;
         assert_eq!(outcome.is_ok(), is_free, "{number}");

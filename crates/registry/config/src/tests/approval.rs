@@ -179,8 +179,6 @@ async fn one_entry_of_the_log_publishes_three_configurations_and_ends_their_prop
 async fn a_writer_undoes_the_last_change_and_goes_no_further() {
     let rig = protected().await;
     rig.review("new", None).await;
-    assert_protected(rig.app_rolls_back(RollbackTarget::Version(1)).await);
-    assert_protected(rig.app_rolls_back(RollbackTarget::VersionToAll(1)).await);
     rig.app_rolls_back(RollbackTarget::LastChangeWithoutDeletion)
         .await
         .unwrap();
