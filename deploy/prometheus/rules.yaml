@@ -183,6 +183,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "a restore was interrupted, so the cluster may have only a part of its data; run muster doctor"
+      - alert: MusterWebhookLoses
+        expr: sum without (outcome) (increase(muster_webhook_events_total{outcome=~"refused|lost"}[30m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "events of {{ $labels.instance }} have not reached the webhook or chat; see its log"
       - alert: MusterPanic
         expr: increase(muster_panics_total[10m]) > 0
         labels: { severity: warning }

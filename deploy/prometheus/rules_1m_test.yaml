@@ -40,6 +40,7 @@ tests:
       - { series: 'muster_pods_watch_age_seconds', values: 100x30 }
       - { series: 'muster_pods_instances{effect="kept"}', values: 1x30 }
       - { series: 'muster_backup_failing', values: 1x30 }
+      - { series: 'muster_webhook_events_total{outcome="lost"}', values: 0+1x30 }
       - { series: 'muster_panics_total', values: 0+1x30 }
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[6m]) == 6)
@@ -75,4 +76,5 @@ tests:
           - { labels: '{alertname="MusterPodsKept"}', value: 1 }
           - { labels: '{alertname="MusterBackupFails"}', value: 1 }
           - { labels: '{alertname="MusterRestoreUnfinished"}', value: 1 }
+          - { labels: '{alertname="MusterWebhookLoses"}', value: 1 }
           - { labels: '{alertname="MusterPanic"}', value: 1 }

@@ -519,3 +519,18 @@ tests:
           - exp_labels: { severity: warning, job: registry }
             exp_annotations:
               summary: "a service has only instances whose pods take no calls; run muster doctor"
+
+  - name: one lost message of the webhook is named
+    interval: 1m
+    input_series:
+      - series: muster_webhook_events_total{instance="a", outcome="refused"}
+        values: 0 0 1x10
+      - series: muster_webhook_events_total{instance="well", outcome="sent"}
+        values: 0+1x12
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: MusterWebhookLoses
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: "events of a have not reached the webhook or chat; see its log"

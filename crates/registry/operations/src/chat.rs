@@ -37,9 +37,9 @@ impl Chat {
         }
     }
 
-    /// Returns the body of one message, with a line for each event that fits.
-    pub(crate) fn message(self, events: &[Value]) -> Value {
-        let text = self.text(events);
+    /// Returns the body of one message, with a line for each event that fits. `console` is the URL to which proposals link.
+    pub(crate) fn message(self, events: &[Value], console: Option<&str>) -> Value {
+        let text = self.text(events, console);
         match self {
             Self::Slack => json!({ "text": text, "mrkdwn": false, "unfurl_links": false, "unfurl_media": false }),
             Self::DingTalk | Self::WeCom => json!({ "msgtype": "text", "text": { "content": text } }),
@@ -47,7 +47,7 @@ impl Chat {
         }
     }
 
-    fn text(self, events: &[Value]) -> String {
+    fn text(self, events: &[Value], console: Option<&str>) -> String {
         // Emergencies come first, so that they are the last to be left out.
         let mut events: Vec<&Value> = events.iter().collect();
         events.sort_by_key(|event| !is_emergency(event));
@@ -55,9 +55,11 @@ impl Chat {
         let mut bytes = 0;
         for (place, event) in events.iter().enumerate() {
             let mut line = self.escaped(&line_of(event));
-            while line.len() >= MESSAGE_BYTES_MAX {
+            let link = link_of(event, console).unwrap_or_default();
+            while line.len() + link.len() >= MESSAGE_BYTES_MAX && !line.is_empty() {
                 line.pop();
             }
+            line += &link;
             bytes += line.len() + 1;
             if bytes > MESSAGE_BYTES_MAX {
                 lines.push(count_of(&events[place..]));
@@ -106,19 +108,27 @@ impl Chat {
     }
 
     /// Returns the code of the error in an answer, and the status that it stands for. All but Slack also refuse with status 200.
+    ///
+    /// The chats have more codes for their rate limits than they document. So only a wrong URL, keyword, signature or address is final.
     pub(crate) fn error_in(self, answer: &[u8]) -> Option<(i64, StatusCode)> {
-        let (field, busy): (_, &[i64]) = match self {
+        let (field, final_codes): (_, &[i64]) = match self {
             Self::Slack => return None,
-            Self::DingTalk => ("errcode", &[-1, 130_101, 410_100]),
-            Self::WeCom => ("errcode", &[-1, 45_009]),
-            Self::Feishu => ("code", &[11_232]),
+            Self::DingTalk => ("errcode", &[300_001, 310_000]),
+            Self::WeCom => ("errcode", &[93_000]),
+            Self::Feishu => ("code", &[19_001, 19_021, 19_022, 19_024]),
         };
         match serde_json::from_slice::<Value>(answer).ok()?[field].as_i64()? {
             0 => None,
-            code if busy.contains(&code) => Some((code, StatusCode::TOO_MANY_REQUESTS)),
-            code => Some((code, StatusCode::BAD_REQUEST)),
+            code if final_codes.contains(&code) => Some((code, StatusCode::BAD_REQUEST)),
+            code => Some((code, StatusCode::TOO_MANY_REQUESTS)),
         }
     }
+}
+
+/// The link has a line of its own, which no note can imitate.
+fn link_of(event: &Value, console: Option<&str>) -> Option<String> {
+    let id = event["proposal"].as_str().or(event["review"]["proposal"].as_str())?;
+    Some(format!("\n{}/proposal?id={id}", console?.trim_end_matches('/')))
 }
 
 fn is_emergency(event: &Value) -> bool {
@@ -209,17 +219,29 @@ mod tests {
             (Chat::Feishu, "/content/text", wide),
         ] {
             let line = format!("muster: proposal 1f created for p/g/a, by ann, note: {note}");
-            assert_eq!(chat.message(&events).pointer(place), Some(&json!(line)));
+            assert_eq!(chat.message(&events, None).pointer(place), Some(&json!(line)));
         }
     }
 
     #[test]
     fn a_message_counts_the_events_that_do_not_fit() {
         for length in [1, 256, 5_000] {
-            let text = Chat::WeCom.text(&vec![proposed(&"<".repeat(length)); 500]);
+            let text = Chat::WeCom.text(&vec![proposed(&"<".repeat(length)); 500], None);
             let shown = text.lines().count() - 1;
             assert!(text.len() <= 2_048 && shown > 0);
             assert!(text.ends_with(&format!("\nand {} more", 500 - shown)));
+        }
+    }
+
+    #[test]
+    fn a_message_links_to_its_proposal_however_long_the_note_is() {
+        let published = json!({ "event": "config_published", "review": { "kind": "approved", "proposal": "1f" } });
+        for event in [proposed("a"), proposed(&"<".repeat(5_000)), published] {
+            let text = Chat::WeCom.text(&[event], Some("https://m.example/nacos/ui/"));
+            assert!(
+                text.len() <= 2_048 && text.ends_with("\nhttps://m.example/nacos/ui/proposal?id=1f"),
+                "{text}"
+            );
         }
     }
 
@@ -228,8 +250,12 @@ mod tests {
         let urgent = json!({ "event": "config_changed", "review": { "kind": "emergency", "reason": "outage" } });
         let mut events = vec![proposed("a"); 499];
         events.push(urgent.clone());
-        assert!(Chat::WeCom.text(&events).contains("as an EMERGENCY, note: outage"));
-        let text = Chat::WeCom.text(&vec![urgent; 500]);
+        assert!(
+            Chat::WeCom
+                .text(&events, None)
+                .contains("as an EMERGENCY, note: outage")
+        );
+        let text = Chat::WeCom.text(&vec![urgent; 500], None);
         assert!(text.len() <= 2_048 && text.ends_with(" as an EMERGENCY"));
     }
 
@@ -251,11 +277,14 @@ mod tests {
     }
 
     #[test]
-    fn a_code_in_the_answer_is_a_refusal_and_a_rate_limit_is_a_temporary_one() {
+    fn a_code_in_the_answer_is_a_temporary_refusal_unless_it_is_known_as_final() {
         for (chat, answer, status) in [
             (Chat::Slack, "ok", None),
             (Chat::WeCom, r#"{"errcode":0}"#, None),
             (Chat::DingTalk, r#"{"errcode":130101}"#, Some(429)),
+            (Chat::DingTalk, r#"{"errcode":660026}"#, Some(429)),
+            (Chat::Feishu, r#"{"code":9499,"msg":"too many request"}"#, Some(429)),
+            (Chat::WeCom, r#"{"errcode":1234567}"#, Some(429)),
             (Chat::DingTalk, r#"{"errcode":310000}"#, Some(400)),
             (Chat::Feishu, r#"{"code":19021}"#, Some(400)),
         ] {

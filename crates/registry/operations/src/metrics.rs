@@ -10,7 +10,7 @@ metric!(pub(crate) SUBSCRIBERS_MISSED: IntCounterVec = register_int_counter_vec!
 ));
 metric!(pub(crate) WEBHOOK_EVENTS: IntCounterVec = register_int_counter_vec!(
     "muster_webhook_events_total",
-    "Changes of instances for the webhook, by outcome: sent, refused (by its server), lost (too many waited, or another member sends now; also counts changes that the settings leave out).",
+    "Events for the webhook, by outcome: sent, refused (by its server), lost (too many waited, or another member sends now; also counts changes that the settings leave out).",
     &["outcome"]
 ));
 metric!(pub(crate) MOVES_ASKED: IntCounter = register_int_counter!(

@@ -100,6 +100,8 @@ pub struct Webhook {
     pub kinds: Kinds,
     /// `None` for the events as JSON.
     pub chat: Option<Chat>,
+    /// The URL of the console, for the links in a chat.
+    pub console_url: Option<String>,
     /// The member that has reached the server last.
     reached_by: Option<MemberId>,
     /// The requests in a row that this member has sent without an answer.
@@ -145,6 +147,7 @@ impl Webhook {
             events,
             kinds: Kinds::DEFAULT,
             chat: None,
+            console_url: None,
             reached_by: None,
             unanswered: 0,
             pause: PAUSE,
@@ -238,7 +241,7 @@ impl Webhook {
         }
         let count = events.len() as u64;
         let body = match self.chat {
-            Some(chat) => chat.message(&events),
+            Some(chat) => chat.message(&events, self.console_url.as_deref()),
             None => json!({ "events": events }),
         };
         let body = Bytes::from(body.to_string());
@@ -251,7 +254,9 @@ impl Webhook {
 
     /// Repeats a request until the server gives a final answer, or until another node takes over.
     async fn post_until_answered(&mut self, body: &Bytes, naming: &Naming, peers: Option<&dyn Transport>) -> Delivery {
-        let mut backoff = Backoff::new(self.pause, PAUSE_MAX);
+        // Repeated messages count against a chat's rate limit too.
+        let first_pause = self.pause * self.chat.map_or(1, |_| CHAT_PAUSES);
+        let mut backoff = Backoff::new(first_pause, PAUSE_MAX);
         let mut failures = 0;
         let mut was_repeated = false;
         loop {

@@ -185,7 +185,7 @@ fn missed_events(id: u64, told: &NodeReport) -> Option<String> {
     let undelivered = events("refused") + events("lost");
     (undelivered > 0.0).then(|| {
         format!(
-            "the webhook has missed up to {} of instances since member {id} started: read its log, and check the server of the webhook",
+            "the webhook has missed up to {} since member {id} started: read its log, and check the server of the webhook",
             counted(undelivered, "change")
         )
     })

@@ -330,6 +330,11 @@ impl Settings {
         if let Err(error) = NamePattern::parse(&self.webhook.services) {
             wrong.refuse_if(true, "webhook.services", &error.to_string());
         }
+        wrong.refuse_if(
+            !self.webhook.console_url.as_deref().is_none_or(issuers::is_console_url),
+            "webhook.console_url",
+            "must be a URL such as https://registry.example/nacos/ui/",
+        );
         if let Err(why) = Chat::parse(&self.webhook.format) {
             wrong.refuse_if(true, "webhook.format", why);
         }

@@ -82,11 +82,10 @@ impl IssuerSettings {
             let has_others = self.client_secret_file.is_some() || self.console_url.is_some();
             return has_others.then_some("`client_secret_file` and `console_url` need `client_id`");
         };
-        let is_console = |url: &str| is_url(url) && !url.contains('?') && url.trim_end_matches('/').ends_with("/ui");
         let rules = [
             (!id.is_empty(), "`client_id` must not be empty"),
             (
-                self.console_url.as_deref().is_some_and(is_console),
+                self.console_url.as_deref().is_some_and(is_console_url),
                 "`client_id` needs a `console_url` such as https://registry.example/nacos/ui/",
             ),
             (
@@ -140,6 +139,10 @@ pub(super) fn is_url(text: &str) -> bool {
     let rest = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
     let is_clean = |rest: &str| !rest.contains(['@', '#', ' ']) && !rest.contains(char::is_control);
     rest.is_some_and(|rest| !rest.is_empty() && !rest.starts_with(['/', '?', ':']) && is_clean(rest))
+}
+
+pub(super) fn is_console_url(url: &str) -> bool {
+    is_url(url) && !url.contains('?') && url.trim_end_matches('/').ends_with("/ui")
 }
 
 /// Returns what is wrong with the issuers. `own` is the URL of this cluster.

@@ -270,7 +270,16 @@ impl Settings {
         webhook.chat = Chat::parse(&given.format)
             .map_err(anyhow::Error::msg)
             .context("webhook.format")?;
+        webhook.console_url = Some(self.console_url());
         Ok(Some(webhook))
+    }
+
+    fn console_url(&self) -> String {
+        let of_issuer = || self.access.issuers.iter().find_map(|issuer| issuer.console_url.clone());
+        self.webhook.console_url.clone().or_else(of_issuer).unwrap_or_else(|| {
+            let (scheme, address) = (self.tls.http_scheme(), self.local_member().client_address);
+            format!("{scheme}://{address}{}/ui/", self.http.prefix.trim_end_matches('/'))
+        })
     }
 
     fn source_share(&self) -> SourceShare {

@@ -45,6 +45,13 @@ section! {
 }
 
 impl TlsSettings {
+    pub(super) fn http_scheme(&self) -> &'static str {
+        match self.mode(self.http) {
+            TlsMode::Off => "http",
+            TlsMode::Tls | TlsMode::Mutual => "https",
+        }
+    }
+
     fn mode(&self, asked: Option<TlsMode>) -> TlsMode {
         match asked {
             Some(mode) => mode,

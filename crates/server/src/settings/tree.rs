@@ -429,6 +429,9 @@ section! {
         key_file: Option<PathBuf> = None,
         /// `json` for your own program, or `slack`, `dingtalk`, `wecom` or `feishu` for plain messages to a [chat](../features/events.md#chats).
         format: String = "json".to_owned(),
+        /// The address at which people open the console, such as `https://registry.example/nacos/ui/`. Messages to a chat link to their
+        /// proposals there. Unset: the `console_url` of an issuer, or else the address of the node that sends.
+        console_url: Option<String> = None,
         /// Whose changes are sent: any of `instance`, `config` and `proposal`.
         kinds: Vec<String> = vec!["instance".to_owned()],
         /// The services whose changes are sent: a regular expression that matches a part of `NAMESPACE/GROUP/SERVICE`, such as
