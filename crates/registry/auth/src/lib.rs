@@ -59,6 +59,7 @@ mod manage_clients;
 mod metrics;
 mod nacos_tokens;
 mod oauth;
+mod open_mode;
 mod password;
 mod people;
 mod proto;
