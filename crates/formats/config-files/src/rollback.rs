@@ -49,6 +49,29 @@ pub struct RollbackStep {
     pub to: Option<u64>,
 }
 
+/// What a rollback takes out of the main content.
+///
+/// The invariant: a client has that content after the rollback only through a gray version that [`Retraction::is_kept_by`] names. To end
+/// these gray versions never needs a reviewer.
+#[derive(Clone, Copy, Debug)]
+pub struct Retraction<'a> {
+    /// Of the main content before the rollback.
+    pub md5: &'a str,
+    /// Of the main content after it.
+    pub restored_md5: Option<&'a str>,
+    /// The gray version whose promotion has made the main content.
+    pub promoted: Option<&'a str>,
+}
+
+impl Retraction<'_> {
+    /// Whether the clients of a gray version that runs after the rollback still have the retracted change.
+    pub fn is_kept_by(&self, name: &str, md5: &str, starts_again: bool) -> bool {
+        // After a merge, the promoted version has the change in another text.
+        let is_its_origin = starts_again && self.promoted == Some(name);
+        (md5 == self.md5 || is_its_origin) && self.restored_md5 != Some(md5)
+    }
+}
+
 /// Why there is nothing to roll back to. The text follows the name of the configuration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RollbackError {
@@ -85,13 +108,18 @@ pub fn has_dropped_versions(rows: &[HistoryRow<'_>]) -> bool {
 }
 
 /// Returns the steps of a rollback, the main content first: a gray version that starts takes it as the base of its promotion.
-/// `rows` are sorted newest first. With `ends_grays`, all gray versions end that the rollback does not publish.
+/// `rows` are sorted newest first. With `ends_grays`, all gray versions end that the rollback does not publish, and none starts again
+/// beside a main content that is replaced.
 pub fn plan_rollback(
     rows: &[HistoryRow<'_>],
     target: RollbackTarget,
     ends_grays: bool,
 ) -> Result<Vec<RollbackStep>, RollbackError> {
     let mut wanted = wanted_by(target, rows)?;
+    let replaces_main = wanted.iter().any(|(gray, _)| gray.is_none()) && current_number(rows, None).is_some();
+    if ends_grays && replaces_main {
+        wanted.retain(|(gray, _)| gray.is_none());
+    }
     let removes_main = wanted.contains(&(None, None)) && current_number(rows, None).is_some();
     for row in other_running_grays(rows, &wanted) {
         if ends_grays {

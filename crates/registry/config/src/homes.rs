@@ -54,6 +54,11 @@ impl ConfigPattern {
             && parts.clone().nth(1).is_some_and(|group| self.admits(group))
     }
 
+    /// The patterns of namespace, group and id.
+    pub(crate) fn parts(&self) -> [&str; 3] {
+        self.0.each_ref().map(String::as_str)
+    }
+
     /// The namespace, unless it has a wildcard.
     pub(crate) fn namespace(&self) -> Option<NamespaceId> {
         NamespaceId::parse(&self.0[0]).ok()

@@ -53,6 +53,7 @@ pub use error::{Error, MergeObstacle};
 pub use homes::{ConfigPattern, Follow};
 pub use muster_config_files::RollbackTarget;
 pub use options::{NOTE_CHARS_MAX, WriteMode, WriteOptions};
+pub use protection::gaps::ProtectionGap;
 pub use protection::privilege::Privilege;
 pub use protection::protections::{Protection, ProtectionPlan, RecentWriter};
 pub use reading::changes::Changes;

@@ -24,7 +24,7 @@ impl Decision {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Review {
     /// A reviewer has approved the content. A gray version keeps this when its share changes, and when it is promoted as it is,
-    /// until the main content changes.
+    /// until the approval ends (`gray_approval`).
     Approved {
         proposal: String,
         by: String,

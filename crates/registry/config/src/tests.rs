@@ -4,6 +4,7 @@ mod approval;
 mod approval_model;
 mod changes;
 mod going_back;
+mod incidents;
 mod model;
 mod publishing;
 mod rollbacks;

@@ -124,6 +124,107 @@ fn in_the_mode_open_only_an_administrator_gets_past_a_protection() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn in_the_mode_open_reviewers_and_exempt_programs_keep_their_roles() {
+    let mut node = node();
+    {
+        let [admin, ..] = &team(&node);
+        says(admin, "user create robot", 0, "");
+        says(admin, "role add robots robot", 0, "");
+        says(
+            admin,
+            "config protect public/*/* --reviewers leads --exempt robots",
+            0,
+            "Dubbo's groups stay open",
+        );
+    }
+    node.node.close_input().unwrap();
+    let open = ["--log-format=json", "--set=access.mode=open"].map(str::to_owned);
+    node.node.start(&open).unwrap();
+    node.line("ready");
+    let [ann, bob, robot, anybody] = &[(); 4].map(|()| Operator::of(&node));
+    for (person, name) in [(ann, "ann"), (bob, "bob"), (robot, "robot")] {
+        says(person, &format!("login {name}"), 0, "");
+    }
+    let id = proposes(ann, "config set a.properties --content a=1");
+    for person in [ann, anybody] {
+        says(
+            person,
+            &format!("config proposal reject {id}"),
+            1,
+            "with the role leads",
+        );
+        says(person, "config set a.properties --content a=1", 1, "is protected");
+    }
+    says(bob, &format!("config proposal approve {id}"), 0, "approved proposal");
+    says(
+        bob,
+        "config delete a.properties --emergency --note why",
+        1,
+        "only an administrator",
+    );
+    says(bob, "config unprotect public/*/*", 1, "only administrators");
+    // It has no permission, and needs none in this mode.
+    says(robot, "config set a.properties --content a=2", 0, "published");
+    says(robot, "cluster status", 0, "");
+    for (password, content, is_exempt) in [("secret", "a=3", true), ("wrong", "a=4", false)] {
+        let client = Naming::builder()
+            .servers([&node.http])
+            .password("robot", password)
+            .build()
+            .unwrap();
+        assert_eq!(
+            client.configs().publish("a.properties", content).await.is_ok(),
+            is_exempt
+        );
+        client.configs().watch("a.properties").await.unwrap();
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rollback_fails_while_clients_keep_the_content_and_names_the_step_that_is_left() {
+    let node = node();
+    let [_, ann, bob] = &team(&node);
+    let client = Naming::builder()
+        .servers([&node.http])
+        .password("ann", "secret")
+        .build()
+        .unwrap();
+    let _watch = client.configs().watch("a.properties").await.unwrap();
+    let release = |audience: &str| {
+        let id = proposes(ann, &format!("config set a.properties --content a=bad {audience}"));
+        says(bob, &format!("config proposal approve {id}"), 0, "approved");
+    };
+    for (audience, options, code, shows_difference) in [
+        ("--percent 100", " --wait", 1, false),
+        ("--percent 100", "", 1, false),
+        ("--beta 127.0.0.1", " --wait", 1, true),
+        ("--beta 10.0.0.1", " --wait", 0, true),
+        ("--percent 10", "", 0, true),
+    ] {
+        release(audience);
+        says(ann, "config promote a.properties", 0, "");
+        let said = says(
+            ann,
+            &format!("config rollback a.properties{options}"),
+            code,
+            "keep what is rolled back; `",
+        );
+        assert_eq!(said.contains("-a=bad"), shows_difference, "{said}");
+        let (_, advised) = said.rsplit_once("`muster ").unwrap();
+        says(ann, advised.split_once(" --server").expect(&said).0, 0, "ended");
+        says(ann, "config get a.properties", 0, "hush1");
+    }
+    release("--percent 10");
+    says(ann, "config rollout a.properties 100", 0, "");
+    let said = says(ann, "config rollback a.properties", 0, "-a=bad");
+    assert!(said.contains("rollout (10 %) keep their content"), "{said}");
+    says(ann, "config rollout a.properties 100", 0, "");
+    says(ann, "config promote a.properties", 0, "");
+    says(ann, "config rollback a.properties --end-gray --wait", 0, "-a=bad");
+    says(ann, "config end a.properties", 1, "no gray version");
+}
+
 #[test]
 fn each_command_that_writes_is_refused_and_can_be_proposed() {
     let node = node();
@@ -180,7 +281,7 @@ fn the_keys_of_a_test_cluster_are_proposed_in_another_context() {
     assert!(!says(bob, "config get a.properties", 0, "hush1").contains("pool"));
     let said = String::from_utf8(ended.stdout).unwrap();
     let (_, advised) = said.trim_end().rsplit_once(": muster ").expect(&said);
-    let advised = advised.strip_suffix(" --context prod").expect(&said);
+    assert!(said.contains("another person with the role leads"), "{said}");
     says(bob, advised, 0, "+pool=5");
     says(bob, "config get a.properties", 0, "password=hush1\npool=5");
 }

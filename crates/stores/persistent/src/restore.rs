@@ -77,8 +77,8 @@ impl Persistent {
             deadline,
         };
         restore.begin().await?;
-        restore.write_configs().await?;
         restore.write_protections().await?;
+        restore.write_configs().await?;
         restore.write_services().await?;
         let end = unfinished::end(saved.0.stamp.millis(), policy == RestorePolicy::Skip);
         self.transact(end, deadline).await?;
@@ -134,15 +134,19 @@ impl Restore<'_> {
             };
             let mut transactions = long_work(|| self.transactions(&cluster.0.key_values, is_wanted));
             let only_missing = self.policy == RestorePolicy::Skip;
-            let beginning = unfinished::beginning(self.saved.0.stamp.millis(), only_missing, self.signature.at_ms);
-            transactions.insert(0, Action::Transact(beginning));
+            let stamp = self.saved.0.stamp.millis();
+            // A repetition keeps the first record, which shows what the restore has written.
+            if self.persistent.table().restore_beginning(stamp, only_missing).is_none() {
+                let beginning = unfinished::beginning(stamp, only_missing, self.signature.at_ms);
+                transactions.insert(0, Action::Transact(beginning));
+            }
             if self.write_in_order(transactions).await? {
                 return Ok(());
             }
         }
     }
 
-    /// They follow the configurations. Otherwise they would refuse the repetition of a restore that was interrupted in between.
+    /// They precede the configurations, so that an interruption leaves none unprotected.
     async fn write_protections(&self) -> Result<(), RestoreError> {
         loop {
             let table = self.persistent.table();

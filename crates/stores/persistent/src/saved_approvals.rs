@@ -18,6 +18,14 @@ impl SavedState {
             .all(|(key, _)| self.0.key_values.get(key).is_some())
     }
 
+    /// If an unfinished restore of this state has brought the protection `pattern` to `cluster`, returns the time at which it began.
+    pub fn restore_that_brought(&self, pattern: &str, cluster: &KeyValues) -> Option<u64> {
+        let (revision, begun_ms) = cluster.restore_beginning(self.0.stamp.millis(), false)?;
+        let key = format!("{PROTECTIONS}{pattern}");
+        let (saved, held) = (self.0.key_values.get(&key)?, cluster.get(&key)?);
+        (held.value == saved.value && held.revision > revision).then_some(begun_ms)
+    }
+
     /// Returns the pattern of a protection that `cluster` has with other roles.
     pub fn differing_protection(&self, cluster: &KeyValues) -> Option<String> {
         let mut own = self.0.key_values.starting_with(PROTECTIONS);

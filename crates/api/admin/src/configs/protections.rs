@@ -95,6 +95,7 @@ async fn protect(
     };
     let mut answer = answers::ProtectionPlan::default();
     answer.configs = plan.configs as u64;
+    answer.gaps = plan.gaps.iter().map(ToString::to_string).collect();
     answer.writers = plan.writers.into_iter().map(writer_of).collect();
     answer.replaces = plan.replaces.map(|it| protection_of(&admin, it));
     answer.is_linked = admin.naming.is_linked();

@@ -4,16 +4,17 @@ use crate::approval::proposal_records::{StoredProposal, account_of};
 use crate::approval::proposals::damaged;
 use crate::content::change::Change;
 use crate::options::checked_note;
+use crate::protection::gray_approval::{needless_revocations, revocations};
 use crate::review::Clearance;
 use crate::store::resource;
 use crate::writing::commit::{ATTEMPTS_MAX, Attempt, Signature, author_of};
 use crate::{
-    ApprovalError, Current, Decision, Error, Gray, Privilege, Proposal, ProposalEnd, ProposalState, ROLLOUT, Review,
-    Store,
+    ApprovalError, Current, Decision, Entry, Error, Gray, Privilege, Proposal, ProposalEnd, ProposalState, ROLLOUT,
+    Review, Store,
 };
 use muster_access::Context;
 use muster_model::{AuditAction, Resource};
-use muster_persistent::{KeyValues, Rejection, WriteError};
+use muster_persistent::{ConfigChange, KeyValues, ProposalBase, Rejection, Write, WriteError};
 
 /// The caller who wants to end a proposal.
 struct Person {
@@ -103,7 +104,7 @@ impl Store {
         self.decide(context, id, Decision::Approved, note, percent).await
     }
 
-    /// Ends a proposal as a reviewer or an administrator, and publishes nothing.
+    /// Ends a proposal as a reviewer or an administrator, and publishes nothing. A gray version that it would spread loses its approval.
     ///
     /// # Errors
     /// [`Error::Approval`], and [`Error::Denied`] without the permission to write all its configurations.
@@ -150,7 +151,7 @@ impl Store {
                     self.publish_proposal(context, &table, &stored, clearance, percent)
                         .await?
                 }
-                Decision::Rejected | Decision::Withdrawn => self.close(context, &stored, &end).await?,
+                Decision::Rejected | Decision::Withdrawn => self.close(context, &table, &stored, &end).await?,
             };
             if let Attempt::Written { .. } = attempt {
                 audited.done();
@@ -198,13 +199,49 @@ impl Store {
         self.commit(context, signature, &changes, clearance).await
     }
 
-    async fn close(&self, context: &Context, stored: &StoredProposal, end: &ProposalEnd) -> Result<Attempt, Error> {
-        match self.persistent().transact(stored.ending(end), context.deadline).await {
+    async fn close(
+        &self,
+        context: &Context,
+        table: &KeyValues,
+        stored: &StoredProposal,
+        end: &ProposalEnd,
+    ) -> Result<Attempt, Error> {
+        let mut transaction = stored.ending(end);
+        if end.decision == Decision::Rejected {
+            transaction.writes.extend(end_of_approvals(table, stored));
+        }
+        match self.persistent().transact(transaction, context.deadline).await {
             Ok(_) => Ok(Attempt::Written { changed: true }),
             Err(WriteError::Rejected(Rejection::ConditionFailed)) => Ok(Attempt::Overtaken),
             Err(error) => Err(error.into()),
         }
     }
+}
+
+/// Returns the writes that keep an author from doing alone what a reviewer rejects.
+fn end_of_approvals(table: &KeyValues, rejected: &StoredProposal) -> Vec<Write> {
+    let mut writes = needless_revocations(table);
+    // It must be possible to reject a damaged proposal.
+    let Some(changes) = rejected.changes(table) else {
+        return writes;
+    };
+    for base in &rejected.record.bases {
+        let is_spread = |gray: &Entry| changes.iter().any(|(_, change)| spreads(change, base, gray));
+        writes.extend(revocations(table, &base.name, is_spread));
+    }
+    writes
+}
+
+/// Whether `change`, which was made from `base`, promotes `gray` or publishes its content in any other way.
+fn spreads(change: &ConfigChange, base: &ProposalBase, gray: &Entry) -> bool {
+    // A proposal from before the gray version is only a duplicate of the approved one.
+    let was_running = base
+        .versions
+        .iter()
+        .any(|it| gray.is_gray(&it.gray) && it.md5 == gray.md5);
+    let has_its_content = change.put.as_ref().is_some_and(|put| put.md5 == gray.md5);
+    let promotes_it = change.annotation.as_ref().is_some_and(|it| gray.is_gray(&it.promoted));
+    change.name == base.name && was_running && (has_its_content || promotes_it)
 }
 
 /// The approval holds while the proposal is open, and while its configurations and the protections are as `table` has them.

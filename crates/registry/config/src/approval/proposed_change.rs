@@ -31,14 +31,18 @@ pub struct ProposedChange {
 
 /// The versions of a configuration from which a proposal was made.
 struct Base<'p> {
+    table: &'p KeyValues,
+    name: &'p str,
     marks: &'p [VersionMark],
     history: Vec<Version>,
 }
 
 impl<'p> Base<'p> {
-    fn read(table: &KeyValues, bases: &'p [ProposalBase], name: &str) -> Self {
+    fn read(table: &'p KeyValues, bases: &'p [ProposalBase], name: &'p str) -> Self {
         let base = bases.iter().find(|base| base.name == name);
         Self {
+            table,
+            name,
             marks: base.map_or(&[], |base| &base.versions),
             history: versions(table, name),
         }
@@ -62,7 +66,7 @@ impl<'p> Base<'p> {
     fn is_approved(&self, name: &str) -> bool {
         let review = self
             .entry(name)
-            .and_then(|gray| lasting_review(&self.history, gray, self.entry(MAIN)));
+            .and_then(|gray| lasting_review(self.table, self.name, &self.history, gray, self.entry(MAIN)));
         matches!(review, Some(Review::Approved { .. }))
     }
 

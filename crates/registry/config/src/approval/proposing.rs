@@ -8,7 +8,7 @@ use crate::protection::write_facts::{act_of, result_of};
 use crate::protection::write_rule::{Act, Verdict, judge};
 use crate::store::resource;
 use crate::writing::commit::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, author_of};
-use crate::{ApprovalError, Current, Error, Store};
+use crate::{ApprovalError, Current, Decision, Error, ProposalEnd, Store};
 use muster_access::Context;
 use muster_consensus::Level;
 use muster_model::{Access, Action, AuditAction, ConfigKey};
@@ -79,6 +79,38 @@ fn check_quotas(open: &[StoredProposal], new: &ProposalRecord, protections: &Pro
         return Err(ApprovalError::TooManyProposals { count, bytes });
     }
     Ok(())
+}
+
+/// Checks the quotas, and returns the proposals that have to be withdrawn for `new`. These are its author's oldest outdated ones of the
+/// same configurations: nobody can approve them, and a pipeline never clears them away.
+fn make_room(
+    mut open: Vec<StoredProposal>,
+    new: &ProposalRecord,
+    table: &KeyValues,
+    protections: &Protections,
+) -> Result<Vec<StoredProposal>, ApprovalError> {
+    let names: BTreeSet<_> = new.bases.iter().map(|base| &*base.name).collect();
+    let is_superseded = |old: &StoredProposal| {
+        old.record.account == new.account
+            && old.names().any(|name| names.contains(name))
+            && old.outdated_by(table).is_some()
+    };
+    open.sort_by_key(|it| it.record.created_ms);
+    let mut displaced = Vec::new();
+    while let Err(refusal) = check_quotas(&open, new, protections) {
+        let oldest = open.iter().position(is_superseded).ok_or(refusal)?;
+        displaced.push(open.remove(oldest));
+    }
+    Ok(displaced)
+}
+
+/// Returns the changes in an encoded body for a comparison. A pipeline writes the number of its run into the note.
+fn without_notes(body: &[u8]) -> Option<Vec<ConfigChange>> {
+    let mut changes = ProposalBody::decode(body).ok()?.changes;
+    for change in &mut changes {
+        change.annotation.get_or_insert_default().note.clear();
+    }
+    Some(changes)
 }
 
 fn may_write_all(context: &Context, record: &ProposalRecord) -> bool {
@@ -158,7 +190,7 @@ impl Store {
     }
 
     /// Stores what this handle was asked to write as one proposal, and returns its id. Returns `None` if that would change nothing, or if
-    /// the handle does not propose. If the author has the same proposal open already, it returns that one, so a request can be repeated.
+    /// the handle does not propose. If the author has the same changes open already, with any note, it returns that proposal.
     ///
     /// # Errors
     /// [`Error::Approval`] names a limit. [`Error::Consensus`], also while a member does not know feature level 6.
@@ -205,14 +237,14 @@ impl Store {
         let all = long_work(|| StoredProposal::all(&table));
         let (open, ended): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.end.is_none());
 
-        // The body contains the note.
         let is_repeated = |it: &&StoredProposal| {
-            it.record.account == record.account && it.record.bases == record.bases && it.body(&table) == body
+            let has_same_origin = it.record.account == record.account && it.record.bases == record.bases;
+            has_same_origin && without_notes(&it.body(&table)) == without_notes(body)
         };
         if let Some(same) = open.iter().find(is_repeated) {
             return Ok(same.id.clone());
         }
-        long_work(|| check_quotas(&open, record, &self.protections_in(&table)))?;
+        let displaced = long_work(|| make_room(open, record, &table, &self.protections_in(&table)))?;
         // A higher level ends the way back to the earlier release. The permission to read must not be enough for that.
         if self.approval_raises_level() && !may_write_all(context, record) {
             return Err(ApprovalError::UpgradeUnfinished.into());
@@ -222,6 +254,17 @@ impl Store {
         let mut transaction = creation(&id, record, body);
         for old in expired(ended) {
             transaction.writes.extend(old.removal(&table));
+        }
+        let withdrawal = ProposalEnd {
+            decision: Decision::Withdrawn,
+            by: record.author.clone(),
+            note: format!("outdated, and replaced by proposal {id}"),
+            at_ms: record.created_ms,
+        };
+        for old in displaced {
+            let ending = old.ending(&withdrawal);
+            transaction.conditions.extend(ending.conditions);
+            transaction.writes.extend(ending.writes);
         }
         let mut audited = self.rights().audit(context, AuditAction::ProposeChange, &id);
         self.persistent().require(Level::SIXTH, context.deadline).await?;

@@ -1,6 +1,7 @@
 //! The one check of protections, which every write passes. It gathers the facts, and `write_rule` decides.
 
 use crate::content::change::Change;
+use crate::protection::gray_approval::{needless_revocations, revocations};
 use crate::protection::protections::Protections;
 use crate::protection::write_facts::act_of;
 use crate::protection::write_rule::{Verdict, judge};
@@ -9,7 +10,8 @@ use crate::store::Origin;
 use crate::{ApprovalError, Error, Privilege, Protection, Review, Store, WriteMode};
 use muster_access::Context;
 use muster_model::ConfigKey;
-use muster_persistent::KeyValues;
+use muster_persistent::{KeyValues, Transaction};
+use std::collections::BTreeSet;
 
 impl Store {
     /// Whether this caller has to propose a new content of `key`, as far as this member knows.
@@ -49,12 +51,15 @@ impl Store {
             let needed = self.check_protections(context, &table, &protections, change)?;
             review = review_of_both(review, needed);
         }
-        let guard = if self.holds_in_any_state(context, &protections, changes, review.as_ref()) {
+        let mut guard = if self.holds_in_any_state(context, &protections, changes, review.as_ref()) {
             table.guard([])
         } else {
             let names = changes.iter().map(|change| &*change.stored.name);
             table.guard(names.filter(|name| protections.cover(name)))
         };
+        if self.emergency(context).is_some() {
+            guard.transaction = end_of_approvals(&table, changes).as_ref().map(Into::into);
+        }
         Ok(Clearance {
             guard: Some(guard),
             review,
@@ -125,6 +130,20 @@ impl Store {
             reason: self.note().to_owned(),
         })
     }
+}
+
+/// An emergency ends the approvals of all gray versions of its configurations, also of those that it leaves as they are.
+fn end_of_approvals(table: &KeyValues, changes: &[Change<'_>]) -> Option<Transaction> {
+    let names: BTreeSet<_> = changes.iter().map(|change| &change.stored.name).collect();
+    let mut transaction = Transaction::default();
+    for name in names {
+        transaction.writes.extend(revocations(table, name, |_| true));
+    }
+    if transaction.writes.is_empty() {
+        return None;
+    }
+    transaction.writes.extend(needless_revocations(table));
+    Some(transaction)
 }
 
 /// All versions of one write share a review. It must not hide an emergency, nor lend an approval to another content.

@@ -22,8 +22,8 @@ impl Privilege {
         let is_administrator = context.caller.permissions.is_admin();
         let has_logged_in = context.caller.principal != Principal::Anonymous;
         match self {
-            Self::OverrideProtections => is_administrator && has_logged_in,
-            Self::DeclareNeedlessEmergency | Self::RejectAnyProposal => is_administrator,
+            Self::OverrideProtections | Self::RejectAnyProposal => is_administrator && has_logged_in,
+            Self::DeclareNeedlessEmergency => is_administrator,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use crate::reading::history::versions;
 use crate::store::reading;
-use crate::{ApprovalError, ConfigPattern, Error, Privilege, Store};
+use crate::{ApprovalError, ConfigPattern, Error, Privilege, ProtectionGap, Store};
 use muster_access::Context;
 use muster_consensus::Level;
 use muster_model::{AuditAction, Resource};
@@ -95,6 +95,7 @@ pub struct ProtectionPlan {
     pub writers: Vec<RecentWriter>,
     /// The protection with the same pattern.
     pub replaces: Option<Protection>,
+    pub gaps: Vec<ProtectionGap>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -186,6 +187,7 @@ impl Store {
             return Err(ApprovalError::TooManyProtections { max: PROTECTIONS_MAX }.into());
         }
         let since_ms = self.clock().wall_ms().saturating_sub(RECENT_MS);
+        let gaps = self.protection_gaps(context, &protection.pattern);
         Ok(long_work(|| {
             let matches = |name: &&str| protection.pattern.matches(name);
             let current = table.current_configs().filter_map(|(path, _)| config_name(path));
@@ -196,6 +198,7 @@ impl Store {
                 configs,
                 writers: recent_writers(&table, &names, since_ms),
                 replaces,
+                gaps,
             }
         }))
     }

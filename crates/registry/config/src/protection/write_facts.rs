@@ -23,7 +23,8 @@ pub(crate) fn act_of(table: &KeyValues, change: &Change<'_>) -> Act {
     let Some(new) = result_of(table, change) else {
         return Act::Nothing;
     };
-    let review_of = |gray: &Entry| lasting_review(&versions(table, &change.stored.name), gray, current.version(None));
+    let name = &change.stored.name;
+    let review_of = |gray: &Entry| lasting_review(table, name, &versions(table, name), gray, current.version(None));
     // Before the intent: otherwise an unapproved gray version could grow by the undo of a lower share.
     if let Some(act) = old.and_then(|old| change_of_share(old, &new, review_of)) {
         return act;

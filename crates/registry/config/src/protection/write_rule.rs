@@ -42,7 +42,10 @@ pub(crate) enum Verdict {
 
 /// `privilege` is the mark with which this writer may write anything. An ordinary writer has none.
 pub(crate) fn judge(act: Act, privilege: Option<Review>) -> Verdict {
+    let has_effect = act != Act::Nothing;
     match (for_any_writer(act), privilege) {
+        // Also where any writer could do the same: the version must not carry an approval on.
+        (_, Some(mark @ Review::Emergency { .. })) if has_effect => Verdict::Allowed(Some(mark)),
         (Verdict::NeedsProposal, Some(mark)) => Verdict::Allowed(Some(mark)),
         (verdict, _) => verdict,
     }

@@ -9,6 +9,7 @@ use crate::{
 use muster_consensus::{Level, ProposeError};
 use muster_model::{Bearer, ConfigKey, Principal};
 use muster_persistent::{RestorePolicy, SavedState, Transaction};
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::time::Duration;
@@ -592,14 +593,97 @@ async fn a_restore_changes_a_protection_only_as_an_emergency() {
 }
 
 #[tokio::test]
-async fn a_restore_writes_protections_after_their_configurations_so_that_it_can_be_repeated() {
+async fn an_interrupted_restore_leaves_nothing_unprotected_and_can_be_repeated() {
     let saved = protected().await.bed.persistent.saved();
+    let mut states = BTreeSet::new();
+    for writes in 1..8 {
+        let rig = interrupted_restore(&saved, writes).await;
+        states.insert((rig.store.has_protections(), rig.content("a").is_some()));
+        rig.restore(&operator(&rig), &saved, RestorePolicy::Refuse)
+            .await
+            .unwrap();
+        assert_eq!(rig.content("a").as_deref(), Some("old"));
+
+        let rig = interrupted_restore(&saved, writes).await;
+        if rig.store.has_protections() {
+            rig.review("approved since", None).await;
+            let repeated = rig
+                .store
+                .prepare_restore(&operator(&rig), &saved, RestorePolicy::Overwrite);
+            assert!(matches!(refusal(repeated), Refusal::ProtectedFromRestore { .. }));
+        }
+    }
+    assert_eq!(states, BTreeSet::from([(false, false), (true, false), (true, true)]));
+}
+
+fn operator(rig: &Rig) -> muster_access::Context {
+    muster_access::Context {
+        caller: rig.by("root").caller,
+        ..rig.bed.context()
+    }
+}
+
+/// Returns a new cluster in which a restore has stopped after so many entries of the log.
+async fn interrupted_restore(saved: &SavedState, writes: u64) -> Rig {
     let rig = Rig::team_at(Level::NEWEST);
-    rig.restore(&rig.bed.context(), &saved, RestorePolicy::Refuse)
+    let (log, context) = (&rig.bed.group.log, operator(&rig));
+    let last = log.applied_index() + writes;
+    log.delay_proposals([2; 10]);
+    let interruption = async {
+        while log.applied_index() < last {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::select! {
+        restored = rig.restore(&context, saved, RestorePolicy::Refuse) => restored.unwrap(),
+        () = interruption => {}
+    }
+    rig
+}
+
+/// The key must never change.
+#[tokio::test]
+async fn a_revocation_of_format_1_is_read() {
+    let rig = protected().await;
+    let id = rig.propose("ann", "a", "new").await.unwrap();
+    rig.approve("bob", &id, Some(10)).await.unwrap();
+    let stored = format!("config-proposal-revoked/1/{id}/acdbc12986e099e14d8251a106546200");
+    let put = Transaction::put_if(stored, None, "public/DEFAULT_GROUP/a".into());
+    rig.bed
+        .persistent
+        .transact(put, rig.bed.context().deadline)
         .await
         .unwrap();
-    let stored = rig.bed.persistent.value("config-protection/*:*:config/*").unwrap();
-    assert!(stored.revision > rig.main_of("a").revision);
+    assert_protected(rig.app_promotes().await);
+}
+
+#[tokio::test]
+async fn a_pipeline_repeats_its_proposal_with_any_note_and_is_not_stopped_by_its_outdated_ones() {
+    let rig = protected().await;
+    let ann = rig.by("ann");
+    let other = rig.propose("ann", "b", "new").await.unwrap();
+    rig.set_as("dashboard", "b", "changed").await.unwrap();
+    for run in 0..25 {
+        let id = rig.propose("ann", "a", "new").await.unwrap();
+        for note in [String::new(), format!("release {run}")] {
+            let options = crate::WriteOptions {
+                mode: WriteMode::Propose,
+                note,
+                ..crate::WriteOptions::default()
+            };
+            let store = rig.store.with_options(options).unwrap();
+            store
+                .publish(&ann, &key("a"), &draft("new"), Expect::Any)
+                .await
+                .unwrap();
+            assert_eq!(store.submit(&ann).await, Ok(Some(id.clone())));
+        }
+        rig.set_as("dashboard", "a", &run.to_string()).await.unwrap();
+    }
+    assert_eq!(
+        (rig.store.undecided_proposals(&ann), state_of(&rig, &other)),
+        (Some(20), "outdated")
+    );
 }
 
 #[tokio::test]
@@ -751,7 +835,7 @@ async fn only_administrators_have_privileges_and_overriding_a_protection_needs_a
     for (privilege, expected) in [
         (Privilege::OverrideProtections, [true, false, false]),
         (Privilege::DeclareNeedlessEmergency, [true, true, false]),
-        (Privilege::RejectAnyProposal, [true, true, false]),
+        (Privilege::RejectAnyProposal, [true, false, false]),
     ] {
         let held = callers.each_ref().map(|caller| privilege.is_held(caller));
         assert_eq!(held, expected, "{privilege:?}");

@@ -80,7 +80,7 @@ impl Rig {
     }
 
     /// The content that each of 40 clients gets.
-    fn fleet(&self) -> Vec<Option<String>> {
+    pub(super) fn fleet(&self) -> Vec<Option<String>> {
         let current = self.store.read_current(&key("a"));
         let client = |number: u8| Client {
             address: format!("10.0.0.{number}"),

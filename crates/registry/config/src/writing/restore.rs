@@ -1,11 +1,24 @@
 //! Checks the configurations of a saved state before it is restored.
 
+use crate::reading::history::versions;
 use crate::writing::commit::author_of;
-use crate::{ApprovalError, Error, Review, Store};
+use crate::{ApprovalError, Error, Privilege, Protection, Review, Store};
 use muster_access::Context;
-use muster_persistent::{ConfigChange, ConfigWrite, GRAYS_MAX, RestorePolicy, SavedState};
+use muster_persistent::{ConfigChange, ConfigWrite, GRAYS_MAX, KeyValues, RestorePolicy, SavedState};
 use muster_runtime::long_work;
 use prost::Message;
+
+/// Whether writing `name` only completes an interrupted restore: that restore has brought the protection, and no write has passed the
+/// protection since.
+fn completes_restore(table: &KeyValues, saved: &SavedState, protection: &Protection, name: &str) -> bool {
+    let Some(begun_ms) = saved.restore_that_brought(&protection.pattern.to_string(), table) else {
+        return false;
+    };
+    let history = versions(table, name);
+    !history
+        .iter()
+        .any(|it| it.entry.review.is_some() && it.entry.modified_ms >= begun_ms)
+}
 
 impl Store {
     /// Checks that the store has room for the configurations of `saved`. Returns the signature of the versions that a restore
@@ -34,10 +47,19 @@ impl Store {
     fn check_restored<'n>(
         &self,
         context: &Context,
+        saved: &SavedState,
         mut names: impl Iterator<Item = &'n str>,
     ) -> Result<Option<Review>, Error> {
-        let protections = self.protections_in(&self.persistent().table());
-        let Some(name) = names.find(|name| protections.cover(name)) else {
+        let table = self.persistent().table();
+        let protections = self.protections_in(&table);
+        let may_complete = Privilege::OverrideProtections.is_held(context);
+        let is_free = |name: &str| {
+            let covering = protections.of(name);
+            covering
+                .iter()
+                .all(|it| may_complete && completes_restore(&table, saved, it, name))
+        };
+        let Some(name) = names.find(|name| !is_free(name)) else {
             return Ok(None);
         };
         match self.emergency(context) {
@@ -70,7 +92,7 @@ impl Store {
         let sizes: Vec<_> = changes.iter().filter_map(sized).collect();
         let names = sizes.iter().filter_map(|(key, _)| muster_persistent::config_name(key));
         self.check_home(names.clone())?;
-        let review = self.check_restored(context, names)?;
+        let review = self.check_restored(context, saved, names)?;
         self.usage().lock().check(&sizes, self.limits())?;
         let replaced = sizes
             .iter()

@@ -5,9 +5,9 @@ use crate::content::gray;
 use crate::reading::history::{row_of, versions};
 use crate::store::resource;
 use crate::writing::promotion::base_record;
-use crate::{Cause, Entry, Error, Expect, Publication, Store, Version};
+use crate::{Cause, Entry, Error, Expect, Gray, Publication, Rule, Store, Version};
 use muster_access::Context;
-use muster_config_files::{RollbackStep, RollbackTarget, plan_rollback};
+use muster_config_files::{Retraction, RollbackStep, RollbackTarget, plan_rollback};
 use muster_consensus::Level;
 use muster_model::{AuditAction, ConfigKey};
 
@@ -20,6 +20,8 @@ pub struct Rollback {
     /// Whether a gray version starts again and forgets that it was made from an older main content, so that its promotion would drop
     /// the changes since then. That happens below feature level 4.
     pub forgets_base: bool,
+    /// The gray versions whose clients keep what the rollback takes out of the main content, as after the undo of a promotion.
+    pub kept_by: Vec<Gray>,
 }
 
 /// A change of the main content or of one gray version.
@@ -37,6 +39,41 @@ impl Rollback {
     pub fn main(&self) -> Option<&RollbackChange> {
         self.steps.iter().find(|step| !step.is_gray)
     }
+
+    /// Whether a rollout keeps the retracted content, and leaves no client to the main content.
+    pub fn reaches_nobody(&self) -> bool {
+        self.kept_by.iter().any(|gray| gray.rule == Rule::Share(100))
+    }
+}
+
+fn grays_keeping_retracted(steps: &[RollbackChange], history: &[Version]) -> Vec<Gray> {
+    let Some(RollbackChange {
+        from: Some(from), to, ..
+    }) = steps.iter().find(|step| !step.is_gray)
+    else {
+        return Vec::new();
+    };
+    let retraction = Retraction {
+        md5: &from.md5,
+        restored_md5: to.as_ref().map(|to| &*to.md5),
+        promoted: match &from.cause {
+            Cause::Promoted(name) => Some(name),
+            Cause::Published | Cause::RolledBack(_) => None,
+        },
+    };
+    let keeping = |entry: &Entry, starts_again: bool| {
+        let gray = entry.gray.clone()?;
+        retraction
+            .is_kept_by(&gray.name, &entry.md5, starts_again)
+            .then_some(gray)
+    };
+    let gray_steps = steps.iter().filter(|step| step.is_gray);
+    let published = gray_steps.filter_map(|step| keeping(step.to.as_ref()?, step.from.is_none()));
+    let is_replaced = |entry: &Entry| steps.iter().any(|step| step.from.as_ref() == Some(entry));
+    let staying = history.iter().filter(|it| it.is_current && !is_replaced(&it.entry));
+    published
+        .chain(staying.filter_map(|it| keeping(&it.entry, false)))
+        .collect()
 }
 
 /// Whether a gray version starts again beside another main content than the one that it was made from.
@@ -86,6 +123,7 @@ impl Store {
         let steps: Vec<_> = steps.into_iter().map(change).collect();
         Ok(Rollback {
             forgets_base: self.persistent().certain_level() < Level::FOURTH && restarts_on_other_base(&steps, &history),
+            kept_by: grays_keeping_retracted(&steps, &history),
             steps,
             newest: rows[0].number,
         })

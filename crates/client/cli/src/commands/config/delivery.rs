@@ -39,6 +39,39 @@ pub(super) struct Outcome {
     /// The version that clients are to get. `None` if the write has published none.
     #[serde(skip)]
     version: Option<PublishedVersion>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    remainder: Option<Remainder>,
+}
+
+/// The gray versions whose clients keep what a rollback has taken out of the main content.
+#[derive(Serialize)]
+pub(super) struct Remainder {
+    pub(super) grays: Vec<GrayRelease>,
+    /// Whether their rules leave no client to the main content.
+    pub(super) reaches_nobody: bool,
+    /// With `--keep-gray`.
+    #[serde(skip)]
+    pub(super) is_accepted: bool,
+    /// Ends them.
+    pub(super) command: String,
+}
+
+impl Remainder {
+    /// Fails if a client is known to keep the content, and otherwise warns. `listening` is known only after a wait.
+    fn check(&self, listening: &[GrayOverride]) -> anyhow::Result<()> {
+        let grays: Vec<_> = self.grays.iter().map(described).collect();
+        let message = format!(
+            "the clients of {} keep what is rolled back; `{}` takes it from them, and needs no reviewer",
+            grays.join(" and "),
+            self.command
+        );
+        let has_listeners = listening.iter().any(|it| it.total > 0 && self.grays.contains(&it.gray));
+        if (self.reaches_nobody || has_listeners) && !self.is_accepted {
+            bail!("it is written, but {message}");
+        }
+        note(message);
+        Ok(())
+    }
 }
 
 struct PublishedVersion {
@@ -59,12 +92,14 @@ impl Outcome {
             overridden_by: Vec::new(),
             delivery: None,
             version: None,
+            remainder: None,
         }
     }
 
     /// The outcome of `--propose`.
-    pub(super) fn proposed(proposal: Option<String>, diff: String) -> Self {
-        let outcome = Self::new(false, proposed_sentence(proposal.as_deref()), diff);
+    pub(super) async fn proposed(target: &Target<'_>, proposal: Option<String>, diff: String) -> Self {
+        let sentence = proposed_sentence(target.client, proposal.as_deref(), "").await;
+        let outcome = Self::new(false, sentence, diff);
         Self { proposal, ..outcome }
     }
 
@@ -89,6 +124,10 @@ impl Outcome {
 
     pub(super) fn with_plan(self, plan: Vec<String>) -> Self {
         Self { plan, ..self }
+    }
+
+    pub(super) fn leaving(self, remainder: Option<Remainder>) -> Self {
+        Self { remainder, ..self }
     }
 
     pub(super) fn with_gray_version(mut self, number: u64) -> Self {
@@ -116,11 +155,15 @@ pub(super) async fn finish(
     let (key, version) = (&target.key, outcome.version.take());
     let gray = version.as_ref().and_then(|version| version.gray.as_deref());
     if !waiting.wait {
+        if let Some(remainder) = &outcome.remainder {
+            output.show(&outcome, |_, _| Ok(()))?;
+            return remainder.check(&[]);
+        }
         note_overrides(target, gray, &outcome.overridden_by).await;
         return output.show(&outcome, |_, _| Ok(()));
     }
     let mut found = wait(target, gray, waiting).await?;
-    if version.is_none() {
+    if version.is_none() && outcome.remainder.is_none() {
         found.overrides.clear();
     } else if found.md5.is_none() && !outcome.overridden_by.is_empty() {
         count_overrides(target, &outcome.overridden_by, &mut found).await?;
@@ -136,7 +179,9 @@ pub(super) async fn finish(
         _ => summary(delivery),
     };
     output.show(&outcome, |_, output| Ok(output.line(&sentence)?))?;
-    note_kept(key, gray, &found);
+    if outcome.remainder.is_none() {
+        note_kept(key, gray, &found);
+    }
     note_linked_nacos(&found);
     for site in &found.sites {
         note(format!(
@@ -150,6 +195,9 @@ pub(super) async fn finish(
         ));
     }
     note_unreachable(delivery);
+    if let Some(remainder) = &outcome.remainder {
+        remainder.check(&found.overrides)?;
+    }
     ensure!(
         !is_replaced,
         "it is written, but replaced before all clients have confirmed it"

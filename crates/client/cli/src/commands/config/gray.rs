@@ -26,7 +26,9 @@ pub(super) async fn rollout(
     let writer = target.client.config_writer(&note.options());
     let written = writer.set_share(&target.key, percent).await?;
     if note.options().propose {
-        return Outcome::proposed(written.proposal, String::new()).show(output);
+        return Outcome::proposed(target, written.proposal, String::new())
+            .await
+            .show(output);
     }
     let sentence = format!("{percent} % of the clients of {} get the rollout", target.key);
     let outcome = Outcome::new(true, sentence, String::new()).about(Some("rollout"), String::new());
@@ -83,7 +85,7 @@ pub(super) async fn promote(
     if options.propose {
         let merged = client.promotion_plan(key, name).await?.content;
         let diff = show_diff(content_of(main.as_ref()), &merged, masking, output)?;
-        return Outcome::proposed(promoted.proposal, diff).show(output);
+        return Outcome::proposed(target, promoted.proposal, diff).await.show(output);
     }
     let now = client.config(key, true).await?.main;
     let diff = show_diff(content_of(main.as_ref()), content_of(now.as_ref()), masking, output)?;
@@ -180,7 +182,9 @@ pub(super) async fn end(
     let (name, writer) = (name_of(&gray), target.client.config_writer(&note.options()));
     let written = writer.delete_gray(&target.key, name).await?;
     if note.options().propose {
-        return Outcome::proposed(written.proposal, String::new()).show(output);
+        return Outcome::proposed(target, written.proposal, String::new())
+            .await
+            .show(output);
     }
     let sentence = format!("ended the gray version {name} of {}", target.key);
     finish(

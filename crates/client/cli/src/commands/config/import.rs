@@ -205,12 +205,8 @@ impl Outcome<'_> {
             left_out => format!("{summary}, {left_out} left out"),
         })?;
         if self.is_proposed {
-            let arguments = self
-                .report
-                .proposal
-                .as_ref()
-                .map(|id| format!("{id}{}", self.context_option));
-            output.line(&proposed_sentence(arguments.as_deref()))?;
+            let id = self.report.proposal.as_deref();
+            output.line(&proposed_sentence(client, id, self.context_option).await)?;
         }
         Ok(())
     }

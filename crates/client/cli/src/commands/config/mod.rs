@@ -88,7 +88,7 @@ pub(crate) async fn run(
             versions::diff(&target(name).await?, sides, masking, connection, output).await
         }
         C::History { name } => versions::history(&target(name).await?, output).await,
-        C::Rollback { name, arguments } => rollback::run(&target(name).await?, arguments, output).await,
+        C::Rollback { name, arguments } => rollback::run(&target(name).await?, arguments, connection, output).await,
         C::Watch {
             name,
             mut file,

@@ -14,12 +14,23 @@ use muster_sdk::configs::ConfigValue;
 use serde_json::{Value, json};
 use std::io::{self, IsTerminal};
 
-/// Says what has become of a write with `--propose`.
-pub(super) fn proposed_sentence(id: Option<&str>) -> String {
-    match id {
-        Some(id) => format!("proposed, and not published yet; to publish it: muster config proposal approve {id}"),
-        None => "nothing is proposed, because nothing would change".to_owned(),
-    }
+/// Says what has become of a write with `--propose`. `context_option` leads the author to the cluster of `client`.
+pub(super) async fn proposed_sentence(client: &Client, id: Option<&str>, context_option: &str) -> String {
+    let Some(id) = id else {
+        return "nothing is proposed, because nothing would change".to_owned();
+    };
+    let command = format!("muster config proposal approve {id}");
+    let next_step = match client.proposal(id).await.map(|detail| detail.proposal.reviewers) {
+        Ok(roles) if roles.is_empty() => format!("to publish it: {command}{context_option}"),
+        // The author's context has the author's login, which cannot approve.
+        Ok(roles) => format!(
+            "another person with the role {} approves it in the console, or with their own login at that cluster: {command}",
+            roles.join(" and ")
+        ),
+        // The proposal is stored, so the command has succeeded.
+        Err(_) => format!("a reviewer publishes it: {command}"),
+    };
+    format!("proposed, and not published yet; {next_step}")
 }
 
 pub(super) async fn run(command: ProposalCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {

@@ -92,6 +92,9 @@ fn show_plan(pattern: &str, plan: &ProtectionPlan, output: &mut Output) -> anyho
     if plan.is_linked {
         note(LINKED);
     }
+    for gap in &plan.gaps {
+        note(gap);
+    }
     if let Some(old) = &plan.replaces {
         note(format!(
             "this replaces the protection of {pattern} (reviewers: {}, exempt: {})",

@@ -186,7 +186,7 @@ impl<'a> Change<'a> {
             if !writing.end_gray {
                 note_grays(&target.key, &self.overriding);
             }
-            return Ok(Outcome::proposed(published.proposal, diff));
+            return Ok(Outcome::proposed(target, published.proposal, diff).await);
         }
         let sentence = match (published.changed, &self.gray) {
             (false, _) if !has_typed_note => format!("{} is unchanged", target.key),
@@ -342,7 +342,7 @@ pub(super) async fn delete(target: &Target<'_>, note: &NoteArgs, output: &mut Ou
     let writer = target.client.config_writer(&note.options());
     if note.options().propose {
         let proposal = writer.delete(&target.key).await?.proposal;
-        return Outcome::proposed(proposal, String::new()).show(output);
+        return Outcome::proposed(target, proposal, String::new()).await.show(output);
     }
     writer.remove(&target.key).await?;
     output.done(&format!("deleted {}", target.key))

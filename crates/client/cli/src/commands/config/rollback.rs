@@ -1,17 +1,18 @@
 //! `muster config rollback`: shows who gets what, and then writes it.
 
 use super::command::RollbackArgs;
-use super::delivery::{Outcome, finish};
+use super::delivery::{Outcome, Remainder, finish};
 use super::protect::note_verdict;
-use super::target::{NO_HISTORY, Target, check_options, content_of, described, name_of, show_diff};
+use super::target::{NO_HISTORY, Target, check_options, content_of, described, end_command, name_of, show_diff};
 use crate::Format;
+use crate::connection::{Connection, Rank};
 use crate::names::shell_word;
 use crate::old_server::refuse_old_server;
 use crate::output::{Output, note};
 use anyhow::{anyhow, ensure};
-use muster_config_files::{HistoryRow, RollbackError, RollbackStep, RollbackTarget, plan_rollback};
+use muster_config_files::{HistoryRow, Retraction, RollbackError, RollbackStep, RollbackTarget, plan_rollback};
 use muster_sdk::configs::{
-    ConfigHistory, ConfigOperation, ConfigPublication, ConfigVersion, ConfigWrite, ServedConfig,
+    ConfigHistory, ConfigOperation, ConfigPublication, ConfigVersion, ConfigWrite, GrayRelease, ServedConfig,
 };
 use muster_sdk::{ConfigWriteOptions, Error};
 
@@ -30,6 +31,22 @@ impl Step {
             _ => None,
         }
     }
+
+    /// Whether another rule can take clients from the gray version, and whether it can add some.
+    fn moves_clients(&self) -> (bool, bool) {
+        let [old, new] = [&self.from, &self.to].map(|side| side.as_ref().and_then(|it| it.gray.as_ref()));
+        let Some((old, new)) = old.zip(new) else {
+            return (false, false);
+        };
+        match share_of(old).zip(share_of(new)) {
+            Some((old, new)) => (new < old, new > old),
+            None => (old != new, old != new),
+        }
+    }
+}
+
+fn share_of(gray: &GrayRelease) -> Option<u8> {
+    gray.expression.parse().ok().filter(|_| gray.rule == "share")
 }
 
 /// The number with which the release of `gray` began, or its own if the history has dropped that write. `writes` are newest first.
@@ -43,6 +60,8 @@ pub(super) struct Plan {
     steps: Vec<Step>,
     served: ServedConfig,
     newest: u64,
+    /// The gray versions whose clients keep what the rollback takes out of the main content.
+    kept_by: Vec<GrayRelease>,
 }
 
 pub(super) fn row_of(write: &ConfigWrite) -> HistoryRow<'_> {
@@ -77,7 +96,84 @@ impl Plan {
             steps.push(Step { gray, from, to });
         }
         let newest = rows[0].number;
-        Ok(Self { steps, served, newest })
+        let mut plan = Self {
+            steps,
+            served,
+            newest,
+            kept_by: Vec::new(),
+        };
+        let promoted = match plan.steps.iter().find_map(Step::restarted_gray) {
+            Some(_) => promoted_gray(target).await?,
+            None => None,
+        };
+        plan.kept_by = plan.grays_keeping_retracted(promoted.as_deref());
+        Ok(plan)
+    }
+
+    fn grays_keeping_retracted(&self, promoted: Option<&str>) -> Vec<GrayRelease> {
+        let Some(Step {
+            from: Some(from), to, ..
+        }) = self.main_step()
+        else {
+            return Vec::new();
+        };
+        let retraction = Retraction {
+            md5: &from.md5,
+            restored_md5: to.as_ref().map(|to| &*to.md5),
+            promoted,
+        };
+        let keeping = |version: &ConfigVersion, starts_again: bool| {
+            let gray = version.gray.clone()?;
+            retraction
+                .is_kept_by(&gray.name, &version.md5, starts_again)
+                .then_some(gray)
+        };
+        let gray_steps = self.steps.iter().filter(|step| step.gray.is_some());
+        let published = gray_steps.filter_map(|step| keeping(step.to.as_ref()?, step.from.is_none()));
+        let staying = self.served.grays.iter().filter(|gray| !self.changes(gray));
+        published
+            .chain(staying.filter_map(|gray| keeping(gray, false)))
+            .collect()
+    }
+
+    fn reaches_nobody(&self) -> bool {
+        self.kept_by.iter().any(|gray| share_of(gray) == Some(100))
+    }
+
+    /// Says who keeps the retracted content after the write, and which one command takes it from them.
+    fn remainder(&self, target: &Target<'_>, cluster_option: &str, is_accepted: bool) -> Option<Remainder> {
+        let restored = self.main_step()?.to.as_ref();
+        let name = shell_word(&target.key);
+        let command = match (&self.kept_by[..], restored) {
+            ([], _) => return None,
+            ([only], _) => end_command(&target.key, only),
+            (_, Some(restored)) if restored.gray.is_none() => {
+                format!("muster config rollback {name} {} --end-gray", restored.version)
+            }
+            (_, Some(restored)) => format!("muster config rollback {name} {} --to-all --end-gray", restored.version),
+            (_, None) => format!("muster config delete {name}"),
+        };
+        Some(Remainder {
+            grays: self.kept_by.clone(),
+            reaches_nobody: self.reaches_nobody(),
+            is_accepted,
+            command: format!("{command}{cluster_option}"),
+        })
+    }
+
+    /// The undo of a larger share leaves the content with the clients of the smaller one.
+    fn note_smaller_share(&self, target: &Target<'_>, cluster_option: &str) {
+        for step in self.steps.iter().filter(|step| step.moves_clients().0) {
+            if let (Some(from), Some(to)) = (&step.from, &step.to)
+                && let Some(gray) = to.gray.as_ref().filter(|_| from.md5 == to.md5)
+            {
+                note(format!(
+                    "the clients of {} keep their content; `{}{cluster_option}` gives them the main content",
+                    described(gray),
+                    end_command(&target.key, gray)
+                ));
+            }
+        }
     }
 
     fn changes_nothing(&self) -> bool {
@@ -116,7 +212,13 @@ impl Plan {
         let release = |side: &Option<ConfigVersion>| side.as_ref().and_then(|it| it.gray.as_ref()).map(described);
         let [now, then] = self.sides(step).map(name);
         match (release(&step.from), release(&step.to)) {
+            _ if step.gray.is_none() && self.reaches_nobody() => {
+                format!("the main content becomes {then} instead of {now}, but no client gets it")
+            }
             _ if step.gray.is_none() => format!("the clients of the main content get {then} instead of {now}"),
+            (None, Some(new)) if self.kept_by.iter().any(|gray| step.gray.as_ref() == Some(&gray.name)) => {
+                format!("{new} starts again with {then}: its clients keep what is rolled back")
+            }
             (Some(old), None) => format!("{old} ends: its clients get {then} instead of {now}"),
             (Some(old), Some(new)) if old != new => {
                 format!("{old} becomes {new}: these clients get {then} instead of {now}, the others the main content")
@@ -135,8 +237,20 @@ impl Plan {
         };
         for step in &self.steps {
             say(self.sentence(step), output)?;
+            if step.gray.is_none() && self.reaches_nobody() {
+                continue;
+            }
             let [now, then] = self.sides(step).map(content_of);
             diffs += &show_diff(now, then, arguments.masking, output)?;
+            let (some_leave, some_join) = step.moves_clients();
+            if some_leave {
+                say("the clients that leave it get the main content".to_owned(), output)?;
+                diffs += &show_diff(now, content_of(self.main()), arguments.masking, output)?;
+            }
+            if some_join {
+                say("the clients that join it get its content".to_owned(), output)?;
+                diffs += &show_diff(content_of(self.served.main.as_ref()), then, arguments.masking, output)?;
+            }
         }
         for gray in self.served.grays.iter().filter(|gray| !self.changes(gray)) {
             let release = gray.gray.as_ref().map(described).unwrap_or_default();
@@ -238,16 +352,26 @@ impl Plan {
     }
 }
 
+/// Whether a rollback without a number leaves out what the last change has done to gray versions. A server before version 0.6.0 has to be
+/// told so: it would start a promoted gray version again in spite of `--end-gray`.
+fn undoes_only_main(arguments: &RollbackArgs, history: &ConfigHistory) -> bool {
+    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
+    let with_ends = |goal| plan_rollback(&rows, goal, true);
+    arguments.waiting.keep_gray
+        || arguments.writing.end_gray
+            && with_ends(RollbackTarget::LastChange) == with_ends(RollbackTarget::PreviousMain)
+}
+
 /// Returns a goal that means the same at the servers of all releases: the last change, or the number of a version.
 fn goal_of(arguments: &RollbackArgs, history: &ConfigHistory) -> Result<RollbackTarget, RollbackError> {
+    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
     let wanted = match arguments.version {
         Some(number) if arguments.to_all => return Ok(RollbackTarget::VersionToAll(number)),
         Some(number) => return Ok(RollbackTarget::Version(number)),
         None if arguments.delete => return Ok(RollbackTarget::LastChange),
-        None if arguments.waiting.keep_gray => RollbackTarget::PreviousMain,
+        None if undoes_only_main(arguments, history) => RollbackTarget::PreviousMain,
         None => RollbackTarget::LastChangeWithoutDeletion,
     };
-    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
     let steps = plan_rollback(&rows, wanted, false)?;
     if plan_rollback(&rows, RollbackTarget::LastChange, false).as_ref() == Ok(&steps) {
         return Ok(RollbackTarget::LastChange);
@@ -263,7 +387,34 @@ async fn is_last_change_rollback(target: &Target<'_>) -> anyhow::Result<bool> {
     Ok(history.writes.first().is_some_and(|it| it.rolled_back_to.is_some()))
 }
 
-pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &mut Output) -> anyhow::Result<()> {
+/// Names the gray version whose promotion has made the main content.
+async fn promoted_gray(target: &Target<'_>) -> anyhow::Result<Option<String>> {
+    let mut writes = target
+        .client
+        .annotated_config_history(&target.key)
+        .await?
+        .writes
+        .into_iter();
+    Ok(writes
+        .find(|it| it.write.written.gray.is_none())
+        .and_then(|it| it.promoted))
+}
+
+/// The option with which an advised command reaches the same cluster.
+fn cluster_option(connection: &Connection) -> String {
+    match (connection.sources.cluster.rank, connection.context()) {
+        (Rank::Typed | Rank::Variable, Some(name)) => format!(" --context {}", shell_word(&name)),
+        (Rank::Typed, None) => format!(" --server {}", shell_word(&connection.server.join(","))),
+        _ => String::new(),
+    }
+}
+
+pub(super) async fn run(
+    target: &Target<'_>,
+    arguments: RollbackArgs,
+    connection: &Connection,
+    output: &mut Output,
+) -> anyhow::Result<()> {
     let Target { key, client } = target;
     let mut options = arguments.writing.options();
     options.delete = arguments.delete;
@@ -295,7 +446,7 @@ pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &m
         .await?;
     }
     // A protection allows this undo, and would refuse the bare number.
-    options.keep_gray = arguments.waiting.keep_gray && arguments.version.is_none() && number.is_some();
+    options.keep_gray = undoes_only_main(&arguments, &history) && arguments.version.is_none() && number.is_some();
     let deletes = plan.main_step().is_some_and(|step| step.to.is_none());
     ensure!(
         deletes || !arguments.delete,
@@ -311,6 +462,9 @@ pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &m
             &options,
             writer.undo_needs_proposal(key, number, arguments.to_all).await,
         );
+        if !plan.kept_by.is_empty() {
+            note("with --end-gray, no client would keep what is rolled back");
+        }
         waiting.wait = false;
         let outcome = Outcome::new(false, "dry run: nothing is published".to_owned(), diff);
         return finish(target, outcome.with_plan(sentences), waiting, output).await;
@@ -319,7 +473,10 @@ pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &m
         check_options(client, &options).await?;
         let proposed = writer.undo(key, number, arguments.to_all, plan.newest).await;
         let proposal = proposed.map_err(|error| target.refused(error))?.proposal;
-        return Outcome::proposed(proposal, diff).with_plan(sentences).show(output);
+        return Outcome::proposed(target, proposal, diff)
+            .await
+            .with_plan(sentences)
+            .show(output);
     }
     let written = match writer.undo(key, number, arguments.to_all, plan.newest).await {
         Err(Error::Refused { status: 404 | 501, .. }) => {
@@ -337,9 +494,14 @@ pub(super) async fn run(target: &Target<'_>, arguments: RollbackArgs, output: &m
         (None, _) => format!("undid the last change of {key}"),
     };
     let mut outcome = Outcome::new(written.changed, sentence, diff).with_plan(sentences);
-    // After an undo, each client has what it had before, also one that keeps a gray version.
+    let cluster_option = cluster_option(connection);
+    plan.note_smaller_share(target, &cluster_option);
+    let remainder = plan.remainder(target, &cluster_option, waiting.keep_gray);
+    let is_about_one = number.is_some() || plan.steps.len() == 1 || remainder.is_some();
+    outcome = outcome.leaving(remainder);
+    // The clients of the other gray versions never had the change that an undo takes back.
     waiting.keep_gray |= number.is_none();
-    if let Some(Step { gray, to: Some(to), .. }) = published.filter(|_| number.is_some() || plan.steps.len() == 1) {
+    if let Some(Step { gray, to: Some(to), .. }) = published.filter(|_| is_about_one) {
         let staying = plan
             .served
             .grays
