@@ -37,11 +37,6 @@ impl ConfigPattern {
         (ConfigKey::from_name(&example)?.to_string() == example).then(|| Self(parts.map(str::to_owned)))
     }
 
-    /// Namespace, group and id.
-    pub fn parts(&self) -> &[String; 3] {
-        &self.0
-    }
-
     /// Also accepts `namespace:group:*`, with which a permission covers services too, and no namespace for `public`.
     pub fn of_permission(text: &str) -> Option<Self> {
         let namespace = if text.starts_with(':') { "public" } else { "" };
@@ -57,6 +52,11 @@ impl ConfigPattern {
             .zip(parts.clone())
             .all(|(pattern, part)| matches_wildcards(pattern, part))
             && parts.clone().nth(1).is_some_and(|group| self.admits(group))
+    }
+
+    /// The patterns of namespace, group and id.
+    pub fn parts(&self) -> [&str; 3] {
+        self.0.each_ref().map(String::as_str)
     }
 
     /// The namespace, unless it has a wildcard.

@@ -130,8 +130,9 @@ impl Store {
         let of_file = |key: &ConfigKey| {
             let own = changes.iter().filter(|(other, _)| *other == key).map(|(_, it)| it);
             let without_ends = own.filter(|it| it.put.is_some() || it.gray.is_none());
+            let name = key.to_string();
             let facts = Facts {
-                base: Base::read(&table, &stored.record.bases, &key.to_string()),
+                base: Base::read(&table, &stored.record.bases, &name),
                 current: Current::read(&table, key),
                 published: without_ends.map(|it| it.put.clone().map(draft_of)).collect(),
             };
