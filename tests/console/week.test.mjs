@@ -230,9 +230,12 @@ const WEEK = {
   },
 
   async 'one developer undoes that approval in one step'(team, { ann, say }) {
-    await team.openFile(ann, 'pay.yaml')
-    await follow(ann, say('approved by bob', '由 bob 批准'))
+    await team.openFile(ann, 'pay.yaml', '&tab=history')
     await follow(ann, say('Undo', '撤销'))
+    await ann.getByRole('link', { name: say('Undo the whole proposal', '撤销整个申请') }).click()
+    await ann.waitForURL(/undo-proposal/)
+    // The inspection finds the secrets if this key reveals them.
+    await ann.locator('[name=note]').press('Enter')
     await sees(ann, say('needs no approval', '无需审批'))
     await team.inspect(ann, 'undo')
     await press(ann, say('Undo', '撤销'))

@@ -47,6 +47,9 @@ pub(crate) struct ActionParams {
     #[serde(default)]
     gray: String,
     rule: Option<String>,
+    /// Lets gray releases keep the content that a rollback takes back.
+    #[serde(default)]
+    keep_gray: bool,
     /// The digest of what the visitor has confirmed.
     seen: Option<String>,
     #[serde(default)]
@@ -71,18 +74,29 @@ struct Question {
     /// The gray version. `None` in a rollback.
     gray: Option<Entry>,
     rollback: Option<Rollback>,
+    /// Whether the rollback takes a content from all clients only if the gray releases end.
+    depends_on_grays: bool,
     promotion: Option<Promotion>,
     effects: SideEffects,
     options: WriteParams,
 }
 
 impl Question {
-    fn read(call: &Visit, key: ConfigKey, params: ActionParams, options: WriteParams) -> Result<Self, Failure> {
+    fn read(call: &Visit, key: ConfigKey, params: ActionParams, mut options: WriteParams) -> Result<Self, Failure> {
         let store = &call.configs;
         let promotion = (params.act == Action::Promote).then(|| store.promotion(&call.context, &key, &params.gray));
         let promotion = promotion.transpose()?;
-        let plan = |target| long_work(|| store.rollback_plan(&call.context, &key, target));
-        let rollback = params.rollback_target().map(plan).transpose()?;
+        let plan_of = |store: &Store| {
+            let plan = |target| long_work(|| store.rollback_plan(&call.context, &key, target));
+            params.rollback_target().map(plan).transpose()
+        };
+        let mut rollback = plan_of(store)?;
+        // The plain undo of a promotion starts the rollout again, and its clients would keep the bad content.
+        let depends_on_grays = rollback.as_ref().is_some_and(|it| !it.kept_by.is_empty());
+        if depends_on_grays {
+            options.end_gray = !params.keep_gray;
+            rollback = plan_of(&options.dry_run_store(call)?)?;
+        }
         let gray = match (&promotion, &rollback) {
             (Some(promotion), _) => Some(promotion.gray.clone()),
             (_, Some(_)) => None,
@@ -94,6 +108,7 @@ impl Question {
         };
         let effects = match (&rollback, &promotion) {
             (_, Some(promotion)) => SideEffects::of(call, &key, None, &promotion.draft)?.without(&params.gray),
+            (Some(rollback), _) if depends_on_grays => SideEffects::of_rollback(call, &key, rollback)?.without_grays(),
             (Some(rollback), _) => SideEffects::of_rollback(call, &key, rollback)?,
             _ => SideEffects::default(),
         };
@@ -103,6 +118,7 @@ impl Question {
             main,
             gray,
             rollback,
+            depends_on_grays,
             promotion,
             effects,
             options,
@@ -198,6 +214,26 @@ impl Question {
         })
     }
 
+    /// Leads to the other plan of a rollback that depends on the gray releases.
+    fn choice_of_grays(&self, texts: Texts, act: &str) -> Markup {
+        let version = self.params.version.to_string();
+        let link = |keeps| {
+            link_to(
+                "config-act",
+                &self.key,
+                &[("act", act), ("version", &version), ("keep_gray", keeps)],
+            )
+        };
+        html! {
+            @if self.params.keep_gray {
+                (hidden_fields(&[("keep_gray", "true")]))
+                p { a href=(link("")) data-dialog { (texts.roll_back_for_all()) } }
+            } @else {
+                p { (texts.rollback_reaches_all()) " " a href=(link("true")) data-dialog { (texts.keep_grays()) } }
+            }
+        }
+    }
+
     fn render(&self, call: &Visit, outcome: &Outcome, refused: Option<&FormError>) -> Reply {
         let (frame, params, id) = (frame(call), &self.params, self.key.id.as_str());
         let texts = frame.texts();
@@ -259,7 +295,8 @@ impl Question {
                     @for (kind, _, hint) in rule_kinds(texts) { @if kind == rule.kind() { small { (hint) } } }
                 }
             } @else if let Some(rollback) = &self.rollback {
-                p { (effect) }
+                @if self.depends_on_grays { (self.choice_of_grays(texts, act)) } @else { p { (effect) } }
+                @if let Some(hint) = rollback::whole_proposal(call, texts, rollback) { (hint) }
                 (rollback::plan(texts, rollback, self.main.as_ref(), reveal.as_ref()))
             } @else {
                 @if let Some(conflict) = self.conflict(texts, reveal.as_ref(), refused.is_some()) { (conflict) } @else { p { (effect) } }

@@ -76,5 +76,11 @@ pub(super) fn reveal_link(texts: Texts, here: &str, is_shown: bool) -> Option<Ma
 
 /// The same for a form that is sent again.
 pub(super) fn reveal_button(texts: Texts, is_shown: bool) -> Option<Markup> {
-    (!is_shown).then(|| html! { button.small name="secrets" value="true" { (texts.show_secrets()) } })
+    (!is_shown).then(|| {
+        html! {
+            // The Enter key in a field presses the first button of its form. It must not reveal the secrets.
+            button hidden disabled {}
+            button.small name="secrets" value="true" { (texts.show_secrets()) }
+        }
+    })
 }

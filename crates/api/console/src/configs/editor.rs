@@ -119,8 +119,7 @@ impl EditorForm {
         Ok(html! { @if let Some(later) = &file.conflict {
             p.note.warn role="alert" { (texts.proposal_conflicts()) }
             h2.part { (texts.changed_since_proposal()) }
-            // The editor shows the secrets anyway.
-            (difference(texts, &draft_of(later.from.as_ref()), &draft_of(later.to.as_ref()), None))
+            (difference(texts, &draft_of(later.from.as_ref()), &draft_of(later.to.as_ref()), Some(&html! {})))
         } })
     }
 

@@ -20,7 +20,7 @@ const NAMED_MAX: usize = 50;
 #[serde(default)]
 pub(crate) struct WriteParams {
     note: String,
-    end_gray: bool,
+    pub(super) end_gray: bool,
     plain_text: bool,
     force: bool,
     pub(super) exceed_history: bool,
@@ -194,6 +194,12 @@ impl SideEffects {
     /// Leaves out a gray release that the publication ends anyway.
     pub(super) fn without(mut self, name: &str) -> Self {
         self.grays.retain(|(gray, _)| gray.name != name);
+        self
+    }
+
+    /// For a form that asks about the gray releases in its own way.
+    pub(super) fn without_grays(mut self) -> Self {
+        self.grays.clear();
         self
     }
 

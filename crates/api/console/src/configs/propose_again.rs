@@ -112,7 +112,7 @@ impl AgainPage {
             @for change in &file.changes { (long_work(|| render_change(texts, change, reveal.as_ref()))) }
             @if file.conflict.is_some() {
                 div.choices role="radiogroup" aria-label=(file.key.id) { @for (value, label) in choices { label {
-                    input.pick type="radio" name=(choice_field(file)) value=(value) checked[is_included(call, file) == Some(value)];
+                    input type="radio" name=(choice_field(file)) value=(value) checked[is_included(call, file) == Some(value)];
                     (label)
                 } } }
             }

@@ -13,7 +13,7 @@ use crate::request::key::namespace;
 use crate::request::visit::{Visit, see_other};
 use hyper::StatusCode;
 use maud::{Markup, html};
-use muster_config::{ConfigPattern, Protection, ProtectionPlan, RecentWriter};
+use muster_config::{ConfigPattern, Protection, ProtectionGap, ProtectionPlan, RecentWriter};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -152,11 +152,24 @@ fn render_plan(call: &Visit, texts: Texts, protection: &Protection, plan: &Prote
         @if protection.exempt.contains(&protection.reviewers) { p.note.warn { (texts.reviewers_are_exempt()) } }
         @if call.naming.is_linked() { p.note.warn { (texts.nacos_passes_protections()) } }
         @if call.configs.approval_raises_level() { p.note.warn role="alert" { (texts.protection_raises_level()) } }
+        @if !plan.gaps.is_empty() {
+            h2.part.warn { (texts.stays_open()) }
+            ul #gaps .facts { @for gap in &plan.gaps { li.long { (gap_text(texts, gap)) } } }
+        }
         @if !plan.writers.is_empty() { (writers(texts, &plan.writers, call.server.clock.wall_ms())) }
         div.acts.first.wraps {
             (call.label_or_address().in_confirmation(texts))
             button.main name="seen" value=(digest(protection, plan)) { (texts.protect()) }
         }
+    }
+}
+
+fn gap_text(texts: Texts, gap: &ProtectionGap) -> String {
+    match gap {
+        ProtectionGap::DubboGroups { pattern } => texts.gap_of_dubbo(pattern),
+        ProtectionGap::Override { open, protected } => texts.gap_of_override(open, protected),
+        ProtectionGap::Base { open, protected } => texts.gap_of_base(open, protected),
+        ProtectionGap::NewProfiles { pattern } => texts.gap_of_profiles(pattern),
     }
 }
 

@@ -3,15 +3,35 @@
 use super::difference::{difference, draft_of};
 use super::parts::audience;
 use crate::html::Texts;
+use crate::html::format::link;
+use crate::request::visit::Visit;
 use maud::{Markup, html};
-use muster_config::{Entry, Rollback, RollbackChange};
+use muster_config::{Entry, Review, Rollback, RollbackChange};
 
 /// `main` is the main content before the rollback.
 pub(super) fn plan(texts: Texts, rollback: &Rollback, main: Option<&Entry>, reveal: Option<&Markup>) -> Markup {
     html! {
+        @if rollback.reaches_nobody() { p.note.ill role="alert" { (texts.rollback_reaches_nobody()) } }
+        @else { @for gray in &rollback.kept_by { p.note.warn { (texts.rollback_is_kept_by(&audience(texts, &gray.rule))) } } }
         (steps(texts, &rollback.steps, main, reveal))
         @if rollback.forgets_base { p.note.warn { (texts.base_is_forgotten()) } }
     }
+}
+
+/// Leads to the undo of all its files, if the rollback takes back a part of a proposal.
+pub(super) fn whole_proposal(call: &Visit, texts: Texts, rollback: &Rollback) -> Option<Markup> {
+    let review = rollback
+        .steps
+        .iter()
+        .find_map(|step| step.from.as_ref()?.review.as_ref())?;
+    let (Review::Approved { proposal: id, .. } | Review::Draft { proposal: id, .. }) = review else {
+        return None;
+    };
+    let (proposal, _) = call.configs.proposal(&call.context, id).ok()?;
+    let count = proposal.keys.len();
+    (count > 1).then(|| html! {
+        p.note.warn { (texts.came_with_others(count)) " " a href=(link("undo-proposal", &[("id", id)])) { (texts.undo_whole_proposal()) } }
+    })
 }
 
 pub(super) fn steps(texts: Texts, steps: &[RollbackChange], main: Option<&Entry>, reveal: Option<&Markup>) -> Markup {
