@@ -24,7 +24,7 @@ async function signIn(name, options = {}) {
 const press = (tab, name) => tab.getByRole('button', { name, exact: true }).click()
 const follow = (tab, name) => tab.locator('main').getByRole('link', { name }).first().click()
 const sees = (tab, text) => tab.getByText(text).filter({ visible: true }).first().waitFor()
-const decisions = tab => tab.locator('.head .btn').allInnerTexts()
+const decisions = tab => tab.locator('.head [data-dialog]').allInnerTexts()
 
 // Checks that the page is accessible and fits its window.
 async function inspect(tab, name) {
