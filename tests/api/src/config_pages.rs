@@ -249,8 +249,8 @@ async fn each_form_that_publishes_warns_of_gray_releases_and_cipher_texts() {
         ("config-act", "id=a&act=rollback&version=1"),
         ("clone-configs", "ns=dev&into=public&overwrite=true"),
     ] {
-        for more in ["", "&tag=blue"] {
-            let encrypted = format!("{config}&content=cipher&encryptedDataKey=key{more}");
+        for version in ["content=cipher", "content=other&tag=blue"] {
+            let encrypted = format!("{config}&encryptedDataKey=key&{version}");
             rig.call("POST", &encrypted).await.is(200, "true");
         }
         let review = post(&rig, page, OWN, form).await;
