@@ -1,9 +1,11 @@
 //! Tests of the store with the real replicated state, without Raft.
 
+mod after_proposals;
 mod approval;
 mod approval_model;
 mod changes;
 mod going_back;
+mod incidents;
 mod model;
 mod publishing;
 mod rollbacks;
