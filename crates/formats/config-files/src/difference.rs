@@ -32,12 +32,14 @@ pub enum Secrets {
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Diff {
-    /// Changed lines with their context. Empty if the contents are equal.
+    /// Changed lines with their context. A line whose LF has become CRLF, or the reverse, is unchanged.
     pub hunks: Vec<Vec<Line>>,
     /// Whether a secret is hidden in one of the lines.
     pub has_masks: bool,
     /// The number of lines behind those in `hunks`.
     pub left_out: usize,
+    /// `LF` or `CRLF`, if otherwise unchanged lines get this line break.
+    pub new_line_break: Option<&'static str>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -62,7 +64,7 @@ pub enum Change {
 /// Secrets are masked after the comparison, so a changed secret shows as a changed line.
 pub fn diff(old: &str, new: &str, secrets: Secrets) -> Diff {
     let (mut found, mut count) = (Diff::default(), 0);
-    compare(old, new, secrets, SEARCH, |line, begins_hunk| {
+    let new_line_break = compare(old, new, secrets, SEARCH, |line, begins_hunk| {
         count += 1;
         if count > LINES_MAX {
             found.left_out += 1;
@@ -80,20 +82,26 @@ pub fn diff(old: &str, new: &str, secrets: Secrets) -> Diff {
             text: with_visible_breaks(line.text),
         });
     });
-    found
+    Diff {
+        new_line_break,
+        ..found
+    }
 }
 
 /// Returns the whole difference in the format of `diff -u`, without the names of files.
 pub fn unified_diff(old: &str, new: &str, secrets: Secrets) -> String {
     let (mut text, mut hunk) = (String::new(), UnifiedHunk::default());
-    compare(old, new, secrets, SEARCH, |line, begins_hunk| {
+    let new_line_break = compare(old, new, secrets, SEARCH, |line, begins_hunk| {
         if begins_hunk {
             std::mem::take(&mut hunk).write(&mut text);
         }
         hunk.push(line);
     });
     hunk.write(&mut text);
-    text
+    match new_line_break {
+        Some(name) => format!("line breaks change to {name}\n{text}"),
+        None => text,
+    }
 }
 
 #[derive(Default)]
@@ -136,8 +144,14 @@ struct BorrowedLine<'a> {
     is_masked: bool,
 }
 
-/// Visits the changed lines and their context. The flag says that a line begins a hunk.
-fn compare(old: &str, new: &str, secrets: Secrets, search: Search, mut visit: impl FnMut(BorrowedLine<'_>, bool)) {
+/// Visits the changed lines and their context. The flag says that a line begins a hunk. Returns [`Diff::new_line_break`].
+fn compare(
+    old: &str,
+    new: &str,
+    secrets: Secrets,
+    search: Search,
+    mut visit: impl FnMut(BorrowedLine<'_>, bool),
+) -> Option<&'static str> {
     let shown = [old, new].map(|content| match secrets {
         Secrets::Masked => Cow::Owned(mask(content)),
         Secrets::Shown => Cow::Borrowed(content),
@@ -146,9 +160,13 @@ fn compare(old: &str, new: &str, secrets: Secrets, search: Search, mut visit: im
         [(old, &shown[0]), (new, &shown[1])].map(|(content, shown)| (1..).zip(lines(content).zip(lines(shown))));
     // The unchanged lines that the next change gets as context, and the number of all since the last change.
     let (mut context, mut unchanged) = (VecDeque::new(), usize::MAX);
-    align(&terminated(old, new), &terminated(new, old), search, |change| {
+    let mut new_line_break = None;
+    align(&comparable(old, new), &comparable(new, old), search, |change| {
         let old = (change != Change::Added).then(|| old_lines.next()).flatten();
         let new = (change != Change::Removed).then(|| new_lines.next()).flatten();
+        if let Some(((_, (before, _)), (_, (after, _)))) = old.zip(new) {
+            new_line_break = new_line_break.or(changed_break(before, after));
+        }
         // An unchanged line can be part of a secret in only one of the contents.
         let mut texts = old.into_iter().chain(new).map(|(_, texts)| texts);
         let masked = texts.clone().find(|(text, shown)| text != shown);
@@ -176,17 +194,29 @@ fn compare(old: &str, new: &str, secrets: Secrets, search: Search, mut visit: im
         }
         context.push_back(line);
     });
+    new_line_break
 }
 
-/// Ends the last line, which has not changed just because `other` goes on below it. If both end with it, its line break is a change.
-fn terminated<'a>(content: &'a str, other: &str) -> Cow<'a, str> {
+fn changed_break(old_line: &str, new_line: &str) -> Option<&'static str> {
+    let name = |line: &str| {
+        Some(if line.strip_suffix('\n')?.ends_with('\r') {
+            "CRLF"
+        } else {
+            "LF"
+        })
+    };
+    let (old, new) = (name(old_line)?, name(new_line)?);
+    (old != new).then_some(new)
+}
+
+/// Returns the content with LF for CRLF.
+///
+/// Also ends the last line, which has not changed just because `other` goes on below it. If both end with it, its line break is a change.
+fn comparable(content: &str, other: &str) -> String {
     let [last, other_last] = [content, other].map(|it| it.lines().next_back().map(str::trim_end));
     let gains_only_break = other.ends_with('\n') && last == other_last;
-    if content.is_empty() || content.ends_with('\n') || gains_only_break {
-        return Cow::Borrowed(content);
-    }
-    let has_crlf = content.contains("\r\n") || other.contains("\r\n");
-    Cow::Owned([content, if has_crlf { "\r\n" } else { "\n" }].concat())
+    let is_complete = content.is_empty() || content.ends_with('\n') || gains_only_break;
+    content.replace("\r\n", "\n") + if is_complete { "" } else { "\n" }
 }
 
 /// An application begins a new line at these characters, but terminals and browsers show nothing, or overwrite the text before them.
@@ -290,6 +320,16 @@ mod tests {
             assert!(found.ends_with(end), "{found}");
         }
         assert_eq!(diff("", "#\ra", Secrets::Shown).hunks[0][0].text, "#<U+000D>a");
+    }
+
+    #[test]
+    fn other_line_breaks_are_named_once_and_change_no_line() {
+        let found = unified_diff("a\nb\n", "a\r\nc\r\n", Secrets::Masked);
+        assert_eq!(found, "line breaks change to CRLF\n@@ -1,2 +1,2 @@\n a\n-b\n+c\n");
+        assert_eq!(
+            unified_diff("a\r\n", "a\n", Secrets::Masked),
+            "line breaks change to LF\n"
+        );
     }
 
     #[test]

@@ -6,6 +6,7 @@
 //! - [`check_syntax`] finds the first syntax error in the content of a configuration.
 //! - [`diff`] and [`unified_diff`] compare two contents, and [`mask`] hides their secrets. [`check_masks`] finds a mask that was copied back.
 //! - A [`KeyComparison`] lists the keys of two contents in YAML or properties, and brings chosen keys from one into the other.
+//!   [`Profiles`] pairs files such as `pay-dev.yml` and `pay-prod.yml`.
 //! - [`merge`] combines two edits of the same content (a three-way merge).
 //! - [`plan_rollback`] finds the versions that a rollback publishes and ends.
 
@@ -15,13 +16,16 @@ mod bundle;
 mod difference;
 mod dump;
 mod folder;
+mod hosts;
 mod keys;
 mod merge;
 mod metadata;
 mod pasted_mask;
 mod paths;
+mod profiles;
 mod rollback;
 mod secrets;
+mod stages;
 mod stamp;
 mod syntax;
 
@@ -30,14 +34,16 @@ pub use baseline::{BASELINE_FILE, Baseline, Fingerprint};
 pub use bundle::{Bundle, CONTENT_BYTES_MAX, Error, Item, Limits, Namespace, Skipped};
 pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
 pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
+pub use hosts::lines_with_test_addresses;
 pub use keys::{
     Exemption, FileComparison, KeyAction, KeyComparison, KeyError, KeyFormat, KeyPattern, KeyProblem, KeyRow, KeyRules,
-    KeyState, Side, is_dubbo_group,
+    KeyState, Remark, Side, SideEffect, is_dubbo_group,
 };
 pub use merge::{MergeError, merge, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;
 pub use muster_text::tables::Dialect;
 pub use pasted_mask::{PastedMask, check_masks, has_mask};
+pub use profiles::{ProfileError, Profiles, base_file, likely_partners};
 pub use rollback::{HistoryRow, RollbackError, RollbackStep, RollbackTarget, has_dropped_versions, plan_rollback};
 pub use secrets::mask;
 pub use stamp::{has_stamp, stamped};

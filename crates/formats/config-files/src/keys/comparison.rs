@@ -5,7 +5,10 @@ use super::edit::{Edit, with_values};
 use super::error::{KeyError, Side};
 use super::listing::{Key, KeyFormat, Listing, Path};
 use super::names::Twins;
+use super::remarks::{Remark, about_copy, longer_list, other_spelling};
+use super::side_effects::{InEffect, SideEffect, chooses_what_loads, origins};
 use crate::difference::Secrets;
+use crate::hosts::Hosts;
 use crate::secrets::MASK;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -18,6 +21,8 @@ pub enum KeyState {
     Differs,
     /// Only the target has it.
     Extra,
+    /// The values are equal, and the names differ as `maxSize` and `max-size` do.
+    Spelling,
     Equal,
 }
 
@@ -29,10 +34,13 @@ pub struct KeyRow {
     pub is_secret: bool,
     /// Whether [`KeyAction::Set`] can give it another value.
     pub is_editable: bool,
-    /// Whether it is missing in a profile, which so far gets another value from a document of the target that it shares.
-    pub overrides: bool,
+    /// Only a missing key has one.
+    pub side_effect: Option<SideEffect>,
+    pub remarks: Vec<Remark>,
     /// Whether the value of the source can really be a secret.
-    pub(super) brings_secret: bool,
+    pub brings_secret: bool,
+    /// The same for keys of the source that share a value through an alias.
+    origin: Option<usize>,
     pub(super) path: Path,
     /// The suffixes of the values on both sides, such as `[0].password`.
     pub(super) suffixes: Vec<String>,
@@ -42,6 +50,10 @@ pub struct KeyRow {
 }
 
 impl KeyRow {
+    fn is_plain_addition(&self) -> bool {
+        self.state == KeyState::Missing && self.side_effect.is_none()
+    }
+
     /// Returns the value as it is written, or `None` if that side lacks the key.
     pub fn value(&self, side: Side, secrets: Secrets) -> Option<&str> {
         let written = match side {
@@ -83,17 +95,46 @@ impl KeyComparison {
             .transpose()?;
         let mut twins = Twins::default();
         for side in target.iter().chain([&source]) {
-            twins.find(side.entries.iter().map(|entry| (entry.document, &*entry.name)));
+            twins.find(&side.names());
         }
         let twins = Arc::new(twins);
         for side in target.iter_mut().chain([&mut source]) {
             side.tell_apart(&twins);
         }
-        let rows = match &target {
-            Some(target) => rows(&source, target),
-            None => source.keys.iter().map(|key| missing_row(&source, key)).collect(),
+        let rows = rows(&source, target.as_ref());
+        let mut comparison = Self { source, target, rows };
+        comparison.hold_back(|row| row.state == KeyState::Differs);
+        Ok(comparison)
+    }
+
+    /// Names the keys whose values are not meant for the target. A new key that has such a value through an alias gets a side effect.
+    pub fn hold_back(&mut self, is_held: impl Fn(&KeyRow) -> bool) {
+        let held = self
+            .rows
+            .iter()
+            .filter(|row| row.state != KeyState::Equal && is_held(row));
+        let held: HashMap<_, _> = held.map(|row| (row.origin, row.name.clone())).collect();
+        for row in self
+            .rows
+            .iter_mut()
+            .filter(|row| row.is_plain_addition() && !is_held(row))
+        {
+            row.side_effect = held.get(&row.origin).cloned().map(SideEffect::Shares);
+        }
+    }
+
+    /// Also looks for side effects on the target's [base file](crate::base_file). One that no application can read has none.
+    pub fn respect_base(&mut self, id: &str, content: &str) {
+        let Ok(base) = Listing::read(self.source.format, content, Side::Target) else {
+            return;
         };
-        Ok(Self { source, target, rows })
+        let in_effect = InEffect::of(&base);
+        for row in self.rows.iter_mut().filter(|row| row.is_plain_addition()) {
+            row.side_effect = self
+                .source
+                .key(&row.path)
+                .and_then(|key| in_effect.effect_from_above(key, id));
+        }
     }
 
     /// Returns the keys of the source in their order, and then those that only the target has.
@@ -174,42 +215,35 @@ fn new_file(source: &Listing, copied: &HashSet<&Path>) -> Result<Option<String>,
     Ok(Some(edit.result()?).filter(|content| !content.trim().is_empty()))
 }
 
-fn rows(source: &Listing, target: &Listing) -> Vec<KeyRow> {
-    let mut by_profile = HashMap::new();
-    for key in target.keys.iter().filter(|key| !key.is_activation()) {
-        by_profile.extend(
-            key.path
-                .profile
-                .split(',')
-                .map(|profile| ((profile, &*key.path.id), key)),
-        );
-    }
+fn rows(source: &Listing, target: Option<&Listing>) -> Vec<KeyRow> {
+    let (in_source, in_target) = (InEffect::of(source), target.map(InEffect::of));
+    let side_effect = |key| {
+        in_target
+            .as_ref()?
+            .effect_within(key)
+            .or_else(|| in_source.effect_among_new(key, target?))
+    };
+    let hosts = hosts(source, target);
     let mut rows = Vec::new();
-    for key in &source.keys {
-        let row = missing_row(source, key);
-        match target.key(&key.path) {
-            Some(present) => rows.push(KeyRow {
-                state: if present.values == key.values {
-                    KeyState::Equal
-                } else {
-                    KeyState::Differs
-                },
-                is_secret: row.is_secret || target.is_masked(present),
-                suffixes: key.values.keys().chain(present.values.keys()).cloned().collect(),
-                target: Some(target.written(present)),
-                ..row
-            }),
-            None if is_placeholder(key, source, target) => {}
-            None => {
-                let profiles = key.path.profile.split(',').chain([""]);
-                let mut in_effect = profiles.filter_map(|profile| by_profile.get(&(profile, &*key.path.id)));
-                // Without a document for the profile, the key is refused for that reason.
-                let has_document = !target.sections(&key.path.with_id("")).is_empty();
-                let overrides = has_document && in_effect.any(|present| present.values != key.values);
-                rows.push(KeyRow { overrides, ..row });
-            }
+    for (key, origin) in source.keys.iter().zip(origins(source)) {
+        let mut row = KeyRow {
+            origin: Some(origin),
+            ..missing_row(source, key)
+        };
+        match target.and_then(|it| Some((it, it.key(&key.path)?))) {
+            Some((target, present)) => row = paired_row(row, key, target, present),
+            None if target.is_some_and(|it| is_placeholder(key, source, it)) => continue,
+            None if chooses_what_loads(key) => row.side_effect = Some(SideEffect::Loads),
+            None => row.side_effect = side_effect(key),
         }
+        if matches!(row.state, KeyState::Missing | KeyState::Differs) {
+            row.remarks.extend(about_copy(key, &hosts));
+        }
+        rows.push(row);
     }
+    let Some(target) = target else {
+        return rows;
+    };
     let is_extra = |key: &&Key| source.key(&key.path).is_none() && !is_placeholder(key, target, source);
     rows.extend(target.keys.iter().filter(is_extra).map(|key| KeyRow {
         state: KeyState::Extra,
@@ -220,6 +254,34 @@ fn rows(source: &Listing, target: &Listing) -> Vec<KeyRow> {
         ..missing_row(target, key)
     }));
     rows
+}
+
+fn hosts<'a>(source: &'a Listing, target: Option<&'a Listing>) -> Hosts<'a> {
+    let mut hosts = Hosts::of(target.map_or("", |it| &it.lines.text));
+    let on_both_sides = source
+        .keys
+        .iter()
+        .filter(|key| target.is_some_and(|it| it.key(&key.path).is_some()));
+    for (name, value) in on_both_sides.flat_map(Key::properties) {
+        hosts.note_replaced(name, value);
+    }
+    hosts
+}
+
+fn paired_row(row: KeyRow, key: &Key, target: &Listing, present: &Key) -> KeyRow {
+    let spelling = other_spelling(key, present);
+    KeyRow {
+        state: match (present.values == key.values, &spelling) {
+            (false, _) => KeyState::Differs,
+            (true, Some(_)) => KeyState::Spelling,
+            (true, None) => KeyState::Equal,
+        },
+        remarks: longer_list(key, present).into_iter().chain(spelling).collect(),
+        is_secret: row.is_secret || target.is_masked(present),
+        suffixes: key.values.keys().chain(present.values.keys()).cloned().collect(),
+        target: Some(target.written(present)),
+        ..row
+    }
 }
 
 /// Whether an empty key stands in the place of a section that only the other side has. The keys of that section get the rows.
@@ -233,7 +295,9 @@ fn missing_row(source: &Listing, key: &Key) -> KeyRow {
         state: KeyState::Missing,
         is_secret: source.is_masked(key),
         brings_secret: source.is_secret(key),
-        overrides: false,
+        side_effect: None,
+        remarks: Vec::new(),
+        origin: None,
         suffixes: key.values.keys().cloned().collect(),
         twins: Arc::clone(&source.twins),
         is_editable: source.whole_entry(key).is_some_and(|entry| entry.lock.is_none()),

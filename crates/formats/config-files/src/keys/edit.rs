@@ -1,6 +1,6 @@
 //! Adds, replaces and removes keys in a text, and checks the result by reading it again.
 
-use super::error::{KeyError, KeyProblem};
+use super::error::{KeyError, KeyProblem, Side};
 use super::insertion::{after_key, insert};
 use super::listing::{Key, KeyFormat, Listing, Path};
 use super::outline::{Content, Entry, EntryId, Lock};
@@ -289,6 +289,21 @@ fn removal(target: &Listing, entry: &Entry) -> Splice {
         span: target.lines.start(entry.key.start)..target.lines.end(last),
         text: String::new(),
     }
+}
+
+/// Gives the documents of the profile `from` the profile `to`. `None` if the text has such documents already, or is unreadable.
+pub(crate) fn with_profile(format: KeyFormat, content: &str, from: &str, to: &str) -> Option<String> {
+    let listing = Listing::read(format, content, Side::Source).ok()?;
+    if listing.keys.iter().any(|key| key.path.profile == to) {
+        return None;
+    }
+    let activations = listing
+        .keys
+        .iter()
+        .filter(|key| key.is_activation() && key.path.profile == from);
+    let entries = activations.flat_map(|key| &key.entries).map(|it| &listing.entries[*it]);
+    let splices = entries.map(|entry| new_value(entry, &listing.lines.get(&entry.value).replace(from, to)));
+    Some(listing.mark.clone() + &apply(&listing.lines, splices.collect())?)
 }
 
 /// Returns a text with values that a person has typed in its syntax. Each must be read back whole, and change no other key.

@@ -9,6 +9,7 @@ use super::names::{Twins, first_index};
 use super::outline::{Content, Entry, EntryId, Lock, Outline};
 use super::{properties, yaml};
 use crate::secrets::{RARE_BREAKS, is_harmless};
+use crate::stages::is_test_stage;
 use crate::syntax::yaml_tree::Tree;
 use crate::syntax::{SyntaxError, check_syntax, format_of};
 use muster_model::ConfigKey;
@@ -67,8 +68,10 @@ pub(super) struct Key {
     pub(super) name: String,
     /// At least one.
     pub(super) entries: Vec<EntryId>,
-    /// By suffix, as in [`Content::Values`].
+    /// By the canonical form of the suffix in [`Content::Values`].
     pub(super) values: BTreeMap<String, String>,
+    /// The whole name of each value as it is written, by the same suffixes.
+    pub(super) spellings: BTreeMap<String, String>,
 }
 
 impl Key {
@@ -78,6 +81,20 @@ impl Key {
             "" => self.name.clone(),
             profile => format!("{profile}:{}", self.name),
         }
+    }
+
+    /// Returns the names and values that Spring reads.
+    pub(super) fn properties(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.spellings
+            .values()
+            .map(String::as_str)
+            .zip(self.values.values().map(String::as_str))
+    }
+
+    /// Whether its profile is like `test` or `!prod`.
+    pub(super) fn is_for_tests(&self) -> bool {
+        let profile = &self.path.profile;
+        profile.split(|it: char| !it.is_alphanumeric()).any(is_test_stage) != profile.starts_with('!')
     }
 
     pub(super) fn is_activation(&self) -> bool {
@@ -143,6 +160,25 @@ impl Listing {
         Ok(listing)
     }
 
+    /// Returns the names of all entries and of the values in their lists, for [`Twins::find`].
+    pub(super) fn names(&self) -> Vec<(EntryId, String, bool)> {
+        let mut names = Vec::new();
+        for Entry {
+            document,
+            name,
+            content,
+            ..
+        } in &self.entries
+        {
+            names.push((*document, name.clone(), matches!(content, Content::Values(_))));
+            if let Content::Values(values) = content {
+                let in_list = values.iter().filter(|(suffix, _)| !suffix.is_empty());
+                names.extend(in_list.map(|(suffix, _)| (*document, format!("{name}{suffix}"), true)));
+            }
+        }
+        names
+    }
+
     /// Groups the entries again, with a key for each twin.
     pub(super) fn tell_apart(&mut self, twins: &Arc<Twins>) {
         if twins.is_empty() {
@@ -189,6 +225,7 @@ impl Listing {
                     name: name.to_owned(),
                     entries: Vec::new(),
                     values: BTreeMap::new(),
+                    spellings: BTreeMap::new(),
                 });
                 self.keys.len() - 1
             });
@@ -197,11 +234,14 @@ impl Listing {
             let previous_document = key.entries.last().map(|last| self.entries[*last].document);
             if previous_document != Some(entry.document) {
                 key.values.clear();
+                key.spellings.clear();
             }
             key.entries.push(index);
             let item = &entry.id[id.len()..];
             for (suffix, value) in values {
-                key.values.insert(format!("{item}{suffix}"), value.clone());
+                let id = format!("{item}{}", self.twins.id(suffix));
+                key.spellings.insert(id.clone(), format!("{}{suffix}", entry.name));
+                key.values.insert(id, value.clone());
             }
         }
     }
@@ -277,13 +317,9 @@ impl Listing {
         !key.is_empty() && spans.any(|span| self.lines.has_secret(&span))
     }
 
-    /// A mask also hides `${DB_PASSWORD}` and `max-tokens: 100`, which may travel unasked.
+    /// A mask also hides `${DB_PASSWORD}`, which may travel unasked.
     pub(super) fn is_secret(&self, key: &Key) -> bool {
-        self.is_masked(key)
-            && !key
-                .values
-                .iter()
-                .all(|(suffix, value)| is_harmless(&[&*key.name, suffix].concat(), value))
+        self.is_masked(key) && !key.properties().all(|(name, value)| is_harmless(name, value))
     }
 
     pub(super) fn error(&self, entry: EntryId, problem: KeyProblem) -> KeyError {

@@ -5,6 +5,7 @@
 //!
 //! The invariant: a result has exactly the keys and values of the target, plus the chosen changes. `edit` reads each result again to
 //! check that. So a layout that the splices get wrong leads to a refusal, and never to a wrong content.
+//! `side_effects` finds the new keys that would still change what an application reads.
 
 mod comments;
 mod comparison;
@@ -16,13 +17,19 @@ mod lines;
 mod listing;
 mod names;
 mod outline;
+mod placeholders;
 mod properties;
+mod remarks;
 mod rules;
+mod side_effects;
 mod splices;
 mod yaml;
 
 pub use comparison::{KeyAction, KeyComparison, KeyRow, KeyState};
+pub(crate) use edit::with_profile;
 pub use error::{KeyError, KeyProblem, Side};
 pub use files::{Exemption, FileComparison, is_dubbo_group};
 pub use listing::KeyFormat;
+pub use remarks::Remark;
 pub use rules::{KeyPattern, KeyRules};
+pub use side_effects::SideEffect;

@@ -10,16 +10,20 @@ pub(super) fn canonical(name: &str) -> String {
     Twins::default().id(name)
 }
 
-/// The parts of names that one document divides into words in two ways, as `t_order_1` and `t_order1`. These are two entries of a map,
-/// so their words count on both sides.
+/// The parts of names that one document spells in two ways. These are two entries of a map, so their spelling counts on both sides.
 #[derive(Default)]
-pub(super) struct Twins(HashSet<String>);
+pub(super) struct Twins {
+    /// They differ in their words, as `t_order_1` and `t_order1`.
+    by_words: HashSet<String>,
+    /// They have the same words, as `m` and `M`. Only values count: `dataSource:` and `data-source:` with other keys are one section.
+    by_letters: HashSet<String>,
+}
 
 impl Twins {
-    /// Each name comes with the number of its document.
-    pub(super) fn find<'a>(&mut self, names: impl Iterator<Item = (usize, &'a str)>) {
+    /// Each name comes with the number of its document, and with whether it has a value.
+    pub(super) fn find(&mut self, names: &[(usize, String, bool)]) {
         let mut shortest_spellings = HashMap::new();
-        for (document, name) in names {
+        for (document, name, has_value) in names {
             let shortest = shortest_spellings.entry((document, canonical(name))).or_insert(name);
             let earlier = *shortest;
             // Comparing many short spellings with one long one would be quadratic.
@@ -29,16 +33,19 @@ impl Twins {
             for pair in parts(earlier).zip(parts(name)) {
                 if let (Part::Words(one), Part::Words(other)) = pair
                     && one != other
-                    && dashed(one) != dashed(other)
                 {
-                    self.0.insert(squeezed(one));
+                    if dashed(one) != dashed(other) {
+                        self.by_words.insert(squeezed(one));
+                    } else if *has_value {
+                        self.by_letters.insert(squeezed(one));
+                    }
                 }
             }
         }
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.by_words.is_empty() && self.by_letters.is_empty()
     }
 
     /// As [`canonical`], but different for twins.
@@ -49,7 +56,13 @@ impl Twins {
                 Part::Exact(text) => id.push_str(text),
                 Part::Words(words) => {
                     let short = squeezed(words);
-                    let spelled = if self.0.contains(&short) { dashed(words) } else { short };
+                    let spelled = if self.by_letters.contains(&short) {
+                        words.to_owned()
+                    } else if self.by_words.contains(&short) {
+                        dashed(words)
+                    } else {
+                        short
+                    };
                     id.extend([if place == 0 { "" } else { "." }, &spelled]);
                 }
             }

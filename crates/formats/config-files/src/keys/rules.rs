@@ -2,6 +2,7 @@
 
 use super::comparison::{KeyAction, KeyRow, KeyState};
 use super::names::{canonical, dashed, joined};
+use super::side_effects::SideEffect;
 use muster_model::matches_wildcards;
 
 /// `[[[NAMESPACE/]GROUP/]ID/][PROFILE:]KEY`, in which `*` is any text. All spellings of a key match.
@@ -30,12 +31,25 @@ impl KeyPattern {
             .any(|key| names(key, row) || reaches_a_value(key, row))
     }
 
+    /// Whether it lacks only the start of this key, as `mock-enable` does for `security.mock-enable`.
+    fn is_end_of(&self, file: &str, row: &KeyRow) -> bool {
+        self.keys_in(file, row).any(|key| {
+            let has_last_words = dashed(&row.name).ends_with(&format!("-{}", dashed(key)));
+            has_last_words || reaches_a_value(&format!("*.{key}"), row)
+        })
+    }
+
     /// Whether it names this key with the same words. Otherwise a second run of `--remove t_order1` would remove `t_order_1`.
     pub fn matches_words(&self, file: &str, row: &KeyRow) -> bool {
         let words = |name: &str| dashed(&dotted(&joined("", name)));
         let without_profile = row.name[row.path.profile.len()..].trim_start_matches(':');
-        self.keys_in(file, row)
-            .any(|key| names(key, row) && matches_wildcards(&words(key), &words(without_profile)))
+        // Nor may a second run of `--remove M` remove the `m` that the source has.
+        let is_other_case = |key: &str| {
+            row.state != KeyState::Extra && key != without_profile && key.eq_ignore_ascii_case(without_profile)
+        };
+        self.keys_in(file, row).any(|key| {
+            names(key, row) && !is_other_case(key) && matches_wildcards(&words(key), &words(without_profile))
+        })
     }
 
     /// Whether it names everything in a configuration: `ID/*` or `*`.
@@ -125,16 +139,25 @@ pub struct KeyRules {
 }
 
 impl KeyRules {
+    /// Returns the patterns of `leave` that were probably meant for a key which is copied. `take` with its exact name settles that.
+    pub fn near_misses(&self, file: &str, row: &KeyRow) -> Vec<&KeyPattern> {
+        if self.take.iter().any(|it| it.spells_out(file, row)) {
+            return Vec::new();
+        }
+        self.leave.iter().filter(|it| it.is_end_of(file, row)).collect()
+    }
+
     /// `*password` is meant for new secrets. The loss of an existing one would not show in a masked preview.
     fn takes(&self, file: &str, row: &KeyRow) -> bool {
-        let replaces_secret = row.is_secret && (row.state == KeyState::Differs || row.overrides);
+        let overrides = matches!(row.side_effect, Some(SideEffect::Overrides(_) | SideEffect::Fills(_)));
+        let replaces_secret = row.is_secret && (row.state == KeyState::Differs || overrides);
         match replaces_secret {
             true => self.take.iter().any(|it| it.spells_out(file, row)),
             false => self.take.iter().any(|it| it.matches(file, row)),
         }
     }
 
-    /// Returns `None` for a new key that needs a rule: a secret, or one that overrides a value. `leave` beats `remove`, which beats `take`.
+    /// Returns `None` for a new key that needs a rule: a secret, or one with a side effect. `leave` beats `remove`, which beats `take`.
     ///
     /// Applied to their own result, the same rules change nothing. So a key that `remove` names is not added either.
     pub fn action(&self, file: &str, row: &KeyRow) -> Option<KeyAction> {
@@ -150,9 +173,9 @@ impl KeyRules {
         }
         match row.state {
             KeyState::Missing | KeyState::Differs if self.takes(file, row) => Some(KeyAction::Copy),
-            KeyState::Missing if row.brings_secret || row.overrides => None,
+            KeyState::Missing if row.brings_secret || row.side_effect.is_some() => None,
             KeyState::Missing => Some(KeyAction::Copy),
-            KeyState::Differs | KeyState::Extra | KeyState::Equal => Some(KeyAction::Keep),
+            KeyState::Differs | KeyState::Extra | KeyState::Spelling | KeyState::Equal => Some(KeyAction::Keep),
         }
     }
 }

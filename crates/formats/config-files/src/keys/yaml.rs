@@ -2,7 +2,7 @@
 
 use super::error::{KeyError, KeyProblem};
 use super::lines::Lines;
-use super::names::{canonical, joined};
+use super::names::joined;
 use super::outline::{Content, Entry, EntryId, Lock, Outline};
 use crate::syntax::yaml_tree::{NodeId, Pair, Tree, Value};
 use std::collections::HashSet;
@@ -186,7 +186,7 @@ impl<'a> Walk<'a> {
             }
             Value::Mapping(pairs) if !pairs.is_empty() => {
                 for Member { pair, .. } in self.members(id, depth)? {
-                    let path = joined(&path, &canonical(self.name_of(pair)));
+                    let path = joined(&path, self.name_of(pair));
                     self.flatten(pair.value, path, depth + 1, values)?;
                 }
             }

@@ -1,17 +1,18 @@
 //! Hides passwords and other secrets in a content of any format.
 //!
-//! A secret is recognized by the name in front of it, as the password in an address, or as a private key in PEM. In doubt, too much is hidden.
+//! A secret is recognized by the name in front of it, as the password in an address, as a credential of HTTP, or as a private key in PEM. In doubt, too much is hidden.
 
 mod addresses;
 mod anchors;
 mod blocks;
+mod credentials;
 mod lines;
 mod names;
 mod values;
 
 use blocks::{Block, BlockLine, Verdict, could_be_secret, entry};
 use lines::lines;
-use names::{is_below_secret, is_feature, is_in_name, is_secret, is_setting};
+use names::{is_below_secret, is_feature, is_in_name, is_secret, is_setting, is_switch_or_amount};
 use std::ops::Range;
 use values::{Assignment, Extent, is_continued};
 
@@ -49,7 +50,10 @@ pub(crate) fn hidden_spans(content: &str) -> Vec<Range<usize>> {
     let mut masker = Masker::default();
     let mut spans = Vec::new();
     for (offset, line) in lines(content) {
-        let found = addresses::passwords(line).into_iter().chain(masker.secrets(line));
+        let found = addresses::passwords(line)
+            .into_iter()
+            .chain(credentials::credentials(line))
+            .chain(masker.secrets(line));
         spans.extend(
             found
                 .filter(|it| !it.is_empty())
@@ -77,6 +81,8 @@ struct Masker {
     is_announced: bool,
     /// The rest of the line is a comment that is shown. A second one in it is hidden, because judging each would be quadratic.
     in_prose: bool,
+    /// The number of blocks and the open value before a comment named a secret. That secret goes on only in further comments.
+    before_comment: Option<(usize, Option<Open>)>,
 }
 
 impl Masker {
@@ -84,6 +90,9 @@ impl Masker {
     fn secrets(&mut self, line: &str) -> Vec<Range<usize>> {
         let text = line.trim_start();
         let indent = line.len() - text.len();
+        if !starts_comment(text) {
+            self.end_comment();
+        }
         let verdict = if self.continues_secret(indent, text) {
             Verdict::HideEnd(text)
         } else if let Some(comment) = text.strip_prefix('#') {
@@ -94,6 +103,17 @@ impl Masker {
         match verdict {
             Verdict::HideEnd(end) => std::iter::once(line.len() - end.len()..line.len()).collect(),
             Verdict::Scan => self.scan(line),
+        }
+    }
+
+    fn end_comment(&mut self) {
+        let Some((blocks, open)) = self.before_comment.take() else {
+            return;
+        };
+        self.blocks.truncate(blocks);
+        // After a backslash or the start of a private key, the next line has the rest of the secret even without a `#`.
+        if matches!(self.open, Some(Open::Text(_))) {
+            self.open = open;
         }
     }
 
@@ -178,6 +198,11 @@ impl Masker {
         } else {
             line.find(" #")
         };
+        // Behind a quote, a `#` can be a part of a value.
+        let sure_comment_start = match starts_comment(line.trim_start()) {
+            true => Some(0),
+            false => comment_start.filter(|start| !line[..*start].contains(['"', '\''])),
+        };
         let first_brace = line.find('{');
         self.in_prose = false;
         while let Some(separator) = line[position..].find([':', '=', '>']) {
@@ -191,8 +216,11 @@ impl Masker {
             if !self.names_secret(&assignment) {
                 continue;
             }
+            if sure_comment_start.is_some_and(|start| start < position) {
+                self.before_comment.get_or_insert((self.blocks.len(), self.open));
+            }
             let hidden = self.secret_in(indent, &assignment);
-            if !hidden.is_empty() {
+            if !hidden.is_empty() && !is_plain_setting(assignment.name, &assignment.value[hidden.clone()]) {
                 let value_start = position + assignment.gap;
                 position = value_start + hidden.end;
                 secrets.push(value_start + hidden.start..position);
@@ -278,6 +306,19 @@ impl Masker {
     }
 }
 
+fn starts_comment(text: &str) -> bool {
+    ["#", "!", ";", "//", "<!--"]
+        .iter()
+        .any(|sign| text.trim_start_matches('\u{feff}').starts_with(sign))
+}
+
+/// `text` is a value with its comment.
+fn is_plain_setting(name: &str, text: &str) -> bool {
+    /// The search goes on inside a text that is shown, which would be quadratic for long ones.
+    const BYTES_MAX: usize = 200;
+    text.len() <= BYTES_MAX && is_switch_or_amount(name, text.split(" #").next().unwrap_or_default().trim_end())
+}
+
 /// Whether the comment behind the name of a block is prose, as in `sa-token: # how users log in`.
 fn describes_feature(block: Block, assignment: &Assignment<'_>, comment: &str) -> bool {
     let is_sentence = comment.contains(' ') || !comment.is_ascii();
@@ -320,6 +361,13 @@ mod tests {
             "sa-token.timeout=30\nsa-token.http-basic=§\nurl=http://token.example.com:80/a",
             "db.password=§\rdb.url=a",
             "db: {password: §, url: a}",
+            "- AddRequestHeader=Authorization, §\n- SetRequestHeader=X-Api-Key,§\n- AddRequestHeader=X-Zone, eu",
+            "a: Authorization, Bearer §\nb: 'bearer §'\nallowed-headers: Authorization, Accept\nprefix: Bearer # a Bearer token",
+            "apiKeyV3: §\nprivate-key-content: §\nkey-base64: §\nAPI_KEY_2=§\napi-key-eu: §\nprivate-key-path: /a\nkey-prefix: a",
+            "db:\n#  password: §\n  pool: 20\n# tokens:\n#   ann: §\n  url: a\nmq: # pwd: §\n  size: 1",
+            "passwords:\n# pwd: §\n  ann: §",
+            "{\n// pwd: §\n  \"pool\": 20\n}",
+            "max-tokens: 100 # each\nallow-credentials: true # pwd: §",
         ] {
             let secret = if template.starts_with("passwords") {
                 "- hunter2"

@@ -15,6 +15,20 @@ const ENDS: [&str; 10] = [
 ];
 /// The usual abbreviations of a cloud's access key and secret key. They count only as whole words, unlike in `task` or `peak`.
 const ABBREVIATIONS: &str = "ak sk";
+/// Words that can follow the name of a secret, as in `apiKeyV3` or `key-base64`. Their digits do not count.
+const QUALIFIERS: &str =
+    "v content value data text string str base b hex pem raw plain old new backup primary secondary dev test prod";
+/// These are secrets with any words behind them, unless the last one makes a setting, as in `private-key-path`.
+const KINDS_OF_KEYS: [&str; 8] = [
+    "apikey",
+    "privatekey",
+    "accesskey",
+    "appkey",
+    "signkey",
+    "signingkey",
+    "aeskey",
+    "encryptkey",
+];
 /// The last words of names whose value is an amount.
 const AMOUNTS: &str = "active age attempts count days duration expiration expire expires expiry hours idle interval length max \
     millis min minutes ms period port retries seconds size time timeout ttl validity wait";
@@ -27,6 +41,29 @@ pub(super) fn is_in_name(character: char) -> bool {
 }
 
 pub(super) fn is_secret(name: &str) -> bool {
+    let mut shortened = std::iter::successors(Some(name), |it| without_qualifier(it)).take(3);
+    shortened.any(has_secret_word) || is_kind_of_key(name)
+}
+
+fn without_qualifier(name: &str) -> Option<&str> {
+    let name = name.trim_end_matches(|it: char| it.is_ascii_digit());
+    let word = QUALIFIERS.split(' ').find(|word| ends_with_word(name, word));
+    let rest = name[..name.len() - word.map_or(0, str::len)].trim_end_matches(['-', '_']);
+    (rest.len() < name.len()).then_some(rest)
+}
+
+fn is_kind_of_key(name: &str) -> bool {
+    let last = name
+        .rsplit('.')
+        .next()
+        .unwrap_or_default()
+        .replace(['-', '_'], "")
+        .to_ascii_lowercase();
+    let settings = [LABELS, AMOUNTS, "id file enable enabled required param auth config"];
+    KINDS_OF_KEYS.iter().any(|kind| last.contains(kind)) && !settings.iter().any(|words| ends_with_one_of(name, words))
+}
+
+fn has_secret_word(name: &str) -> bool {
     if ends_with_one_of(name, ABBREVIATIONS) {
         return true;
     }
@@ -69,6 +106,11 @@ pub(crate) fn is_harmless(path: &str, value: &str) -> bool {
     if let Some(variable) = value.strip_prefix("${").and_then(|it| it.strip_suffix('}')) {
         return variable.trim_end_matches(':').chars().all(is_in_name);
     }
+    is_switch_or_amount(path, value)
+}
+
+/// As `allow-credentials: true` and `max-tokens: 100`, which are shown.
+pub(super) fn is_switch_or_amount(path: &str, value: &str) -> bool {
     let name = path.rsplit('.').next().unwrap_or_default();
     match Shape::of(value) {
         Shape::Boolean => true,

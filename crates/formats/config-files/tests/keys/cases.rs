@@ -38,7 +38,7 @@ pub(crate) const EDITS: &[(KeyFormat, &str, &str, &str, &str)] = &[
     (Yaml, "a:\n  b: 1\nc:\n  d: 2\n", "a: {} # none\nc:", "", "a: # none\n  b: 1\nc:\n  d: 2"),
     (Yaml, "a:\n  l:\n  - x: |\n      # y\n  m: 1\n", "a:\n    z: 1\n", "", "a:\n    l:\n    - x: |\n        # y\n    m: 1\n    z: 1\n"),
     (Yaml, "a: x\nb: 1\n", "a: |\n  x", "", "b: 1\na: |\n  x"),
-    (Yaml, "a: &x {b: 1}\nc: *x\n", "a.b: 2\n", "", "a.b: 2\nc:\n  b: 1\n"),
+    (Yaml, "a: &x {b: 1}\nc: *x\n", "a.b: 2\n", "take=c.b", "a.b: 2\nc:\n  b: 1\n"),
     (Yaml, "l:\n  com.a.b: debug\n", "l:\n  com.a: warn\n", "", "l:\n  com.a.b: debug\n  com.a: warn\n"),
     (Yaml, "a: 1\n# password: old\n# why\nb: 2\n", "a: 1\n", "", "a: 1\n# why\nb: 2\n"),
     (Yaml, "a: 1\n# why\nb: 2\nc: 3\n", "a: 1\n\n# why\nc: 3\n", "", "a: 1\n\n# why\nb: 2\nc: 3\n"),
@@ -67,6 +67,7 @@ pub(crate) const EDITS: &[(KeyFormat, &str, &str, &str, &str)] = &[
     (Yaml, "l: [b]\n", "l: # ours\n- a\n", "take=l", "l: [b] # ours\n"),
     (Yaml, "t_1:\n  a: 1\nt1:\n  a: 2\n", "t_1:\n  a: 3\n", "take=t1.*", "t_1:\n  a: 3\nt1:\n  a: 2\n"),
     (Properties, "z=1", "t_order_1=a\nt_order1=b\nz=1\n", "remove=t_order1", "t_order_1=a\nz=1\n"),
+    (Properties, "m=1", "m=1\nM=2\n", "remove=M", "m=1\n"),
     (Properties, "db-1-12=a\nm[a]=1\n", "db-11-2=b\nm.a=2\n", "take=db*", "db-11-2=b\nm.a=2\ndb-1-12=a\n"),
     (Properties, "a=1\n! why\nb : x\\\n  y\n", "a 2\r\nz=1", "", "a 2\r\n! why\r\nb : x\\\r\n  y\r\nz=1"),
     (Properties, "l[0]=a\nl[1]=b\np[404]=x\n", "l[0]=c\np[500]=y\n", "", "l[0]=c\np[404]=x\np[500]=y\n"),
@@ -92,12 +93,12 @@ fn an_edit_changes_only_the_chosen_keys_and_a_second_one_changes_nothing() {
 }
 
 #[test]
-fn order_comments_nesting_and_spelling_make_no_difference() {
+fn order_comments_and_nesting_make_no_difference() {
     for (format, source, target) in [
         (
             Yaml,
             "a:\n  max-size: 1\n  b: yes\nl: [x, y]",
-            "# c\nl:\n- x\n- 'y'\na.b: true\na.maxSize: \"1\"",
+            "# c\nl:\n- x\n- 'y'\na.b: true\na.max-size: \"1\"",
         ),
         (
             Yaml,
@@ -105,12 +106,62 @@ fn order_comments_nesting_and_spelling_make_no_difference() {
             "a.x: 1\na.y: 1\n---\nb: {x: 1, y: 2}",
         ),
         (Yaml, "a: >-\n  b\n  c\nl[0]: x", "a: b c\nl: [x]"),
-        (Properties, "a.max_size=0\na.max_size=\\u4e2d\\\n  b", "a.maxSize : 中b"),
+        (
+            Properties,
+            "a.max_size=0\na.max_size=\\u4e2d\\\n  b",
+            "a.max_size : 中b",
+        ),
     ] {
         let comparison = KeyComparison::new(format, source, Some(target)).unwrap();
         assert!(!comparison.rows().is_empty());
         assert!(
             comparison.rows().iter().all(|row| row.state == KeyState::Equal),
+            "{source}"
+        );
+    }
+}
+
+#[test]
+fn names_that_an_application_can_tell_apart_are_not_equal() {
+    for (source, target, expected) in [
+        ("u: {m: 60, M: 9}", "u: {M: 9}", KeyState::Missing),
+        ("l:\n- {t_a_1: x, t_a1: y}", "l:\n- {t_a1: y}", KeyState::Differs),
+        ("l:\n- {m: x, M: y}", "l:\n- {m: z, M: y}", KeyState::Differs),
+        ("app.maxSize: 1", "app.max-size: 1", KeyState::Spelling),
+        ("l:\n- t_a_1: x", "l:\n- t_a1: x", KeyState::Spelling),
+    ] {
+        let comparison = KeyComparison::new(Yaml, source, Some(target)).unwrap();
+        assert_eq!(comparison.rows()[0].state, expected, "{source}");
+    }
+}
+
+#[test]
+fn a_new_key_has_a_side_effect_only_if_it_can_change_another_value() {
+    // `@` begins the document of a profile.
+    for (source, target, expected) in [
+        ("@test\na: t", "@prod\na: p\n@test", "can override prod:a"),
+        ("@test\na: t", "@test\n@prod\na: p", ""),
+        ("@test\na: t\n@prod\na: p", "@prod\n@test", "can override prod:a"),
+        ("@test\na: t\n@prod\na: p", "@test\n@prod", ""),
+        ("l: [a, b]", "z: 1\n@prod\nl: [p]", "can override prod:l"),
+        ("a-b: t", "z: 1\n@prod\naB: p", "can override prod:aB"),
+        ("host: t", "url: ${host:p}", "changes url through a placeholder"),
+        ("host: p", "url: ${host:p}", ""),
+        ("host: t", "url: ${HOST:p}", ""),
+        ("a: &x t\nb: *x", "a: p", "has the source's value of a through an alias"),
+        ("a: &x t\nb: *x", "a: t", ""),
+        (
+            "spring.profiles.active: test",
+            "a: 1",
+            "chooses the profiles or files that an application loads",
+        ),
+    ] {
+        let [source, target] = [source, target].map(|it| it.replace('@', "---\nspring.profiles: "));
+        let comparison = KeyComparison::new(Yaml, &source, Some(&target)).unwrap();
+        let effects = comparison.rows().iter().filter_map(|row| row.side_effect.as_ref());
+        assert_eq!(
+            effects.map(ToString::to_string).collect::<String>(),
+            expected,
             "{source}"
         );
     }

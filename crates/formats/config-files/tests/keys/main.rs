@@ -1,5 +1,6 @@
 //! Keys travel from one text into another, and nothing else changes.
 
 mod cases;
+mod effective;
 mod round_trips;
 mod spring;

@@ -9,12 +9,12 @@ use std::collections::BTreeSet;
 pub(crate) struct Random(pub(crate) u64);
 
 impl Random {
-    fn below(&mut self, end: usize) -> usize {
+    pub(crate) fn below(&mut self, end: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (self.0 >> 33) as usize % end
     }
 
-    fn pick<'a>(&mut self, texts: &[&'a str]) -> &'a str {
+    pub(crate) fn pick<'a>(&mut self, texts: &[&'a str]) -> &'a str {
         texts[self.below(texts.len())]
     }
 }
@@ -155,7 +155,7 @@ fn round_trip(format: KeyFormat, original: &str, random: &mut Random) -> Result<
 fn with_all_keys(format: KeyFormat, source: &str, target: &str) -> Result<String, KeyError> {
     let result = KeyComparison::new(format, source, Some(target))?.apply(|row| match row.state {
         KeyState::Missing | KeyState::Differs => KeyAction::Copy,
-        KeyState::Extra | KeyState::Equal => KeyAction::Keep,
+        KeyState::Extra | KeyState::Spelling | KeyState::Equal => KeyAction::Keep,
     })?;
     Ok(result.unwrap_or(target.to_owned()))
 }

@@ -8,6 +8,14 @@ use std::process::Command;
 
 /// Returns the lines `profile:name=value` of each text.
 fn read_by_spring<'a>(texts: impl Iterator<Item = (KeyFormat, &'a str)>) -> Vec<BTreeSet<String>> {
+    printed_by("yaml/Keys.java", texts)
+}
+
+/// Returns the lines that a program of `tests/compat` prints for each text.
+pub(crate) fn printed_by<'a>(
+    program: &str,
+    texts: impl Iterator<Item = (KeyFormat, &'a str)>,
+) -> Vec<BTreeSet<String>> {
     let compat = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/compat");
     assert!(
         Command::new(format!("{compat}/install.sh"))
@@ -25,7 +33,7 @@ fn read_by_spring<'a>(texts: impl Iterator<Item = (KeyFormat, &'a str)>) -> Vec<
             "-XX:+UseSerialGC",
             "-cp",
             ".cache/yaml/lib/*",
-            "yaml/Keys.java",
+            program,
         ])
         .arg(file.path())
         .current_dir(compat)

@@ -1,0 +1,233 @@
+//! Configurations that are named after a profile of Spring, such as `pay-dev.yml` and `pay-prod.yml`.
+
+use crate::keys::{KeyFormat, KeyPattern, with_profile};
+use crate::stages::stage;
+use muster_model::{ConfigDraft, ConfigKey};
+use std::collections::{BTreeMap, BTreeSet};
+
+const SEPARATORS: [char; 3] = ['-', '_', '.'];
+const PROFILE_BYTES_MAX: usize = 64;
+
+/// A Data ID in three parts: `pay-`, `dev` and `.yml`.
+struct Name<'a> {
+    stem: &'a str,
+    profile: &'a str,
+    extension: &'a str,
+}
+
+impl<'a> Name<'a> {
+    fn split(id: &'a str, is_profile: impl Fn(&str) -> bool) -> Option<Self> {
+        id.rfind('.').into_iter().chain([id.len()]).find_map(|end| {
+            let mut starts = id[..end].match_indices(SEPARATORS).map(|(at, _)| at + 1);
+            let start = starts.find(|start| is_profile(&id[*start..end]))?;
+            Some(Self {
+                stem: &id[..start],
+                profile: &id[start..end],
+                extension: &id[end..],
+            })
+        })
+    }
+
+    fn with_usual_profile(key: &'a ConfigKey) -> Option<Self> {
+        Self::split(key.id.as_str(), |word| {
+            stage(word).is_some() || word == key.namespace.as_str()
+        })
+    }
+
+    fn with(&self, profile: &str) -> String {
+        [self.stem, profile, self.extension].concat()
+    }
+
+    fn without_profile(&self) -> String {
+        [&self.stem[..self.stem.len() - 1], self.extension].concat()
+    }
+}
+
+fn with_id(key: &ConfigKey, id: &str) -> Option<ConfigKey> {
+    ConfigKey::parse(key.namespace.as_str(), key.group.as_str(), id).ok()
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum ProfileError {
+    #[error("name two different profiles, each with 1 to {PROFILE_BYTES_MAX} letters, digits, dashes or underscores")]
+    Invalid,
+    #[error("no configuration of the source is named after the profile {0}, as orders-{0}.yaml would be")]
+    Unused(String),
+    #[error("with the other profile, the name {0} would be too long")]
+    TooLong(String),
+}
+
+/// Pairs the source's files of one profile with the target's files of another.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Profiles {
+    pub from: String,
+    pub to: String,
+}
+
+impl Profiles {
+    /// # Errors
+    /// [`ProfileError::Invalid`].
+    pub fn new(from: &str, to: &str) -> Result<Self, ProfileError> {
+        let is_valid = |name: &str| {
+            (1..=PROFILE_BYTES_MAX).contains(&name.len())
+                && name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
+        };
+        if from == to || !is_valid(from) || !is_valid(to) {
+            return Err(ProfileError::Invalid);
+        }
+        Ok(Self {
+            from: from.to_owned(),
+            to: to.to_owned(),
+        })
+    }
+
+    #[must_use]
+    pub fn reversed(&self) -> Self {
+        Self {
+            from: self.to.clone(),
+            to: self.from.clone(),
+        }
+    }
+
+    fn renamed_id(&self, id: &str) -> Option<String> {
+        // The longer profile counts: with `prod` and `pre-prod`, `pay-pre-prod.yml` has the latter.
+        let name = Name::split(id, |word| word == self.from || word == self.to)?;
+        (name.profile == self.from).then(|| name.with(&self.to))
+    }
+
+    /// Returns `pay-prod.yml` for `pay-dev.yml`, and `None` for a name without the source's profile.
+    pub fn renamed(&self, key: &ConfigKey) -> Option<ConfigKey> {
+        with_id(key, &self.renamed_id(key.id.as_str())?)
+    }
+
+    /// Returns the target of each source that takes part. No two sources get the same target.
+    ///
+    /// A name without the profile stays, as `common.yml`. It takes no part if it would be its own target (`in_place`), or if it is
+    /// a paired file in another profile.
+    ///
+    /// # Errors
+    /// [`ProfileError::Unused`], because a typo must not let a check pass, and [`ProfileError::TooLong`].
+    pub fn pair(
+        &self,
+        sources: &BTreeSet<ConfigKey>,
+        in_place: bool,
+    ) -> Result<BTreeMap<ConfigKey, ConfigKey>, ProfileError> {
+        let mut targets = BTreeMap::new();
+        for key in sources {
+            if let Some(id) = self.renamed_id(key.id.as_str()) {
+                targets.insert(key.clone(), with_id(key, &id).ok_or(ProfileError::TooLong(id))?);
+            } else if !in_place && !self.has_sibling(key, sources) {
+                targets.insert(key.clone(), key.clone());
+            }
+        }
+        if targets.iter().all(|(source, target)| source == target) {
+            return Err(ProfileError::Unused(self.from.clone()));
+        }
+        Ok(targets)
+    }
+
+    /// Whether a file of the target that has no source counts as extra. Those of other profiles do not.
+    pub fn is_extra(&self, key: &ConfigKey, sources: &BTreeSet<ConfigKey>, in_place: bool) -> bool {
+        self.reversed().renamed(key).is_some() || !(in_place || self.has_sibling(key, sources))
+    }
+
+    fn has_sibling(&self, key: &ConfigKey, sources: &BTreeSet<ConfigKey>) -> bool {
+        let name = Name::split(key.id.as_str(), |word| {
+            word == self.from || word == self.to || stage(word).is_some()
+        });
+        let sibling = name.and_then(|name| with_id(key, &name.with(&self.from)));
+        sibling.is_some_and(|it| sources.contains(&it))
+    }
+
+    /// A file that is named after its profile can repeat it in `on-profile`. Gives such documents the profile of the target.
+    pub fn translate(&self, source: &ConfigKey, draft: &mut ConfigDraft) {
+        let format = KeyFormat::of(source, draft.format.as_deref().into_iter()).unwrap_or(KeyFormat::Yaml);
+        if self.renamed(source).is_some()
+            && let Some(content) = with_profile(format, &draft.content, &self.from, &self.to)
+        {
+            draft.content = content;
+        }
+    }
+
+    /// Patterns match the names of the target. This lets `--leave pay-dev.yml/url` work too.
+    pub fn translate_pattern(&self, pattern: &mut KeyPattern) {
+        let before_brackets = pattern.text.split('[').next().unwrap_or_default();
+        let Some((file, _)) = before_brackets.rsplit_once('/') else {
+            return;
+        };
+        if let Some(renamed) = self.renamed_id(file) {
+            pattern.text = renamed + &pattern.text[file.len()..];
+        }
+    }
+}
+
+/// Returns `pay.yml` for `pay-prod.yml`. An application loads both, and the values of the latter win.
+pub fn base_file(key: &ConfigKey, profiles: Option<&Profiles>) -> Option<ConfigKey> {
+    let named = profiles.and_then(|it| Name::split(key.id.as_str(), |word| word == it.to));
+    with_id(key, &named.or_else(|| Name::with_usual_profile(key))?.without_profile())
+}
+
+/// Finds the pairs that nobody has asked for, by the usual names of profiles. All keys are in the namespace of the target.
+///
+/// Of several candidates, the one that is closest to production counts.
+pub fn likely_partners<'a>(
+    sources: &'a BTreeSet<ConfigKey>,
+    targets: &'a BTreeSet<ConfigKey>,
+    in_place: bool,
+) -> BTreeMap<ConfigKey, Profiles> {
+    let family_of = |key: &'a ConfigKey| {
+        let name = Name::with_usual_profile(key)?;
+        Some(((&key.namespace, &key.group, name.stem, name.extension), name.profile))
+    };
+    let mut candidates: Vec<_> = targets.iter().filter_map(family_of).collect();
+    candidates.sort_by_key(|(_, profile)| stage(profile).unwrap_or(usize::MAX));
+    let mut closest = BTreeMap::new();
+    closest.extend(candidates);
+    let with_partner = |key: &'a ConfigKey| {
+        let (family, profile) = family_of(key)?;
+        let profiles = Profiles::new(profile, closest.get(&family)?).ok()?;
+        // If both sides have both files, each is paired by its name.
+        let is_mirrored = !in_place && targets.contains(key) && sources.contains(&profiles.renamed(key)?);
+        (!is_mirrored).then(|| (key.clone(), profiles))
+    };
+    sources.iter().filter_map(with_partner).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn keys(ids: &str) -> BTreeSet<ConfigKey> {
+        ids.split(' ')
+            .map(|id| ConfigKey::parse("shop", "G", id).unwrap())
+            .collect()
+    }
+
+    #[test]
+    fn each_target_has_one_source_and_other_profiles_stay_out() {
+        let sources = keys("a-dev.yml a-prod.yml a-uat.yml a.yml b_dev c.dev.json dev-tools.yml udev.yml");
+        let targets = |in_place| {
+            let pairs = Profiles::new("dev", "prod").unwrap().pair(&sources, in_place).unwrap();
+            Vec::from_iter(pairs.values().map(|key| key.id.as_str())).join(" ")
+        };
+        assert_eq!(
+            targets(false),
+            "a-prod.yml a.yml b_prod c.prod.json dev-tools.yml udev.yml"
+        );
+        assert_eq!(targets(true), "a-prod.yml b_prod c.prod.json");
+        assert!(Profiles::new("dve", "prod").unwrap().pair(&sources, false).is_err());
+    }
+
+    #[test]
+    fn only_the_name_of_an_environment_makes_a_likely_partner() {
+        let found = likely_partners(
+            &keys("a-dev.yml b-dev.yml c-api.yml"),
+            &keys("a-prod.yml a-uat.yml b-api.yml c-prod.yml"),
+            false,
+        );
+        assert_eq!(
+            Vec::from_iter(found.into_values()),
+            [Profiles::new("dev", "prod").unwrap()]
+        );
+    }
+}
