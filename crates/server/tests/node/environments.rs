@@ -290,6 +290,79 @@ fn a_slip_in_the_options_changes_nothing() {
 }
 
 #[test]
+fn files_that_are_named_after_their_profile_are_paired_from_any_source() {
+    let desk = Desk::new(&[]);
+    let pair = "--from-profile dev --to-profile prod";
+    desk.set(
+        "test/G/pay-dev.yml",
+        "spring.profiles: dev\nurl: test\npool: 5\nmock: true\n",
+    );
+    desk.set("test/G/common.yml", "a: 1\n");
+    desk.run("config export test.zip -n test", 0);
+    for (namespace, compare, add) in [
+        ("test", "-n test", "clone -n test"),
+        (
+            "prod",
+            "-n test --to-namespace prod",
+            "clone -n test --to-namespace prod",
+        ),
+        ("zipped", "test.zip -n zipped", "import test.zip -n zipped"),
+    ] {
+        let target = format!("{namespace}/G/pay-prod.yml");
+        desk.set(&target, "spring.profiles: prod\nurl: prod\n");
+        let options = format!("{pair} --leave pay-dev.yml/mock");
+        let check = format!("config compare {compare} {options} --check");
+        desk.says(&check, 2, "missing  prod:pool");
+        desk.says(
+            &format!("config {add} {options} --policy add-keys --yes"),
+            0,
+            "1 updated",
+        );
+        assert_eq!(desk.get(&target), "spring.profiles: prod\nurl: prod\npool: 5\n");
+        desk.says(&check, 0, "files: 0 missing in the target, 0 extra, 1 different");
+    }
+    desk.run("config get prod/G/pay-dev.yml", 1);
+    desk.says(&format!("{COMPARE} pay-dev.yml"), 0, pair);
+    desk.says(&format!("{ADD} --dry-run"), 0, pair);
+    desk.says(
+        &format!("{COMPARE} --check --from-profile dve --to-profile prod"),
+        1,
+        "profile dve",
+    );
+    desk.set("prod/G/pay.yml", "mock: false\n");
+    desk.says(&format!("{ADD} {pair} --yes"), 1, "can override pay.yml/mock");
+}
+
+#[test]
+fn a_key_that_was_meant_to_be_left_stops_the_run_and_doubtful_keys_are_named() {
+    let desk = Desk::with(
+        "security.mock-enable: true\nurl: &u http://10.0.0.7\nspare: *u\nroutes: [a, b]\nmaxSize: 1\n",
+        "routes: [a]\nmax-size: 1\n",
+    );
+    desk.says(
+        &format!("{ADD} --yes --leave mock-enable"),
+        1,
+        "use --leave security.mock-enable",
+    );
+    desk.says(
+        &format!("{ADD} --yes --leave url"),
+        1,
+        "spare has the source's value of url",
+    );
+    for said in [
+        "address of a test system",
+        "2 items instead of 1",
+        "spelled max-size in the target",
+    ] {
+        desk.says(COMPARE, 0, said);
+        desk.says(&format!("{ADD} --dry-run"), 0, said);
+    }
+    desk.run(&format!("{ADD} --yes --take routes"), 0);
+    desk.run(&format!("{COMPARE} --check"), 0);
+    desk.says(&format!("{COMPARE} --check --values"), 2, "spelling maxSize");
+}
+
+#[test]
 fn a_dump_is_compared_with_no_other_namespace_and_creates_none_unasked() {
     let desk = Desk::with("a: 1", "b: 1");
     let dump = "INSERT INTO config_info (data_id, group_id, content, tenant_id) VALUES ('a.yaml', 'G', 'a: 1', 'test');\n\

@@ -6,16 +6,17 @@ use super::import;
 use super::import_plan::{Preview, Safeguards};
 use super::key_plan::{Effect, FilePlan, Planner};
 use super::lists::note_ignored_grays;
+use super::pairing;
 use crate::Format;
 use crate::names::shell_word;
 use crate::output::{Output, agrees, counted, note};
 use crate::progress::Progress;
 use anyhow::{bail, ensure};
-use muster_config_files::{Bundle, Item, Namespace, Side};
+use muster_config_files::{Bundle, Item, Namespace, Side, base_file};
 use muster_model::NamespaceId;
 use muster_sdk::Client;
 use serde_json::json;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IsTerminal};
 
 pub(super) async fn run(
@@ -34,12 +35,15 @@ pub(super) async fn run(
         skipped: count(Effect::Skip),
         ..Preview::default()
     };
+    let cautions = cautions(&plans);
     plans.retain(|plan| plan.effect != Effect::Unchanged);
     match output.format {
         Format::Table => plans.iter().try_for_each(|plan| print(plan, output))?,
         Format::Json if refused > 0 => output.json(&json!({ "written": false, "files": plans }))?,
         Format::Json => preview.files = json!(plans),
     }
+    // Below the differences, so that they stand right above the question.
+    cautions.into_iter().for_each(note);
     ensure!(
         refused == 0,
         "nothing is written, because of {}",
@@ -72,6 +76,14 @@ pub(super) async fn run(
     import::run(bundle, safeguards, options, client, output).await?;
     ensure!(!lacks_consent, "add --yes to write this");
     Ok(())
+}
+
+fn cautions(plans: &[FilePlan]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for plan in plans {
+        lines.extend(plan.cautions.iter().map(|it| format!("caution: {}: {it}", plan.name)));
+    }
+    lines
 }
 
 fn namespace_of(item: &Item) -> NamespaceId {
@@ -117,8 +129,15 @@ async fn plan(items: Vec<Item>, options: &ImportArgs, client: &Client) -> anyhow
     let keys: Vec<_> = items.iter().map(|item| item.key(&NamespaceId::public())).collect();
     let mut targets = Configurations::new();
     complete(&mut targets, keys.clone(), client).await?;
+    let profiles = options.profiles.parse()?;
+    let bases = keys.iter().filter_map(|key| base_file(key, profiles.as_ref()));
+    complete(&mut targets, bases.collect(), client).await?;
+    let mut hints = match profiles {
+        Some(_) => BTreeMap::new(),
+        None => pairing::hints(&keys.iter().cloned().collect(), client).await?,
+    };
 
-    let mut planner = Planner::new(options);
+    let mut planner = Planner::new(options, profiles, &targets);
     let mut progress = Progress::new("compared", items.len());
     let mut plans = Vec::new();
     for (key, item) in keys.into_iter().zip(items) {
@@ -126,15 +145,17 @@ async fn plan(items: Vec<Item>, options: &ImportArgs, client: &Client) -> anyhow
         if let Stored::Present(main) = target {
             note_ignored_grays(Side::Target, &key, &main.grays);
         }
-        let plan = planner.plan(key, item.draft, target);
-        for secret in &plan.kept_secrets {
-            note(format!(
-                "{} keeps its secret {secret}; only --take with this exact name replaces it",
-                plan.name
-            ));
-        }
+        let hint = hints.remove(&key);
+        let mut plan = planner.plan(key, item.draft);
+        plan.cautions.extend(hint);
         plans.push(plan);
         progress.advance();
+    }
+    if let Some((pattern, key)) = planner.missed_key() {
+        let word = shell_word(key);
+        bail!(
+            "nothing is written, because --leave {pattern} matches no key, and {key} would be copied; use --leave {word} or --take {word}"
+        );
     }
     for pattern in planner.unused_patterns() {
         let text = &pattern.text;

@@ -167,7 +167,7 @@ pub enum ConfigCommand {
         arguments: CompareArgs,
     },
     /// Copy configurations to another namespace, group or cluster
-    #[command(group = clap::ArgGroup::new("copies").args(["to_namespace", "to_context", "to_group"]).required(true).multiple(true))]
+    #[command(group = clap::ArgGroup::new("copies").args(["to_namespace", "to_context", "to_group", "to_profile"]).required(true).multiple(true))]
     Clone {
         #[command(flatten)]
         selection: Selection,
@@ -568,6 +568,8 @@ pub struct ImportArgs {
     pub(super) policy: Policy,
     #[command(flatten)]
     pub(super) keys: KeyArgs,
+    #[command(flatten)]
+    pub(super) profiles: ProfileArgs,
     /// Also replace more than the history can keep
     #[arg(long)]
     pub(super) exceed_history: bool,
@@ -612,6 +614,16 @@ pub(super) struct KeyArgs {
 }
 
 #[derive(Clone, Debug, Args)]
+pub(super) struct ProfileArgs {
+    /// The profile in the source's names, such as dev for pay-dev.yml. For compare and --policy add-keys
+    #[arg(long, value_name = "PROFILE", requires = "to_profile")]
+    pub(super) from_profile: Option<String>,
+    /// The profile in the names of their partners, such as prod for pay-prod.yml. They can be in the same namespace
+    #[arg(long, value_name = "PROFILE", requires = "from_profile")]
+    pub(super) to_profile: Option<String>,
+}
+
+#[derive(Clone, Debug, Args)]
 pub struct DestinationArgs {
     /// The namespace of the target [default: that of --to-context, or the same]
     #[arg(long, value_name = "NAMESPACE")]
@@ -627,6 +639,8 @@ pub struct CompareArgs {
     pub(super) pattern: Option<String>,
     #[command(flatten)]
     pub(super) to: DestinationArgs,
+    #[command(flatten)]
+    pub(super) profiles: ProfileArgs,
     /// Take this folder, zip or SQL dump as the source, and the cluster as the target
     #[arg(long, value_name = "PATH")]
     pub(super) folder: Option<PathBuf>,

@@ -4,16 +4,17 @@ use super::command::{CompareArgs, Selection};
 use super::compare_report::{FileReport, Report};
 use super::environments::{Configurations, Destination, MainContent, Stored, complete, list};
 use super::lists::{note_ignored_grays, scope_of};
+use super::pairing;
 use crate::connection::Connection;
 use crate::namespace_ids::Intent;
 use crate::output::{Output, note};
 use crate::progress::Progress;
 use anyhow::{Context, ensure};
-use muster_config_files::{Bundle, KeyPattern, Limits, Side, read_as, read_folder};
+use muster_config_files::{Bundle, KeyPattern, Limits, Profiles, Side, read_as, read_folder};
 use muster_model::{ConfigKey, NamespaceId, matches_wildcards};
 use muster_sdk::{Client, ConfigFilter};
 use muster_text::Source;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// Both have the keys of the target. The target has an entry for each configuration that is compared.
@@ -29,6 +30,10 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let folder = take_folder(&mut arguments)?;
+    let profiles = arguments.profiles.parse()?;
+    if let Some(profiles) = &profiles {
+        arguments.leave.iter_mut().for_each(|it| profiles.translate_pattern(it));
+    }
     let selection = Selection {
         pattern: arguments.pattern.clone(),
         contains: None,
@@ -54,17 +59,16 @@ pub(super) async fn run(
             if arguments.to.to_namespace.is_some() || *wanted != NamespaceId::public() {
                 check_reaches(&source, wanted, arguments.to.to_namespace.is_some())?;
             }
-            let target = destination
-                .explained(read_target(&source, &filter, &destination.client).await)
-                .await?;
-            Sides { source, target }
+            let sides = with_target(source, profiles.as_ref(), false, &filter, &destination.client).await;
+            destination.explained(sides).await?
         }
         None => {
+            let in_place = destination.is_source(connection, &namespace);
             ensure!(
-                !destination.is_source(connection, &namespace),
-                "source and target are both the namespace {namespace} of one cluster"
+                !in_place || profiles.is_some(),
+                "source and target are both the namespace {namespace} of one cluster; --from-profile and --to-profile pair files in it"
             );
-            read_namespaces(&namespace, &filter, client, &destination).await?
+            read_namespaces(&namespace, profiles.as_ref(), in_place, &filter, client, &destination).await?
         }
     };
     // A typo must not let a check pass.
@@ -73,6 +77,16 @@ pub(super) async fn run(
         "the source has no configuration to compare"
     );
 
+    let present = sides.source.iter().filter(|(_, stored)| stored.main().is_some());
+    let names = present.map(|(key, _)| key.clone()).collect();
+    let hints = match profiles {
+        Some(_) => BTreeMap::new(),
+        None => {
+            destination
+                .explained(pairing::hints(&names, &destination.client).await)
+                .await?
+        }
+    };
     let mut progress = Progress::new("compared", sides.target.len());
     for (key, target) in &sides.target {
         if let Some(main) = target.main() {
@@ -83,6 +97,9 @@ pub(super) async fn run(
         progress.advance();
     }
     output.show(&report, |report, output| report.print(arguments.values, output))?;
+    for (key, hint) in hints {
+        note(format!("caution: {key}: {hint}"));
+    }
     report.verdict(&arguments)
 }
 
@@ -104,10 +121,19 @@ fn take_folder(arguments: &mut CompareArgs) -> anyhow::Result<Option<PathBuf>> {
     if arguments.folder.is_some() || arguments.to.to_namespace.is_some() || arguments.to.to_context.is_some() {
         return Ok(arguments.folder.take());
     }
+    let is_path = arguments.pattern.as_ref().is_some_and(|it| {
+        Path::new(it).is_dir()
+            || Path::new(it)
+                .extension()
+                .is_some_and(|end| end == "zip" || end == "sql")
+    });
+    if arguments.profiles.to_profile.is_some() && !is_path {
+        return Ok(None);
+    }
     let folder = arguments.pattern.take().map(PathBuf::from).filter(|path| path.exists());
     ensure!(
         folder.is_some(),
-        "name the other side: --to-namespace, --to-context, or a folder that exists"
+        "name the other side: --to-namespace, --to-context, --from-profile with --to-profile, or a folder that exists"
     );
     Ok(folder)
 }
@@ -155,6 +181,8 @@ fn selects(filter: &ConfigFilter, group: &str, id: &str) -> bool {
 
 async fn read_namespaces(
     own: &NamespaceId,
+    profiles: Option<&Profiles>,
+    in_place: bool,
     filter: &ConfigFilter,
     client: &Client,
     destination: &Destination,
@@ -164,32 +192,50 @@ async fn read_namespaces(
     for (key, main) in source.iter().filter_map(|(key, stored)| Some((key, stored.main()?))) {
         note_ignored_grays(Side::Source, key, &main.grays);
     }
-    let mut source = all_moved(source, other);
-    let target = destination
-        .explained(read_target(&source, filter, &destination.client).await)
-        .await?;
+    let sides = with_target(
+        all_moved(source, other),
+        profiles,
+        in_place,
+        filter,
+        &destination.client,
+    )
+    .await;
+    let Sides { mut source, target } = destination.explained(sides).await?;
 
-    let unlisted = target
-        .keys()
-        .filter(|key| !source.contains_key(key))
-        .map(|key| moved(key.clone(), own));
+    // The names in the source of what only the target lists.
+    let mut unlisted = BTreeMap::new();
+    for key in target.keys().filter(|key| !source.contains_key(key)) {
+        let partner = profiles.and_then(|it| it.reversed().renamed(key));
+        unlisted.insert(moved(partner.unwrap_or_else(|| key.clone()), own), key);
+    }
     let mut answers = Configurations::new();
-    complete(&mut answers, unlisted.collect(), client).await?;
-    source.extend(all_moved(answers, other));
+    complete(&mut answers, unlisted.keys().cloned().collect(), client).await?;
+    source.extend(
+        answers
+            .into_iter()
+            .map(|(key, stored)| (unlisted[&key].clone(), stored)),
+    );
     Ok(Sides { source, target })
 }
 
-async fn read_target(
-    source: &Configurations,
+async fn with_target(
+    mut source: Configurations,
+    profiles: Option<&Profiles>,
+    in_place: bool,
     filter: &ConfigFilter,
     client: &Client,
-) -> anyhow::Result<Configurations> {
+) -> anyhow::Result<Sides> {
     let mut target = Configurations::new();
     for namespace in source.keys().map(|key| &key.namespace).collect::<BTreeSet<_>>() {
         target.extend(list(namespace, filter, client).await?);
     }
+    if let Some(profiles) = profiles {
+        let names = source.keys().cloned().collect();
+        source = pairing::renamed(source, profiles, in_place)?;
+        target.retain(|key, _| source.contains_key(key) || profiles.is_extra(key, &names, in_place));
+    }
     complete(&mut target, source.keys().cloned().collect(), client).await?;
-    Ok(target)
+    Ok(Sides { source, target })
 }
 
 fn moved(key: ConfigKey, namespace: &NamespaceId) -> ConfigKey {

@@ -49,6 +49,8 @@ struct KeyReport {
     source: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     target: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    remarks: Vec<String>,
 }
 
 impl FileReport {
@@ -150,7 +152,7 @@ impl FileReport {
         for key in self
             .keys
             .iter()
-            .filter(|key| shows_values || key.state != KeyState::Differs)
+            .filter(|key| shows_values || key.state != KeyState::Differs || !key.remarks.is_empty())
         {
             key.print(output)?;
         }
@@ -178,7 +180,13 @@ impl KeyReport {
                 .filter(|_| arguments.values)
                 .map(str::to_owned)
         };
+        // A value that differs is not copied unasked, so it may well be an address of test.
+        let remarks = row
+            .remarks
+            .iter()
+            .filter(|it| row.state == KeyState::Missing || !it.is_about_copy());
         Self {
+            remarks: remarks.map(ToString::to_string).collect(),
             key: row.name.clone(),
             state: row.state,
             source: value(Side::Source),
@@ -189,6 +197,9 @@ impl KeyReport {
     fn print(&self, output: &mut Output) -> anyhow::Result<()> {
         let state = format!("{:?}", self.state).to_lowercase();
         output.line(&format!("  {state:8} {}", self.key))?;
+        for remark in &self.remarks {
+            output.line(&format!("{:13}{remark}", ""))?;
+        }
         for (side, value) in [("source:", &self.source), ("target:", &self.target)] {
             for (number, line) in value.iter().flat_map(|it| it.split('\n')).enumerate() {
                 let label = if number == 0 { side } else { "" };

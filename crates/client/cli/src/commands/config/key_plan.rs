@@ -1,10 +1,10 @@
 //! Decides what `--policy add-keys` does with each configuration. Pure.
 
 use super::command::ImportArgs;
-use super::environments::Stored;
+use super::environments::{Configurations, Stored};
 use muster_config_files::{
-    FileComparison, Item, KeyAction, KeyComparison, KeyError, KeyPattern, KeyProblem, KeyRules, KeyState, Secrets,
-    mask, unified_diff,
+    FileComparison, Item, KeyAction, KeyComparison, KeyError, KeyPattern, KeyProblem, KeyRow, KeyRules, KeyState,
+    Profiles, Secrets, base_file, lines_with_test_addresses, mask, unified_diff,
 };
 use muster_model::{ConfigDraft, ConfigKey};
 use serde::Serialize;
@@ -31,9 +31,8 @@ pub(super) struct FilePlan {
     added: Vec<String>,
     pub(super) replaced: Vec<String>,
     pub(super) removed: Vec<String>,
-    /// The secrets of the target that `--take` matches only with a wildcard.
-    #[serde(skip)]
-    pub(super) kept_secrets: Vec<String>,
+    /// What the difference does not show, or what is easily overlooked in it.
+    pub(super) cautions: Vec<String>,
     pub(super) diff: String,
     /// With the revision from which its content was made, or 0.
     #[serde(skip)]
@@ -47,15 +46,20 @@ enum Decision {
     Refuse(String),
 }
 
-pub(super) struct Planner {
+pub(super) struct Planner<'a> {
+    /// With their base files.
+    targets: &'a Configurations,
+    profiles: Option<Profiles>,
     rules: KeyRules,
     secrets: Secrets,
     /// The patterns that have matched nothing so far.
     unused: KeyRules,
+    /// The patterns of `--leave` that are the end of a copied key, each with that key.
+    near_misses: Vec<(String, String)>,
 }
 
-impl Planner {
-    pub(super) fn new(options: &ImportArgs) -> Self {
+impl<'a> Planner<'a> {
+    pub(super) fn new(options: &ImportArgs, profiles: Option<Profiles>, targets: &'a Configurations) -> Self {
         let keys = options.keys.clone();
         let rules = KeyRules {
             take: keys.take,
@@ -64,6 +68,9 @@ impl Planner {
         };
         Self {
             unused: rules.clone(),
+            near_misses: Vec::new(),
+            targets,
+            profiles,
             rules,
             secrets: options.masking.secrets(),
         }
@@ -74,7 +81,15 @@ impl Planner {
         take.iter().chain(leave).chain(remove)
     }
 
-    pub(super) fn plan(&mut self, key: ConfigKey, source: ConfigDraft, target: &Stored) -> FilePlan {
+    /// Returns a pattern of `--leave` that matches nothing, and the copied key that it was probably meant for.
+    pub(super) fn missed_key(&self) -> Option<&(String, String)> {
+        self.near_misses
+            .iter()
+            .find(|(pattern, _)| self.unused.leave.iter().any(|it| it.text == *pattern))
+    }
+
+    pub(super) fn plan(&mut self, key: ConfigKey, source: ConfigDraft) -> FilePlan {
+        let target = &self.targets[&key];
         let mut plan = FilePlan {
             name: key.to_string(),
             ..FilePlan::default()
@@ -134,13 +149,13 @@ impl Planner {
         let has_nothing_to_do = self.rules.remove.is_empty() && present.is_some_and(|it| it.content == source.content);
         match FileComparison::new(key, source, present) {
             FileComparison::Exempt(exemption) => Decision::Skip(exemption.to_string()),
-            FileComparison::ByKey(comparison) => match self.decide_keys(file, &comparison, plan) {
+            FileComparison::ByKey(mut comparison) => match self.decide_keys(key, &mut comparison, plan) {
                 Decision::Unchanged if present.is_none() => Decision::Skip(ALL_KEYS_LEFT.to_owned()),
                 decision => decision,
             },
             FileComparison::Unreadable(_) if has_nothing_to_do => Decision::Unchanged,
             FileComparison::Unreadable(error) => Decision::Refuse(with_remedy(&error, file)),
-            FileComparison::Whole { .. } if present.is_none() => self.decide_new_file(file, &source.content),
+            FileComparison::Whole { .. } if present.is_none() => self.decide_new_file(file, &source.content, plan),
             FileComparison::Whole { is_equal: true } => Decision::Unchanged,
             FileComparison::Whole { is_equal: false } => {
                 Decision::Skip("it differs, but has no keys in YAML or properties".to_owned())
@@ -148,36 +163,42 @@ impl Planner {
         }
     }
 
-    fn decide_new_file(&self, file: &str, content: &str) -> Decision {
+    fn decide_new_file(&self, file: &str, content: &str, plan: &mut FilePlan) -> Decision {
         let is_taken = self.rules.take.iter().any(|it| it.covers(file));
         if !is_taken && mask(content) != content {
             return Decision::Refuse(format!(
                 "it seems to contain a secret; add --take '{file}/*' or --leave '{file}/*'"
             ));
         }
+        let lines = lines_with_test_addresses("", content);
+        plan.cautions
+            .extend(lines.map(|line| format!("line {line} seems to have the address of a test system")));
         Decision::Write(content.to_owned())
     }
 
     /// Also lists the changed keys in `plan`.
-    fn decide_keys(&mut self, file: &str, comparison: &KeyComparison, plan: &mut FilePlan) -> Decision {
+    fn decide_keys(&mut self, key: &ConfigKey, comparison: &mut KeyComparison, plan: &mut FilePlan) -> Decision {
+        let file = &key.to_string();
+        comparison.hold_back(|row| self.rules.leave.iter().any(|it| it.touches(file, row)));
+        if let Some(base) = base_file(key, self.profiles.as_ref())
+            && let Some(main) = self.targets[&base].main()
+        {
+            comparison.respect_base(base.id.as_str(), &main.draft.content);
+        }
         let mut unnamed_secrets = Vec::new();
-        let mut overriding = Vec::new();
+        let mut side_effects = Vec::new();
         for row in comparison.rows() {
             self.unused.take.retain(|it| !it.matches(file, row));
             self.unused.leave.retain(|it| !it.touches(file, row));
             self.unused.remove.retain(|it| !it.matches_words(file, row));
-            let is_wanted = self.rules.take.iter().any(|it| it.matches(file, row))
-                && !self.rules.leave.iter().any(|it| it.touches(file, row));
-            let list = match (self.rules.action(file, row), row.state) {
-                (None, _) if row.overrides => &mut overriding,
-                (None, _) => &mut unnamed_secrets,
-                (Some(KeyAction::Keep), KeyState::Differs) if is_wanted => &mut plan.kept_secrets,
-                (Some(KeyAction::Keep), _) => continue,
-                (Some(KeyAction::Remove), _) => &mut plan.removed,
-                (Some(_), KeyState::Missing) => &mut plan.added,
-                (Some(_), _) => &mut plan.replaced,
-            };
-            list.push(row.name.clone());
+            let name = row.name.clone();
+            match (self.rules.action(file, row), &row.side_effect) {
+                (None, Some(effect)) => side_effects.push(format!("{name} {effect}")),
+                (None, None) => unnamed_secrets.push(name),
+                (Some(KeyAction::Keep), _) => self.note_kept(file, row, plan),
+                (Some(KeyAction::Remove), _) => plan.removed.push(name),
+                (Some(_), _) => self.note_copied(file, row, plan),
+            }
         }
         if !unnamed_secrets.is_empty() {
             return Decision::Refuse(format!(
@@ -185,16 +206,49 @@ impl Planner {
                 unnamed_secrets.join(", ")
             ));
         }
-        if !overriding.is_empty() {
+        if !side_effects.is_empty() {
             return Decision::Refuse(format!(
-                "new keys that override a value of the target need --take with their name, or --leave: {}",
-                overriding.join(", ")
+                "new keys with a side effect need --take with their name, or --leave: {}",
+                side_effects.join("; ")
             ));
         }
         match comparison.apply(|row| self.rules.action(file, row).unwrap_or(KeyAction::Keep)) {
             Ok(Some(content)) => Decision::Write(content),
             Ok(None) => Decision::Unchanged,
             Err(error) => Decision::Refuse(with_remedy(&error, file)),
+        }
+    }
+
+    fn note_kept(&self, file: &str, row: &KeyRow, plan: &mut FilePlan) {
+        if self.rules.leave.iter().any(|it| it.touches(file, row)) {
+            return;
+        }
+        let name = &row.name;
+        if row.state == KeyState::Differs && self.rules.take.iter().any(|it| it.matches(file, row)) {
+            plan.cautions.push(format!(
+                "it keeps its secret {name}; only --take with this exact name replaces it"
+            ));
+        }
+        let remarks = row.remarks.iter().filter(|it| !it.is_about_copy());
+        plan.cautions
+            .extend(remarks.map(|remark| format!("{name} stays as it is, but {remark}")));
+    }
+
+    fn note_copied(&mut self, file: &str, row: &KeyRow, plan: &mut FilePlan) {
+        let name = &row.name;
+        match row.state {
+            KeyState::Missing => plan.added.push(name.clone()),
+            _ => plan.replaced.push(name.clone()),
+        }
+        plan.cautions
+            .extend(row.side_effect.iter().map(|effect| format!("{name} {effect}")));
+        let remarks = row.remarks.iter().filter(|it| it.is_about_copy());
+        plan.cautions.extend(remarks.map(|remark| format!("{name} {remark}")));
+        for KeyPattern { text } in self.rules.near_misses(file, row) {
+            plan.cautions.push(format!(
+                "{name} is copied, because --leave {text} is not its whole name"
+            ));
+            self.near_misses.push((text.clone(), name.clone()));
         }
     }
 }

@@ -1,8 +1,9 @@
 //! The commands that read many configurations.
 
-use super::command::Selection;
+use super::command::{ImportArgs, Policy, Selection};
 use super::environments::Destination;
 use super::paging::listed;
+use super::pairing::rename_items;
 use super::target::described;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
@@ -156,21 +157,23 @@ pub(super) async fn copies(
     selection: Selection,
     destination: &Destination,
     group: Option<String>,
-    edits_keys: bool,
+    options: &mut ImportArgs,
     connection: &Connection,
     client: &Client,
 ) -> anyhow::Result<Bundle> {
     let (source, filter) = scope_of(selection, false, connection, client).await?;
     let source = source.context("name one namespace to copy from")?;
     let namespace = destination.namespace.as_ref().unwrap_or(&source);
-    let may_edit_source = edits_keys && destination.is_source(connection, &source);
+    let is_same_namespace = destination.is_source(connection, &source);
+    let pairs_in_place = is_same_namespace && group.is_none() && options.profiles.to_profile.is_some();
+    let may_edit_source = options.policy == Policy::AddKeys && is_same_namespace && !pairs_in_place;
     let (mut bundle, mut keys) = (Bundle::default(), BTreeSet::new());
     for ListedConfig { main: it, grays, .. } in listed(&source, &filter, client).await? {
         note_ignored_grays(Side::Source, format!("{source}/{}/{}", it.group, it.id), &grays);
         let key = ConfigKey::parse(namespace.as_str(), group.as_ref().unwrap_or(&it.group), &it.id)?;
         ensure!(
             !may_edit_source || key.group.as_str() != it.group,
-            "{key} is both source and target; name the target with --to-namespace, --to-context or --to-group"
+            "{key} is both source and target; name the target with --to-namespace, --to-context, --to-group or --to-profile"
         );
         ensure!(
             keys.insert(key.clone()),
@@ -180,6 +183,7 @@ pub(super) async fn copies(
         bundle.push(Item::new(key, it.value.into()));
     }
     ensure!(!keys.is_empty(), "there is no configuration to copy");
+    rename_items(&mut bundle, options, pairs_in_place)?;
     Ok(bundle)
 }
 

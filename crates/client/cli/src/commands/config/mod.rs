@@ -17,6 +17,7 @@ mod key_plan;
 mod lists;
 mod output_file;
 mod paging;
+mod pairing;
 mod proposal;
 mod protect;
 mod publish;
@@ -122,18 +123,19 @@ pub(crate) async fn run(
             no_check,
             allow_mask,
             revert,
-            options,
+            mut options,
         } => {
             ensure!(
                 !revert || options.policy == Policy::Overwrite,
                 "--revert needs --policy overwrite"
             );
             let source::Selected {
-                bundle,
+                mut bundle,
                 destination,
                 names_namespaces,
             } = source::read(&source, connection, read_backup)?;
             import::check(&bundle, &source.source, no_check)?;
+            pairing::rename_items(&mut bundle, &mut options, false)?;
             let fills = |it: &Item| it.key(&connection.namespace).namespace == connection.namespace;
             if bundle.items.iter().any(fills) && bundle.namespaces.iter().all(|it| it.id != connection.namespace) {
                 namespace_ids::check(&connection.namespace, intent, connection, client).await?;
@@ -174,11 +176,10 @@ pub(crate) async fn run(
             selection,
             to,
             to_group,
-            options,
+            mut options,
         } => {
             let destination = Destination::open(&to, intent, connection).await?;
-            let edits_keys = options.policy == Policy::AddKeys;
-            let bundle = lists::copies(selection, &destination, to_group, edits_keys, connection, client).await?;
+            let bundle = lists::copies(selection, &destination, to_group, &mut options, connection, client).await?;
             let safeguards = Safeguards {
                 to_context: to.to_context,
                 ..Safeguards::default()
