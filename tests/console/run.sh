@@ -25,4 +25,4 @@ fi
 # nginx and HAProxy.
 ../infra/install.sh
 # The limit is for all tests together. Each one has its own.
-exec node --test --test-timeout=1500000 --test-reporter=spec "$@" console.test.mjs proxies.test.mjs
+exec node --test --test-timeout=1500000 --test-reporter=spec "$@" console.test.mjs keys.test.mjs proxies.test.mjs

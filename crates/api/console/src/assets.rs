@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn the_files_of_all_pages_are_small_and_have_a_path_of_their_own() {
         let sizes = STYLE.gzip.len() + SCRIPT.gzip.len();
-        assert!(sizes < 11_500, "{sizes} bytes: the first page must load within 20 KB");
+        assert!(sizes < 12_500, "{sizes} bytes: the first page must load within 20 KB");
         assert!(STYLE.path.starts_with("/ui/console-") && STYLE.path.ends_with(".css"));
         assert!(SCRIPT.link().starts_with("console-") && SCRIPT.path.ends_with(".js"));
     }

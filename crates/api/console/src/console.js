@@ -5,6 +5,7 @@
 //   <button data-copy>       copies the element with this id, which stays selected
 //   <button data-more>       repeats the spare fields before it;  <button data-less> removes the fields beside it
 //   <input data-names>       proposes its text as the field `id`
+//   <input data-all>         ticks the rows of its table;  <input data-ticks> ticks its row when somebody types
 //   <main data-live>         ask again and again whether the page has changed, while somebody sees it
 'use strict'
 const $ = id => document.getElementById(id), text = document.body.dataset
@@ -194,6 +195,8 @@ addEventListener('input', e => {
   clearTimeout(typing)
   const form = e.target.form
   if (e.target.id === 'all') for (const box of document.querySelectorAll('tbody .pick')) box.checked = e.target.checked
+  if ('all' in e.target.dataset) for (const box of e.target.closest('table').querySelectorAll('.pick')) box.checked = e.target.checked
+  if ('ticks' in e.target.dataset) e.target.closest('tr').querySelector('.pick').checked = true
   if (e.target.matches('.split')) for (const box of document.querySelectorAll('.split')) kept.split = box.checked = e.target.checked
   if ('names' in e.target.dataset) { // The id follows the name until somebody types another one.
     const id = form.elements.id, proposed = e.target.value.trim().replaceAll(' ', '-')

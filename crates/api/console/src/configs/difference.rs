@@ -41,9 +41,10 @@ pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, rev
             @for (label, old, new) in &details {
                 p { span.dim { (label) } " " @if !old.is_empty() { del { (old) } " " } @if !new.is_empty() { ins { (new) } } }
             }
-            @if found.hunks.is_empty() {
+            @if let Some(name) = found.new_line_break { p.dim { (texts.line_breaks_become(name)) } }
+            @if old.content == new.content {
                 p.dim { @if details.is_empty() { (texts.no_difference()) } @else { (texts.same_content()) } }
-            } @else {
+            } @else if !found.hunks.is_empty() {
                 label.layout { input.split type="checkbox"; (texts.side_by_side()) }
                 table { @for (place, block) in blocks { tbody .hunk[place == 0] { @for line in block { (rows(line)) } } } }
             }

@@ -2,8 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::texts::{sentences, texts};
-use muster_config_files::{Exemption, KeyError, KeyProblem, Side};
-use muster_model::ConfigKey;
+use muster_config_files::{Exemption, KeyError, KeyProblem, ProfileError, Remark, Side, SideEffect};
 
 texts! {
     config_key "Key" "配置项"
@@ -16,6 +15,36 @@ texts! {
     compare_texts "Compare texts" "对比文本"
     swap_sides "Swap sides" "交换方向"
     secret_value_is "Secret: type one, or leave empty to copy" "敏感信息：请输入新值，留空则复制原值"
+    tick_all_keys "Tick all" "全选"
+    keys_to_check "New keys to check" "需要确认的新配置项"
+    keys_to_check_are "The source's value may be wrong here. Type your own, as in the file, with its quotes." "源端的值可能不适用。可以填入新值，写法与文件中一致，包括引号。"
+    longer_lists "Longer lists" "有新增元素的列表"
+    longer_lists_are "A tick replaces the whole list, so keep the target's own values in it." "勾选后会替换整个列表，请在其中保留目标端自己的值。"
+    missing_keys "New keys" "新配置项"
+    missing_keys_are "A tick adds the key." "勾选后新增该配置项。"
+    other_spellings "Other spellings" "写法不同"
+    other_spellings_are "Placeholders and maps can tell them apart. Rename them in the editor." "占位符和 Map 可能会区分这些写法，可在编辑器中改名。"
+    different_values "Different values" "值不同"
+    different_values_are "Usually meant. A tick replaces the value." "通常符合预期。勾选后替换目标端的值。"
+    extra_keys "Only in the target" "仅目标端有"
+    extra_keys_are "A tick removes the key." "勾选后删除该配置项。"
+    is_new_file "new file" "新文件"
+    looks_like_secret "Looks like a secret." "疑似敏感信息。"
+    looks_like_test_address "Looks like the address of a test system." "疑似测试环境的地址。"
+    counts_in_all_profiles "With bootstrap.yml, it also counts outside of its profile." "使用 bootstrap.yml 时，它在其他 profile 中也会生效。"
+    chooses_what_loads "Chooses the profiles or files that an application loads." "它决定应用加载哪些 profile 或文件。"
+    ticks_are_lost "Some ticked keys have changed meanwhile, and are left out. Check the rows again." "部分已勾选的配置项已发生变化，因此未包含在内，请重新检查。"
+    keys_of_all_files "Keys of all files" "所有文件的配置项"
+    keys_from_export "Keys from an export" "从导出文件同步配置项"
+    the_export "the export" "导出文件"
+    export_is "Export the configurations in the other cluster, and choose that zip or an SQL dump here. Only the keys that you tick will change." "请先在另一个集群导出配置，再在此选择该 zip 文件或 SQL 脚本。只有勾选的配置项会变更。"
+    only_files "Only Data IDs that contain" "Data ID 包含"
+    dumped_namespace "Namespace in the dump" "SQL 脚本中的命名空间"
+    choose_dumped "The dump has several namespaces. Choose one, and compare again." "SQL 脚本包含多个命名空间，请选择一个后重新对比。"
+    source_profile "Profile of the source" "源端 profile"
+    target_profile "Profile of the target" "目标端 profile"
+    choose_other_side "Choose another namespace, or two profiles." "请选择另一个命名空间，或填写两个 profile。"
+    profiles_are_invalid "Name two different profiles, or none. Use letters, digits, dashes and underscores." "请填写两个不同的 profile，或都留空。只能使用字母、数字、短横线和下划线。"
     tick_a_key "Nothing would change. Tick at least one key." "没有任何变更，请至少勾选一个配置项。"
     has_no_keys "Only properties and mappings in YAML are compared by key." "只有 properties 和 YAML 映射可以按配置项对比。"
     exempt_dubbo "Dubbo's applications write this group themselves, so it is not compared." "该分组由 Dubbo 应用自行写入，因此不参与对比。"
@@ -26,11 +55,28 @@ texts! {
 
 sentences! {
     keys_title(from: &str, into: &str) "Keys from {from} to {into}" "从 {from} 同步配置项到 {into}"
-    keys_are(into: &str) "Only the ticked keys change in {into}. Write values as in the file, with their quotes." "{into} 中只有勾选的配置项会变更。值的写法与文件中一致，包括引号。"
     value_from(namespace: &str) "From {namespace}" "来自 {namespace}"
     value_in(namespace: &str) "Now in {namespace}" "{namespace} 的当前值"
     value_of_key(key: &str) "Value of {key}" "{key} 的值"
-    more_keys(count: &str) "Further keys, which stay as they are: {count}. The command muster config clone has no such limit." "另有 {count} 个配置项未显示，将保持不变。命令 muster config clone 没有此限制。"
+    more_keys(count: &str) "Further keys, which stay as they are: {count}. Publish these first, or compare fewer files." "另有 {count} 个配置项未显示，将保持不变。请先发布当前的配置项，或减少对比的文件。"
+    more_files(count: &str) "Files that were not compared, because there are too many: {count}. Compare fewer at a time." "文件过多，有 {count} 个未对比，请分批对比。"
+    about_file(id: &str, sentence: &str) "{id}: {sentence}" "{id}：{sentence}"
+    no_file_has(part: &str) "No Data ID contains {part}." "没有包含 {part} 的 Data ID。"
+    profile_is(example: &str) "optional: {example} for pay-{example}.yml" "可选，如 pay-{example}.yml 填 {example}"
+    profile_is_unused(profile: &str) "No configuration of the source is named after the profile {profile}, as pay-{profile}.yml would be." "源端没有以 profile {profile} 命名的配置（例如 pay-{profile}.yml）。"
+    paired_name_is_too_long(id: &str) "The Data ID {id} would be too long." "Data ID {id} 过长。"
+    likely_partner(source: &str, target: &str) "{source} seems to belong with {target}, but only equal names are compared now." "{source} 似乎对应 {target}，但当前只对比同名的文件。"
+    pair_profiles(from: &str, to: &str) "Pair {from} with {to}" "将 {from} 与 {to} 配对"
+    typed_but_unticked(keys: &str) "Your values for these keys are not used, because they are not ticked: {keys}" "以下配置项未勾选，填写的值不会生效：{keys}"
+    copied_as_they_are(keys: &str) "These keys to check get the values of the source: {keys}" "以下需要确认的配置项将使用源端的值：{keys}"
+    can_override(key: &str) "Can override {key}." "可能覆盖 {key}。"
+    fills_placeholder(key: &str) "Changes {key} through a placeholder." "会通过占位符改变 {key}。"
+    shares_value(key: &str) "Has the source's value of {key} through an alias." "通过别名使用了源端 {key} 的值。"
+    list_is_longer(source: usize, target: usize) "{source} items instead of {target}." "源端有 {source} 个元素，目标端有 {target} 个。"
+    is_spelled(target: &str) "The target has {target}." "目标端写作 {target}。"
+    lists_are_longer(side: &str, count: usize) "lists that are longer in {side}: {count}" "{side} 有 {count} 个列表新增了元素"
+    test_address_in_line(line: usize) "Line {line} has a new address, which may be that of a test system." "第 {line} 行新增的地址可能属于测试环境。"
+    line_breaks_become(name: &str) "Line breaks change to {name}." "换行符变为 {name}。"
     keys_lack(namespace: &str, count: usize) "keys that {namespace} lacks: {count}" "{namespace} 缺少 {count} 个配置项"
     keys_differ(count: usize) "keys that differ: {count}" "{count} 个配置项不同"
     equal_keys(count: usize) "Equal keys: {count}" "{count} 个配置项相同"
@@ -49,6 +95,35 @@ sentences! {
 }
 
 impl Texts {
+    pub(super) fn side_effect(self, effect: &SideEffect) -> String {
+        match effect {
+            SideEffect::Overrides(key) => self.can_override(key),
+            SideEffect::Fills(key) => self.fills_placeholder(key),
+            SideEffect::Shares(key) => self.shares_value(key),
+            SideEffect::Loads => self.chooses_what_loads().to_owned(),
+        }
+    }
+
+    pub(super) fn key_remark(self, remark: &Remark) -> String {
+        match remark {
+            Remark::TestAddress => self.looks_like_test_address().to_owned(),
+            Remark::TestProfile => self.counts_in_all_profiles().to_owned(),
+            Remark::LongerList {
+                source_items,
+                target_items,
+            } => self.list_is_longer(*source_items, *target_items),
+            Remark::Spelling { in_target, .. } => self.is_spelled(in_target),
+        }
+    }
+
+    pub(super) fn profile_error(self, error: &ProfileError) -> String {
+        match error {
+            ProfileError::Invalid => self.profiles_are_invalid().to_owned(),
+            ProfileError::Unused(profile) => self.profile_is_unused(profile),
+            ProfileError::TooLong(id) => self.paired_name_is_too_long(id),
+        }
+    }
+
     pub(super) fn exemption(self, exemption: Exemption) -> &'static str {
         match exemption {
             Exemption::Dubbo => self.exempt_dubbo(),
@@ -56,10 +131,10 @@ impl Texts {
         }
     }
 
-    pub(super) fn key_error(self, error: &KeyError, source: &ConfigKey, target: &ConfigKey) -> String {
-        let namespace = match error.side {
-            Side::Source => &source.namespace,
-            Side::Target => &target.namespace,
+    pub(super) fn key_error(self, error: &KeyError, [source, target]: &[String; 2]) -> String {
+        let side = match error.side {
+            Side::Source => source,
+            Side::Target => target,
         };
         let problem = match &error.problem {
             KeyProblem::Syntax(mistake) => self.mistake_of(mistake),
@@ -77,6 +152,6 @@ impl Texts {
             KeyProblem::Unmasked { key } => self.key_is_unmasked(key),
             KeyProblem::Unverified { key } => self.key_is_unverified(key),
         };
-        self.problem_in_line(namespace.as_str(), error.line, &problem)
+        self.problem_in_line(side, error.line, &problem)
     }
 }

@@ -1,277 +1,309 @@
-//! The keys in which a configuration differs between two namespaces. The ticked rows give a new content, which `transfer` previews and
-//! writes.
+//! Compares the keys of a source with those of a namespace, and applies the ticked rows. `key_page` shows the result, and `transfer`
+//! previews and writes the new contents.
+//!
+//! A node keeps no upload. The browser sends an export again with each step.
 
-use super::options::WriteParams;
-use super::parts::{frame, link_in, link_to, nothing, page, path};
+use super::key_rows::{Choice, Row};
+use super::pairs::{Pairing, listed, moved};
+use super::parts::{frame, link_in};
 use super::proposing::may_change;
-use super::selection::{selected_keys, selector};
+use super::selection::selected_keys;
 use crate::html::Texts;
-use crate::html::bars::short_id;
-use crate::html::format::{action_on, hidden_fields, wrappable};
-use crate::html::number::grouped;
 use crate::request::key::namespace;
 use crate::request::visit::Visit;
-use maud::{Markup, html};
 use muster_config::Entry;
-use muster_config_files::{FileComparison, KeyAction, KeyComparison, KeyRow, KeyState, Secrets, Side};
+use muster_config_files::{
+    Dialect, FileComparison, Item, KeyComparison, KeyState, Limits, Profiles, base_file, is_dubbo_group, read_as,
+};
 use muster_http::failure::Failure;
-use muster_http::reply::Reply;
-use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
-use muster_runtime::{Clock, long_work};
+use muster_model::{ConfigDraft, ConfigKey, HasKind, NamespaceId};
+use muster_runtime::long_work;
 use muster_wire::Refusal;
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Each row has two fields, and a form has at most 1,000.
-const ROWS_MAX: usize = 400;
-/// The comparison of two namespaces counts keys for this long. Further rows only say that their contents differ.
-const COUNTING_MS_MAX: u64 = 2_000;
-const FIELD_LINES_MAX: usize = 8;
+const ROWS_MAX: usize = 480;
+/// No further file is compared after this time, or when the page holds this much. Sizes of files are no bound, because aliases expand.
+const COMPARING_MS_MAX: u64 = 5_000;
+const HELD_BYTES_MAX: usize = 8 << 20;
 
-pub(super) struct KeyPage {
-    source: ConfigKey,
-    pub(super) target: ConfigKey,
-    /// 0 if the target does not exist.
-    pub(super) target_revision: u64,
-    /// The details for the write. A new configuration gets those of the source, and an existing one keeps its own.
-    details: ConfigDraft,
-    /// Or why there is none, in the visitor's language.
-    comparison: Result<Box<KeyComparison>, String>,
-    /// The gray versions of both sides, each with its namespace.
-    grays: Vec<(NamespaceId, String)>,
+pub(super) fn link_to_export_keys(into: &NamespaceId) -> String {
+    link_in("config-keys", into, &[("source", "export")])
 }
 
-pub(super) fn link_to_keys(key: &ConfigKey, from: &NamespaceId, into: &NamespaceId) -> String {
-    link_in("config-keys", from, &[("key", &selector(key)), ("into", into.as_str())])
+/// Where the keys come from.
+pub(super) enum Origin {
+    File(ConfigKey),
+    Namespace,
+    Export,
+}
+
+enum Original {
+    Stored(Box<Entry>),
+    Uploaded(Box<ConfigDraft>),
+}
+
+/// By the keys that they would have in the namespace of the target.
+type Originals = BTreeMap<ConfigKey, Original>;
+
+pub(super) struct KeyPage {
+    pub(super) origin: Origin,
+    pub(super) pairing: Pairing,
+    pub(super) found: Findings,
+    /// The new contents, each with the revision from which it was made, or 0.
+    pub(super) writes: Vec<(Item, u64)>,
+    /// Why a ticked row cannot be applied.
+    refusal: Option<String>,
+}
+
+/// All sentences are in the visitor's language.
+#[derive(Default)]
+pub(super) struct Findings {
+    /// The most urgent first.
+    pub(super) rows: Vec<Row>,
+    pub(super) further_rows: usize,
+    pub(super) further_files: usize,
+    pub(super) equal_keys: usize,
+    pub(super) compared_files: usize,
+    /// The targets that do not exist yet.
+    pub(super) new_files: BTreeSet<ConfigKey>,
+    /// What was not compared, and why.
+    pub(super) notes: Vec<String>,
+    pub(super) suggestions: Vec<(Profiles, String)>,
+    /// Those of an uploaded SQL dump, if it has several.
+    pub(super) namespaces: BTreeSet<NamespaceId>,
 }
 
 impl KeyPage {
-    pub(super) fn read(call: &Visit, into: NamespaceId) -> Result<Self, Failure> {
+    pub(super) fn read(call: &Visit, into: NamespaceId, file: &[u8]) -> Result<Self, Failure> {
+        let own = namespace(&call.form)?;
+        let origin = match call.form.optional("source") {
+            Some("export") => Origin::Export,
+            Some("namespace") => Origin::Namespace,
+            _ => Origin::File(selected_keys(call, &own)?.pop().ok_or(Refusal::Required("key"))?),
+        };
+        let from = (!matches!(origin, Origin::Export)).then_some(own);
+        let mut page = Self {
+            origin,
+            pairing: Pairing {
+                from,
+                into,
+                profiles: None,
+            },
+            found: Findings::default(),
+            writes: Vec::new(),
+            refusal: None,
+        };
         let texts = frame(call).texts();
-        let source = selected_keys(call, &namespace(&call.form)?)?
-            .pop()
-            .ok_or(Refusal::Required("key"))?;
-        let target = ConfigKey {
-            namespace: into,
-            ..source.clone()
-        };
-        let original = call.configs.query(&call.context, &source)?.map(|entry| entry.draft());
-        let present = call.configs.query(&call.context, &target)?;
-        let mut grays = Vec::new();
-        for key in [&source, &target] {
-            let running = call.configs.grays(&call.context, key)?.into_iter();
-            grays.extend(running.filter_map(|entry| Some((key.namespace.clone(), entry.gray?.name))));
-        }
-        let compare = |original| {
-            long_work(|| FileComparison::new(&source, original, present.as_ref().map(Entry::draft).as_ref()))
-        };
-        let comparison = match original.as_ref().map(compare) {
-            None => Err(texts.config_is_gone().to_owned()),
-            Some(FileComparison::ByKey(comparison)) => Ok(comparison),
-            Some(FileComparison::Whole { .. }) => Err(texts.has_no_keys().to_owned()),
-            Some(FileComparison::Exempt(exemption)) => Err(texts.exemption(exemption).to_owned()),
-            Some(FileComparison::Unreadable(error)) => Err(texts.key_error(&error, &source, &target)),
-        };
-        let (target_revision, details) = match present {
-            Some(entry) => (entry.revision, ConfigDraft::default()),
-            None => (0, original.unwrap_or_default()),
-        };
-        Ok(Self {
-            source,
-            target,
-            target_revision,
-            details,
-            comparison,
-            grays,
-        })
+        long_work(|| {
+            let originals = page.originals(call, texts, file)?;
+            page.compare_all(call, texts, &originals)
+        })?;
+        Ok(page)
     }
 
-    /// Returns the target with the ticked rows, or the reason why it cannot have them.
-    pub(super) fn chosen_content(&self, call: &Visit) -> Result<ConfigDraft, String> {
-        let texts = frame(call).texts();
-        let comparison = self.comparison.as_ref().map_err(String::clone)?;
-        let ticked: HashSet<_> = call.form.all("tick").collect();
-        let choose = |row: &KeyRow| {
-            let field = field_of(row);
-            match ticked.contains(&*field) {
-                true => action_of(row, call.form.verbatim(&field)),
-                false => KeyAction::Keep,
+    /// Returns why there is nothing to preview.
+    pub(super) fn obstacle(&self, texts: Texts) -> Option<&str> {
+        self.refusal
+            .as_deref()
+            .or(self.writes.is_empty().then(|| texts.tick_a_key()))
+    }
+
+    fn originals(&mut self, call: &Visit, texts: Texts, file: &[u8]) -> Result<Originals, Failure> {
+        let into = &self.pairing.into;
+        let stored = match &self.origin {
+            Origin::Export if call.form.verbatim("file").is_none() => return Ok(Originals::new()),
+            Origin::Export => return Ok(self.uploaded(call, texts, file)),
+            Origin::Namespace => listed(call, self.pairing.home(), into)?,
+            Origin::File(key) => {
+                let entry = call.configs.query(&call.context, key)?;
+                self.found
+                    .notes
+                    .extend(entry.is_none().then(|| texts.config_is_gone().to_owned()));
+                entry.into_iter().map(|entry| (moved(key, into), entry)).collect()
             }
         };
-        match long_work(|| comparison.apply(choose)) {
-            Ok(Some(content)) => Ok(ConfigDraft {
-                content,
-                ..self.details.clone()
-            }),
-            Ok(None) => Err(texts.tick_a_key().to_owned()),
-            Err(error) => Err(texts.key_error(&error, &self.source, &self.target)),
-        }
+        Ok(stored
+            .into_iter()
+            .map(|(key, entry)| (key, Original::Stored(Box::new(entry))))
+            .collect())
     }
 
-    pub(super) fn render(&self, call: &Visit, options: &WriteParams, review: &Markup) -> Reply {
-        let frame = frame(call);
-        let texts = frame.texts();
-        let (from, into) = (&self.source.namespace, &self.target.namespace);
-        let title = texts.keys_title(from.as_str(), into.as_str());
-        let content = html! {
-            (path(texts, from, Some(&self.source)))
-            div.head {
-                h1.long.grows { (title) }
-                div.acts {
-                    a.btn href=(link_to("config-diff", &self.source, &[("with", into.as_str())])) { (texts.compare_texts()) }
-                    @if self.target_revision > 0 { a.btn href=(link_to_keys(&self.source, into, from)) { (texts.swap_sides()) } }
-                }
-            }
-            @for (namespace, name) in &self.grays { p.note.long { (texts.gray_is_ignored(namespace.as_str(), name)) } }
-            @match &self.comparison {
-                Ok(comparison) => (self.form(call, texts, comparison.rows(), options, review)),
-                Err(reason) => p.note.warn.long role="alert" { (reason) },
-            }
-        };
-        page(frame.around(&title, &content))
-    }
-
-    fn form(&self, call: &Visit, texts: Texts, all: &[KeyRow], options: &WriteParams, review: &Markup) -> Markup {
-        let mut rows: Vec<_> = all.iter().filter(|row| row.state != KeyState::Equal).collect();
-        if rows.is_empty() {
-            return html! { section.first { (nothing(texts.same_keys())) } };
-        }
-        rows.sort_by_key(|row| row.state);
-        let (from, into) = (&self.source.namespace, &self.target.namespace);
-        let is_writer = may_change(call, &self.target);
-        html! {
-            form #keys .card.form.whole method="post" action="config-keys#review" data-stay {
-                (hidden_fields(&[("ns", from.as_str()), ("key", &selector(&self.source)), ("into", into.as_str())]))
-                @if is_writer { p.dim { (texts.keys_are(into.as_str())) } }
-                table {
-                    thead { tr {
-                        th scope="col" { (texts.config_key()) }
-                        th scope="col" { (texts.value_from(from.as_str())) }
-                        th.mid scope="col" { (texts.value_in(into.as_str())) }
-                    } }
-                    tbody { @for row in rows.iter().take(ROWS_MAX) { (render_row(call, texts, row, is_writer)) } }
-                }
-                @if rows.len() > ROWS_MAX { p.note.warn { (texts.more_keys(&grouped(rows.len() - ROWS_MAX))) } }
-                p.dim { (texts.equal_keys(all.len() - rows.len())) }
-                @if is_writer { div.fields {
-                    (options.note_field(texts))
-                    div.acts.grows {
-                        a.btn href=(link_in("compare-configs", from, &[("with", into.as_str())])) { (texts.cancel()) }
-                        button #check .main[review.0.is_empty()] { (texts.preview()) }
-                    }
-                } }
-                div #review tabindex="-1" { (review) }
-            }
-        }
-    }
-}
-
-/// Names the fields of a row. The state is a part of it, so that a tick for adding a key never replaces one that has appeared since.
-fn field_of(row: &KeyRow) -> String {
-    short_id('k', &(&row.name, row.state))
-}
-
-/// The text with which a field starts. A secret is never sent to the browser.
-fn offered(row: &KeyRow) -> &str {
-    match row.is_secret {
-        true => "",
-        false => row.value(Side::Source, Secrets::Masked).unwrap_or_default(),
-    }
-}
-
-fn action_of(row: &KeyRow, typed: Option<&str>) -> KeyAction {
-    if row.state == KeyState::Extra {
-        return KeyAction::Remove;
-    }
-    // Browsers send each line break as CRLF.
-    match typed.map(|text| text.replace("\r\n", "\n")) {
-        Some(value) if value != offered(row) => KeyAction::Set(value),
-        _ => KeyAction::Copy,
-    }
-}
-
-fn render_row(call: &Visit, texts: Texts, row: &KeyRow, is_writer: bool) -> Markup {
-    let field = field_of(row);
-    let is_ticked = call.form.all("tick").any(|it| it == field);
-    let (tone, verb) = match row.state {
-        KeyState::Missing if row.overrides => ("warn", texts.replace_key()),
-        KeyState::Missing => ("well", texts.add_key()),
-        KeyState::Differs | KeyState::Equal => ("warn", texts.replace_key()),
-        KeyState::Extra => ("ill", texts.remove_key()),
-    };
-    let shown = |side| match row.value(side, Secrets::Masked) {
-        None => html! { span.dim { (texts.key_is_absent()) } },
-        Some(value) if value.contains('\n') => html! { pre { (value) } },
-        Some(value) => html! { code { (value) } },
-    };
-    let typed = call.form.verbatim(&field).unwrap_or(offered(row));
-    html! { tr id=(field) {
-        th scope="row" {
-            @if is_writer {
-                input.pick type="checkbox" name="tick" value=(field) checked[is_ticked] aria-label=(action_on(verb, &row.name));
-                small.(tone) { (verb) } " "
-            }
-            span.name { (wrappable(&row.name)) }
-        }
-        td { @if is_writer && row.is_editable { (value_field(texts, row, &field, typed)) } @else { (shown(Side::Source)) } }
-        td.mid { (shown(Side::Target)) }
-    } }
-}
-
-fn value_field(texts: Texts, row: &KeyRow, name: &str, typed: &str) -> Markup {
-    let label = texts.value_of_key(&row.name);
-    let hint = row.is_secret.then(|| texts.secret_value_is());
-    let lines = row
-        .value(Side::Source, Secrets::Shown)
-        .unwrap_or_default()
-        .lines()
-        .count();
-    html! { div.fields {
-        @if lines > 1 {
-            // HTML drops the first line break.
-            textarea name=(name) rows=(lines.min(FIELD_LINES_MAX)) aria-label=(label) placeholder=[hint] spellcheck="false" { "\n" (typed) }
-        } @else {
-            input name=(name) value=(typed) aria-label=(label) placeholder=[hint] autocomplete="off" spellcheck="false";
-        }
-    } }
-}
-
-/// Sums up the differences of configurations in a list, within [`COUNTING_MS_MAX`]. Sizes would be no bound, because aliases expand.
-pub(super) struct KeyCounter {
-    clock: Clock,
-    ends_ms: u64,
-}
-
-impl KeyCounter {
-    pub(super) fn new(clock: Clock) -> Self {
-        Self {
-            ends_ms: clock.wall_ms() + COUNTING_MS_MAX,
-            clock,
-        }
-    }
-
-    pub(super) fn summary(
-        &self,
-        texts: Texts,
-        key: &ConfigKey,
-        [source, target]: [&Entry; 2],
-        into: &NamespaceId,
-    ) -> Markup {
-        let differs = html! { span.warn { (texts.differs()) } };
-        if self.clock.wall_ms() > self.ends_ms {
-            return differs;
-        }
-        let compared = long_work(|| FileComparison::new(key, &source.draft(), Some(&target.draft())));
-        let FileComparison::ByKey(comparison) = compared else {
-            return differs;
-        };
-        let count = |state| comparison.rows().iter().filter(|row| row.state == state).count();
-        match (
-            count(KeyState::Missing),
-            count(KeyState::Differs) + count(KeyState::Extra),
+    fn uploaded(&mut self, call: &Visit, texts: Texts, file: &[u8]) -> Originals {
+        let notes = &mut self.found.notes;
+        let mut bundle = match read_as(
+            file,
+            Limits::UPLOAD,
+            call.form.optional("dialect").and_then(Dialect::named),
         ) {
-            (0, 0) => html! { span.dim { (texts.same_keys()) } },
-            (0, others) => html! { (texts.keys_differ(others)) },
-            (missing, _) => html! { span.warn { (texts.keys_lack(into.as_str(), missing)) } },
+            Ok(bundle) => bundle,
+            Err(error) => {
+                notes.push(texts.reason_of(&error.to_message()));
+                return Originals::new();
+            }
+        };
+        let unread = bundle.skipped.iter().filter(|it| it.is_configuration());
+        notes.extend(unread.map(|it| texts.about_file(&it.name, &texts.reason_of(&it.reason))));
+        notes.extend(bundle.garbled.iter().map(|path| texts.garbled(path)));
+
+        let key_of = |item: &Item| item.key(&NamespaceId::public());
+        let namespaces: BTreeSet<_> = bundle.items.iter().map(|item| key_of(item).namespace).collect();
+        if namespaces.len() > 1 {
+            let chosen = call.form.optional("dumped");
+            bundle
+                .items
+                .retain(|item| Some(key_of(item).namespace.as_str()) == chosen);
+            notes.extend(bundle.items.is_empty().then(|| texts.choose_dumped().to_owned()));
+            self.found.namespaces = namespaces;
         }
+        let original = |item: Item| {
+            (
+                moved(&key_of(&item), &self.pairing.into),
+                Original::Uploaded(Box::new(item.draft)),
+            )
+        };
+        bundle.items.into_iter().map(original).collect()
+    }
+
+    fn compare_all(&mut self, call: &Visit, texts: Texts, originals: &Originals) -> Result<(), Failure> {
+        let present = listed(call, &self.pairing.into, &self.pairing.into)?
+            .into_keys()
+            .collect();
+        if originals.is_empty() {
+            return Ok(());
+        }
+        let sources = originals.keys().cloned().collect();
+        let mut pairs = self.pairing.pair(call, &sources).unwrap_or_else(|error| {
+            self.found.notes.push(texts.profile_error(&error));
+            BTreeMap::new()
+        });
+        self.found.suggestions = self.pairing.suggestions(texts, &sources, &present);
+        if let Some(part) = call.form.optional("only") {
+            pairs.retain(|source, target| {
+                [source, &*target]
+                    .iter()
+                    .any(|it| it.id.as_str().contains(part.trim_matches('*')))
+            });
+            self.found
+                .notes
+                .extend(pairs.is_empty().then(|| texts.no_file_has(part)));
+        }
+
+        let ends_ms = call.server.clock.wall_ms() + COMPARING_MS_MAX;
+        for (done, (source, target)) in pairs.iter().enumerate() {
+            if call.server.clock.wall_ms() > ends_ms || self.held_bytes() > HELD_BYTES_MAX {
+                self.found.further_files = pairs.len() - done;
+                break;
+            }
+            let mut draft = match &originals[source] {
+                Original::Stored(entry) => entry.draft(),
+                Original::Uploaded(draft) => ConfigDraft::clone(draft),
+            };
+            if let Some(profiles) = &self.pairing.profiles {
+                profiles.translate(source, &mut draft);
+            }
+            if let Some(reason) = self.compare(call, texts, [source, target], draft)? {
+                self.found.notes.push(texts.about_file(target.id.as_str(), &reason));
+            }
+        }
+        Ok(())
+    }
+
+    fn held_bytes(&self) -> usize {
+        let contents = self.writes.iter().map(|(item, _)| item.draft.content.len());
+        self.found.rows.iter().map(Row::bytes).chain(contents).sum()
+    }
+
+    /// Adds the rows and the write of one file, or returns why it has none.
+    fn compare(
+        &mut self,
+        call: &Visit,
+        texts: Texts,
+        [source, target]: [&ConfigKey; 2],
+        original: ConfigDraft,
+    ) -> Result<Option<String>, Failure> {
+        let is_only_file = matches!(self.origin, Origin::File(_));
+        let present = match call.configs.query(&call.context, target) {
+            Ok(present) => present,
+            Err(muster_config::Error::Denied(_)) if !is_only_file => {
+                return Ok(Some(texts.unreadable_in(target.namespace.as_str())));
+            }
+            Err(error) => return Err(error.into()),
+        };
+        let labels = self.pairing.labels(texts);
+        let is_identical = present
+            .as_ref()
+            .is_some_and(|it| it.content.as_str() == original.content);
+        let mut comparison = match FileComparison::new(target, &original, present.as_ref().map(Entry::draft).as_ref()) {
+            FileComparison::ByKey(comparison) => comparison,
+            _ if !is_only_file && (is_identical || is_dubbo_group(target.group.as_str())) => return Ok(None),
+            FileComparison::Whole { .. } => return Ok(Some(texts.has_no_keys().to_owned())),
+            FileComparison::Exempt(exemption) => return Ok(Some(texts.exemption(exemption).to_owned())),
+            FileComparison::Unreadable(error) => return Ok(Some(texts.key_error(&error, &labels))),
+        };
+        if let Some(base) = base_file(target, self.pairing.profiles.as_ref())
+            && let Ok(Some(entry)) = call.configs.query(&call.context, &base)
+        {
+            comparison.respect_base(base.id.as_str(), entry.content.as_str());
+        }
+        self.note_grays(call, texts, source, target)?;
+        self.found.new_files.extend(present.is_none().then(|| target.clone()));
+        self.add_rows(call, texts, target, &comparison);
+
+        // A new configuration gets the details of the source, and an existing one keeps its own.
+        let (revision, details) = present.map_or((0, original), |entry| (entry.revision, ConfigDraft::default()));
+        if comparison
+            .rows()
+            .iter()
+            .any(|row| Choice::of(call, target, row).is_ticked)
+        {
+            match comparison.apply(|row| Choice::of(call, target, row).action(row)) {
+                Ok(None) => {}
+                Ok(Some(content)) => self
+                    .writes
+                    .push((Item::new(target.clone(), ConfigDraft { content, ..details }), revision)),
+                Err(error) => {
+                    self.refusal = Some(texts.about_file(target.id.as_str(), &texts.key_error(&error, &labels)))
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn note_grays(
+        &mut self,
+        call: &Visit,
+        texts: Texts,
+        source: &ConfigKey,
+        target: &ConfigKey,
+    ) -> Result<(), Failure> {
+        let stored_source = self.pairing.from.as_ref().map(|from| moved(source, from));
+        for key in stored_source.iter().chain([target]) {
+            for gray in call
+                .configs
+                .grays(&call.context, key)?
+                .into_iter()
+                .filter_map(|entry| entry.gray)
+            {
+                let sentence = texts.gray_is_ignored(key.namespace.as_str(), &gray.name);
+                self.found.notes.push(texts.about_file(key.id.as_str(), &sentence));
+            }
+        }
+        Ok(())
+    }
+
+    fn add_rows(&mut self, call: &Visit, texts: Texts, target: &ConfigKey, comparison: &KeyComparison) {
+        let found = &mut self.found;
+        let is_writer = may_change(call, target);
+        found.compared_files += 1;
+        for row in comparison.rows() {
+            match row.state {
+                KeyState::Equal => found.equal_keys += 1,
+                _ => found.rows.push(Row::new(call, texts, target, row, is_writer)),
+            }
+        }
+        found.rows.sort_by_key(|row| row.group);
+        found.further_rows += found.rows.len().saturating_sub(ROWS_MAX);
+        found.rows.truncate(ROWS_MAX);
     }
 }

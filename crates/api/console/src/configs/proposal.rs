@@ -118,6 +118,7 @@ fn render_caution(texts: Texts, caution: &Caution) -> Markup {
         Caution::SyntaxError { line } => html! { p.note.ill { (texts.has_syntax_error(*line)) } },
         Caution::PastedMask { line } => html! { p.note.ill { (texts.proposes_mask(*line)) } },
         Caution::MaskedChange { line } => html! { p.note.warn { (texts.proposes_masked_change(*line)) } },
+        Caution::TestAddress { line } => html! { p.note.warn { (texts.test_address_in_line(*line)) } },
         Caution::OverriddenBy { gray } => html! { p.note.warn { (texts.proposal_overridden_by(gray)) } },
         Caution::PriorityChanges { from, to } => html! { p.note.warn { (texts.proposes_priority(*from, *to)) } },
         Caution::FreePromotion => html! { p.note.warn { (texts.approved_gray_is_free()) } },

@@ -1,6 +1,6 @@
 //! The routes of the pages in this folder, with their permissions. A form that only proposes needs no permission to write.
 
-use super::{acts, compare, decisions, editor, list, one, proposal, proposals, transfer};
+use super::{acts, compare, decisions, editor, environments, list, one, proposal, proposals, transfer};
 use crate::request::state::Console;
 use muster_http::budget::Work::{Edit, Inspection};
 use muster_http::endpoint::{BodyKind, Endpoint, READ, WRITE};
@@ -46,7 +46,7 @@ fn config_routes() -> Routes<Console> {
                 .budgeted(Inspection),
         )
         .route(
-            Endpoint::get("/ui/compare-configs", READ, compare::of_namespaces)
+            Endpoint::get("/ui/compare-configs", READ, environments::compare)
                 .named("ui_configs_compare", "Compares the configurations of two namespaces")
                 .budgeted(Inspection),
         )
@@ -64,7 +64,9 @@ fn config_routes() -> Routes<Console> {
                     "ui_config_keys_bring",
                     "Previews or publishes chosen keys in another namespace",
                 )
-                .body_up_to(EDITOR_BYTES_MAX)
+                .reads(BodyKind::FormOrFile)
+                .body_up_to(UPLOAD_BYTES_MAX)
+                .within(IMPORT_WAIT)
                 .budgeted(Edit),
         )
         .route(

@@ -97,9 +97,7 @@ texts! {
     gets "Should have" "应使用"
     waiting_for "Waiting for" "尚未更新："
 
-    compared_with "with" "对比"
     differs "differs" "不同"
-    choose_namespace "Choose another namespace." "请选择另一个命名空间。"
     import_configs "Import configurations" "导入配置"
     file "File" "文件"
     file_is "A zip export of Nacos or muster, or an SQL dump of Nacos's database." "Nacos 或 muster 导出的 zip 文件，或 Nacos 数据库的 SQL 脚本。"

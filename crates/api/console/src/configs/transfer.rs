@@ -1,7 +1,7 @@
 //! Exports, imports and clones configurations. An import and a clone show their plan before they write.
 
 use super::difference::{difference, draft_of, reveal_button};
-use super::keys::KeyPage;
+use super::keys::{KeyPage, link_to_export_keys};
 use super::options::WriteParams;
 use super::parts::{frame, link_in, namespaces, page, path};
 use super::proposing::{ConfirmButton, Outcome, check_may_change};
@@ -85,8 +85,8 @@ impl From<Bundle> for Batch {
 enum Source<'a> {
     File,
     Namespace,
-    /// Some keys of one configuration, and the content that they give the target.
-    Keys(&'a KeyPage, &'a ConfigDraft),
+    /// The ticked keys.
+    Keys(&'a KeyPage),
 }
 
 fn refusal(error: impl HasKind) -> Refusal {
@@ -141,7 +141,7 @@ pub(crate) async fn clone(
 }
 
 pub(crate) async fn ask_keys(call: Visit, Params(target): Params<TransferParams>) -> Result<Reply, Failure> {
-    let keys = KeyPage::read(&call, target.namespace(&call)?)?;
+    let keys = KeyPage::read(&call, target.namespace(&call)?, &[])?;
     Ok(keys.render(&call, &target.options, &html! {}))
 }
 
@@ -149,6 +149,7 @@ pub(crate) async fn bring_keys(
     call: Visit,
     Params(target): Params<TransferParams>,
     Params(options): Params<WriteParams>,
+    file: Bytes,
 ) -> Result<Reply, Failure> {
     let target = TransferParams {
         options,
@@ -157,16 +158,21 @@ pub(crate) async fn bring_keys(
     };
     let into = target.namespace(&call)?;
     check_may_change(&call, Resource::AnyConfig(Some(&into)))?;
-    let keys = KeyPage::read(&call, into)?;
-    match keys.chosen_content(&call) {
-        Ok(draft) => target.send(&call, Source::Keys(&keys, &draft), &[]).await,
-        Err(reason) => {
-            let note = html! { p.note.ill role="alert" { (reason) } };
-            Ok(keys
-                .render(&call, &target.options, &note)
-                .with_status(StatusCode::BAD_REQUEST))
-        }
+    let keys = {
+        // The unpacked export is in memory meanwhile.
+        let _turn = call.server.budget.turn_in_time(&call.context, Work::Transfer).await?;
+        KeyPage::read(&call, into, &file)?
+    };
+    if call.form.is_true("compare") || call.form.optional("pair").is_some() {
+        return Ok(keys.render(&call, &target.options, &html! {}));
     }
+    let Some(reason) = keys.obstacle(frame(&call).texts()) else {
+        return target.send(&call, Source::Keys(&keys), &[]).await;
+    };
+    let note = html! { p.note.ill role="alert" { (reason) } };
+    Ok(keys
+        .render(&call, &target.options, &note)
+        .with_status(StatusCode::BAD_REQUEST))
 }
 
 impl TransferParams {
@@ -279,8 +285,8 @@ impl TransferParams {
         let bundle = long_work(|| match source {
             Source::File => self.uploaded(call, file),
             Source::Namespace => self.cloned(call),
-            Source::Keys(keys, draft) => Ok(Bundle {
-                items: vec![Item::new(keys.target.clone(), draft.clone())],
+            Source::Keys(keys) => Ok(Bundle {
+                items: keys.writes.iter().map(|(item, _)| item.clone()).collect(),
                 ..Bundle::default()
             }),
         })?;
@@ -293,8 +299,12 @@ impl TransferParams {
         let planner = self.options.store(call, &of_all_items)?;
         let plan = planner.plan(&call.context, &batch.items, self.policy()).await?;
         // The new content was made from that revision, and would undo a later one.
-        if let Source::Keys(keys, _) = source
-            && plan.steps[0].revision != keys.target_revision
+        if let Source::Keys(keys) = source
+            && plan
+                .steps
+                .iter()
+                .zip(&keys.writes)
+                .any(|(step, (_, revision))| step.revision != *revision)
         {
             return Err(Error::Changed.into());
         }
@@ -323,7 +333,7 @@ impl TransferParams {
     }
 
     fn render(&self, call: &Visit, source: Source<'_>, review: &Markup) -> Result<Reply, Failure> {
-        if let Source::Keys(keys, _) = source {
+        if let Source::Keys(keys) = source {
             return Ok(keys.render(call, &self.options, review));
         }
         check_may_change(call, Resource::Anything)?;
@@ -350,7 +360,10 @@ impl TransferParams {
         };
         let content = html! {
             (path(texts, &own, None))
-            div.head { h1.long { (title) } }
+            div.head {
+                h1.long.grows { (title) }
+                @if is_file { a.btn href=(link_to_export_keys(&own)) { (texts.keys_from_export()) "…" } }
+            }
             form #transfer .card.form.whole method="post" action=(action) enctype=[encoding] data-stay {
                 (hidden_fields(&[("ns", own.as_str()), ("q", search)]))
                 @for key in &keys { input type="hidden" name="key" value=(selector(key)); }

@@ -17,6 +17,9 @@ pub enum Caution {
     MaskedChange {
         line: usize,
     },
+    TestAddress {
+        line: usize,
+    },
     OverriddenBy {
         gray: String,
     },
@@ -36,6 +39,9 @@ impl fmt::Display for Caution {
                 f,
                 "a mask hides a part of the change, first in line {line}; --show-secrets shows it"
             ),
+            Self::TestAddress { line } => {
+                write!(f, "line {line} has a new address, which may be that of a test system")
+            }
             Self::OverriddenBy { gray } => write!(f, "the clients of the gray version {gray} do not get this change"),
             Self::PriorityChanges { from, to } => write!(f, "the priority changes from {from} to {to}"),
             Self::FreePromotion => f.write_str("once it is approved, any writer can give this content to all clients"),

@@ -5,7 +5,7 @@ use crate::content::entry::draft_of;
 use crate::protection::gray_approval::lasting_review;
 use crate::reading::history::versions;
 use crate::{Entry, Gray, Review, Version};
-use muster_config_files::{check_masks, check_syntax, format_of};
+use muster_config_files::{check_masks, check_syntax, format_of, lines_with_test_addresses};
 use muster_model::{ConfigDraft, ConfigKey};
 use muster_persistent::{ConfigChange, KeyValues, ProposalBase, VersionMark};
 
@@ -124,6 +124,7 @@ impl ProposedChange {
 
 /// `staying` are the gray versions that the proposal leaves as they are.
 fn cautions_of(change: &ProposedChange, staying: &[&Gray]) -> Vec<Caution> {
+    const ADDRESSES_MAX: usize = 10;
     let mut cautions = Vec::new();
     let Some(after) = &change.after else {
         return cautions;
@@ -141,6 +142,8 @@ fn cautions_of(change: &ProposedChange, staying: &[&Gray]) -> Vec<Caution> {
     } else if let Some(line) = first_masked_change(before, &after.content) {
         cautions.push(Caution::MaskedChange { line });
     }
+    let addresses = lines_with_test_addresses(before, &after.content).take(ADDRESSES_MAX);
+    cautions.extend(addresses.map(|line| Caution::TestAddress { line }));
 
     for other in staying {
         if change.gray.as_ref().is_none_or(|own| other.order() < own.order()) {
