@@ -53,13 +53,13 @@ async function open(t, path, options = {}) {
   return tab
 }
 const press = (tab, name) => tab.getByRole('button', { name, exact: true }).click()
-const tickNewKeys = tab => tab.locator('#New [data-all]').check()
+const tickNewKeys = tab => tab.locator('#all-New').check()
 const choose = (tab, name, buffer) => tab.locator('[type=file]').setInputFiles({ name, mimeType: 'application/octet-stream', buffer })
 const exported = async () => Buffer.from(await (await fetch(`${root}/ui/export-configs?ns=test`)).arrayBuffer())
 
 test('two profiles of one namespace are paired, and one click ticks the harmless new keys', async t => {
   await publish('shop', { 'pay-dev.yml': DEV, 'pay-prod.yml': PROD })
-  const tab = await open(t, 'compare-configs?ns=shop&with=shop')
+  const tab = await open(t, 'compare-configs?ns=shop')
   await tab.getByRole('link', { name: 'Pair dev with prod' }).click()
   await tab.locator('tr', { hasText: 'pay-dev.yml → pay-prod.yml' }).getByRole('link', { name: /^Keys/ }).click()
   await tickNewKeys(tab)

@@ -363,6 +363,24 @@ fn a_key_that_was_meant_to_be_left_stops_the_run_and_doubtful_keys_are_named() {
 }
 
 #[test]
+fn a_reviewer_is_cautioned_about_an_address_of_test_and_not_about_a_switch() {
+    let desk = Desk::with("a: 1\nurl: http://10.0.0.7\nallow-credentials: true\n", "a: 1\n");
+    let proposed = desk
+        .command(&format!("{ADD} --propose --yes -o json"))
+        .output()
+        .unwrap();
+    let answer: serde_json::Value = serde_json::from_slice(&proposed.stdout).unwrap();
+    let shown = desk.run(
+        &format!("config proposal show {}", answer["proposal"].as_str().unwrap()),
+        0,
+    );
+    assert!(
+        shown.contains("line 2 has a new address") && !shown.contains("mask"),
+        "{shown}"
+    );
+}
+
+#[test]
 fn a_dump_is_compared_with_no_other_namespace_and_creates_none_unasked() {
     let desk = Desk::with("a: 1", "b: 1");
     let dump = "INSERT INTO config_info (data_id, group_id, content, tenant_id) VALUES ('a.yaml', 'G', 'a: 1', 'test');\n\

@@ -7,12 +7,12 @@ use super::selection::selector;
 use crate::html::Texts;
 use crate::html::format::{action_on, hidden_fields};
 use crate::html::number::grouped;
-use crate::html::switcher::options;
+use crate::html::switcher::{NamespaceRow, options};
 use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use maud::{Markup, html};
 use muster_config::Entry;
-use muster_config_files::{FileComparison, KeyFormat, KeyRow, KeyState, Remark};
+use muster_config_files::{FileComparison, KeyFormat, KeyRow, KeyState, Remark, likely_partners};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigKey, NamespaceId};
@@ -46,9 +46,11 @@ enum Finding {
 pub(crate) async fn compare(call: Visit) -> Result<Reply, Failure> {
     let (own, frame) = (namespace(&call.form)?, frame(&call));
     let (texts, all) = (frame.texts(), namespaces(&call, &own)?);
-    let first_other = all.iter().find(|row| row.id != own.as_str() && row.count != Some(0));
-    let other = call.form.verbatim("with").or(first_other.map(|row| &*row.id));
-    let other = NamespaceId::parse(other.unwrap_or(own.as_str())).map_err(Refusal::from)?;
+    let other = match call.form.verbatim("with") {
+        Some(named) => named,
+        None => usual_target(&call, &own, &all)?,
+    };
+    let other = NamespaceId::parse(other).map_err(Refusal::from)?;
     let (sources, targets) = (listed(&call, &own, &other)?, listed(&call, &other, &other)?);
     let names = sources.keys().cloned().collect();
     let mut pairing = Pairing {
@@ -82,6 +84,14 @@ pub(crate) async fn compare(call: Visit) -> Result<Reply, Failure> {
         section #list .first { (list) }
     };
     Ok(page(frame.around(texts.compare_namespaces(), &content)))
+}
+
+/// A namespace that has files in two profiles is compared with itself, and any other with the first one that has files.
+fn usual_target<'a>(call: &Visit, own: &'a NamespaceId, all: &'a [NamespaceRow]) -> Result<&'a str, Failure> {
+    let names = listed(call, own, own)?.into_keys().collect();
+    let has_two_profiles = !likely_partners(&names, &names, true).is_empty();
+    let other = all.iter().find(|row| row.id != own.as_str() && row.count != Some(0));
+    Ok(other.filter(|_| !has_two_profiles).map_or(own.as_str(), |row| &row.id))
 }
 
 /// Returns the source and the target of each pair, and of each file that only the target has.

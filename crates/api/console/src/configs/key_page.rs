@@ -119,16 +119,17 @@ impl KeyPage {
         let group = rows[0].group;
         let [tone, title, explanation] = group.look(texts);
         let [from, into] = self.pairing.labels(texts);
+        let (all, has_boxes) = (format!("all-{group:?}"), rows.iter().any(|row| row.has_box));
         let is_open =
             group.needs_action() || group == self.found.rows[0].group || rows.iter().any(|row| row.choice.is_ticked);
         html! { details.card.key-group id=(format!("{group:?}")) open[is_open] {
             summary { b.(tone) { (title) " · " (grouped(rows.len())) } " " small { (explanation) } }
             table {
                 thead { tr {
-                    th.tick scope="col" { @if rows.iter().any(|row| row.has_box) {
-                        input.pick type="checkbox" data-all title=(texts.tick_all_keys()) aria-label=(action_on(texts.tick_all_keys(), title));
+                    th.tick scope="col" { @if has_boxes {
+                        input.pick type="checkbox" data-all id=(all) aria-label=(action_on(texts.tick_all_keys(), title));
                     } }
-                    th scope="col" { (texts.config_key()) }
+                    th scope="col" { @if has_boxes { label for=(all) data-all { (texts.tick_all_keys()) " · " } } (texts.config_key()) }
                     th.mid scope="col" { (texts.value_in(&into)) }
                     th scope="col" { (texts.value_from(&from)) }
                 } }
@@ -136,8 +137,8 @@ impl KeyPage {
                     @let target = &of_file[0].target;
                     tr {
                         th scope="rowgroup" colspan="3" {
-                            b.name { (target.id) } small { (target.group) }
-                            @if self.found.new_files.contains(target) { " · " small { (texts.is_new_file()) } }
+                            b.name { (target.id) }
+                            small { (target.group) @if self.found.new_files.contains(target) { " · " (texts.is_new_file()) } }
                         }
                         td.mid {}
                     }

@@ -363,7 +363,7 @@ mod tests {
             "db: {password: §, url: a}",
             "- AddRequestHeader=Authorization, §\n- SetRequestHeader=X-Api-Key,§\n- AddRequestHeader=X-Zone, eu",
             "a: Authorization, Bearer §\nb: 'bearer §'\nallowed-headers: Authorization, Accept\nprefix: Bearer # a Bearer token",
-            "apiKeyV3: §\nprivate-key-content: §\nkey-base64: §\nAPI_KEY_2=§\napi-key-eu: §\nprivate-key-path: /a\nkey-prefix: a",
+            "apiKeyV3: §\nprivate-key-content: §\nkey-base64: §\nAPI_KEY_2=§\napi-key-eu: §\nprivate-key-path: /a\n_genkey_0: /a",
             "db:\n#  password: §\n  pool: 20\n# tokens:\n#   ann: §\n  url: a\nmq: # pwd: §\n  size: 1",
             "passwords:\n# pwd: §\n  ann: §",
             "{\n// pwd: §\n  \"pool\": 20\n}",

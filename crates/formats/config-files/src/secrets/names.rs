@@ -49,7 +49,8 @@ fn without_qualifier(name: &str) -> Option<&str> {
     let name = name.trim_end_matches(|it: char| it.is_ascii_digit());
     let word = QUALIFIERS.split(' ').find(|word| ends_with_word(name, word));
     let rest = name[..name.len() - word.map_or(0, str::len)].trim_end_matches(['-', '_']);
-    (rest.len() < name.len()).then_some(rest)
+    // Spring Cloud Gateway numbers the arguments of a route as `_genkey_0`.
+    (rest.len() < name.len() && !rest.ends_with("_genkey")).then_some(rest)
 }
 
 fn is_kind_of_key(name: &str) -> bool {
