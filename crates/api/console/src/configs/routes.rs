@@ -1,7 +1,7 @@
 //! The routes of the pages in this folder, with their permissions. A form that only proposes needs no permission to write.
 
 use super::{
-    acts, compare, decisions, editor, list, listening, one, proposal, proposals, propose_again, protect, transfer,
+    acts, compare, decisions, editor, environments, list, listening, one, proposal, proposals, propose_again, protect, transfer,
     undo_proposal,
 };
 use crate::request::state::Console;
@@ -54,7 +54,7 @@ fn config_routes() -> Routes<Console> {
                 .budgeted(Inspection),
         )
         .route(
-            Endpoint::get("/ui/compare-configs", READ, compare::of_namespaces)
+            Endpoint::get("/ui/compare-configs", READ, environments::compare)
                 .named("ui_configs_compare", "Compares the configurations of two namespaces")
                 .budgeted(Inspection),
         )
@@ -72,7 +72,9 @@ fn config_routes() -> Routes<Console> {
                     "ui_config_keys_bring",
                     "Previews or publishes chosen keys in another namespace",
                 )
-                .body_up_to(EDITOR_BYTES_MAX)
+                .reads(BodyKind::FormOrFile)
+                .body_up_to(UPLOAD_BYTES_MAX)
+                .within(IMPORT_WAIT)
                 .budgeted(Edit),
         )
         .route(
