@@ -222,6 +222,19 @@ part_manual() {
   step manual target/tools/bin/python deploy/manual.py
 }
 
+part_plain() {
+  local user
+  step debootstrap need debootstrap:debootstrap
+  step debian .ci/plain create
+  step crates .ci/plain contributor cargo fetch --locked
+  # Before the gate, which installs more than the README asks for.
+  for user in contributor root; do
+    step "dev-as-$user" .ci/isolate .ci/plain "$user" .ci/plain dev
+    step "tests-as-$user" .ci/isolate .ci/plain "$user" cargo test --workspace
+  done
+  step gate .ci/plain root .ci/run
+}
+
 part_packages() {
   build
   step debian install_debian

@@ -1,8 +1,9 @@
 # shellcheck shell=bash
 # Sourced by .ci/run: installs the tools that the checks need besides Rust, with apt or into target/tools.
 
+# A step cannot ask for a password: see `limited` in .ci/run.
 as_root() {
-  if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi
+  if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo --non-interactive "$@"; fi
 }
 
 # need COMMAND:PACKAGE...: installs the Debian package of each command that is missing.
@@ -19,9 +20,46 @@ apt_install() {
   as_root apt-get update -qq && as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"
 }
 
+# is_new_enough COMMAND VERSION
+is_new_enough() {
+  local option=--version found
+  [ "$1" != go ] || option=version
+  found=$("$1" "$option" 2> /dev/null) || return
+  [[ $found =~ [0-9]+\.[0-9.]+|[0-9]+$ ]] && printf '%s\n' "$2" "${BASH_REMATCH[0]}" | sort --version-sort --check=quiet
+}
+
+# conda_install COMMAND PACKAGE: links only the tool into the PATH, because its environment also has programs such as openssl.
+conda_install() {
+  local program programs=("$1")
+  [ "$1" != node ] || programs+=(npm npx)
+  echo "installing $2"
+  micromamba create --quiet --yes --root-prefix target/tools/conda --name "$1" --channel conda-forge "$2" || return
+  mkdir -p target/tools/newer
+  for program in "${programs[@]}"; do
+    ln -sf "../conda/envs/$1/bin/$program" target/tools/newer/
+  done
+}
+
+# require COMMAND...: installs each tool that is missing or older than .ci/versions.txt allows.
+require() {
+  local tool least source package
+  for tool in "$@"; do
+    read -r _ least source package < <(grep "^$tool " .ci/versions.txt) || return
+    is_new_enough "$tool" "$least" && continue
+    case $source in
+      apt) apt_install "$package" ;;
+      conda) conda_install "$tool" "$package=$least" ;;
+    esac
+    hash -r
+    is_new_enough "$tool" "$least" || { echo "error: the tests need $tool $least or newer, and $source has not installed it" >&2; return 1; }
+  done
+}
+
 # What every run needs: network namespaces, Node.js, Python, and the crates.
 install_basics() {
-  need ip:iproute2 nft:nftables curl:curl git:git jq:jq node:nodejs npm:npm openssl:openssl || return
+  need ip:iproute2 nft:nftables curl:curl git:git jq:jq openssl:openssl ps:procps || return
+  require node python3 || return
+  need npm:npm || return
   python3 -c 'import ensurepip, venv, yaml' 2> /dev/null || apt_install python3 python3-venv python3-yaml || return
   # For nodes whose clocks differ.
   ls /usr/lib/*/faketime/libfaketime.so.1 > /dev/null 2>&1 || apt_install libfaketime || return
@@ -29,7 +67,7 @@ install_basics() {
 }
 
 install_java_and_go() {
-  need javac:default-jdk-headless mvn:maven go:golang-go
+  require javac mvn go
 }
 
 install_client_languages() {

@@ -11,10 +11,11 @@ permissions:
 jobs:
   list:
     runs-on: ubuntu-24.04
+    timeout-minutes: 10
     outputs:
       parts: ${{ steps.list.outputs.parts }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: list
@@ -36,14 +37,14 @@ jobs:
       image: rust:1.95-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The tests of upgrades build earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # The parts kubernetes and pods install Kubernetes with it.
-      - uses: mamba-org/setup-micromamba@v2
+      # .ci/run installs Kubernetes with it, and the tools of .ci/versions.txt that are too old in Debian 12.
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: .ci/run --full "$PART"

@@ -19,12 +19,12 @@ jobs:
       image: rust:1.95-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # .ci/run installs Helm with it. Without Helm, the chart is not checked.
-      - uses: mamba-org/setup-micromamba@v2
+      # .ci/run installs Helm with it, and the tools of .ci/versions.txt that are too old in Debian 12.
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: .ci/run

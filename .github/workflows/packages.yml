@@ -16,14 +16,14 @@ jobs:
     # A program that is built on Debian 12 runs with its glibc and with newer ones. The container has no Docker, so no image is built.
     container: rust:1.95-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: rustup component add llvm-tools
       - run: cargo xtask dist
       - name: Check that the tag is the version of the program
         run: test "$(target/muster/muster --version)" = "muster ${GITHUB_REF_NAME#v}"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: muster-${{ github.ref_name }}
           path: |

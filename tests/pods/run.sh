@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests `pods.mode` with a real kube-apiserver and etcd, and the preStop hook: `run.sh MUSTER [TEST...]`, such as `test_watch`.
-# Needs root for a network namespace, micromamba and openssl. test_deployment and test_hook also need JDK 17 and Maven.
+# Needs root for a network namespace, micromamba and openssl. test_deployment and test_hook also need a JDK and Maven.
 set -euo pipefail
 MUSTER=$(realpath "$1")
 shift

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Plays ordinary mishaps with real Java clients against muster and Nacos, and fails where muster is worse.
 
-docs/reference/bad-days.md describes the scenes and the method. It needs root, JDK 17, Maven, nft, nginx with its module `stream`, and MariaDB.
+docs/reference/bad-days.md describes the scenes and the method. It needs root, a JDK, Maven, nft, nginx with its module `stream`, and MariaDB.
 """
 
 import argparse

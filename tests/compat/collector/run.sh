@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Real senders send spans to three nodes: `run.sh MUSTER RELAY`. MUSTER is the program, and RELAY the example of the SDK:
 #   cargo build -p muster-sdk --features traces --example relay
-# Needs Python, Node, JDK 17 and Maven. The logs are in ../.cache/collector/run.
+# Needs Python, Node, a JDK and Maven. The logs are in ../.cache/collector/run.
 set -euo pipefail
 muster=$(realpath "${1:?run.sh MUSTER RELAY}") relay=$(realpath "${2:?run.sh MUSTER RELAY}")
 cd "$(dirname "$0")"

@@ -4,7 +4,7 @@
     run.py MUSTER [CLIENT ...]
 
 This process serves the ports of the instances on loopback, and calls each instance in each list that a client has, five times a second.
-Without a CLIENT it runs all, which needs JDK 17, Maven, Go and Node.
+Without a CLIENT it runs all, which needs a JDK, Maven, Go and Node.
 """
 
 import argparse

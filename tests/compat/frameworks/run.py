@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs Sentinel and the Nacos modules of Seata against one node. Needs JDK 17 and Maven."""
+"""Runs Sentinel and the Nacos modules of Seata against one node. Needs a JDK and Maven."""
 
 import argparse
 import socket

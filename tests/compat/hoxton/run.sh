@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs two applications of Spring Cloud Hoxton against one node, which replaces their Eureka server, their authorization server and
-# Zipkin: `run.sh MUSTER`, where MUSTER is the program. Needs JDK 17 and Maven. The logs are in ../.cache/hoxton/run.
+# Zipkin: `run.sh MUSTER`, where MUSTER is the program. Needs a JDK and Maven. The logs are in ../.cache/hoxton/run.
 set -euo pipefail
 muster=$(realpath "${1:?run.sh MUSTER}")
 cd "$(dirname "$0")"

@@ -3,7 +3,7 @@
 
     run.py MUSTER [partition] [survivor] [race] [--rounds N]
 
-It needs root for a network namespace, nft, JDK 17, Maven, Go and Node.
+It needs root for a network namespace, nft, a JDK, Maven, Go and Node.
 
 A program is started as `PROGRAM SERVERS PORT`. It registers its port in the service `shop`, and listens to the configuration `color`.
 It prints `value color CONTENT` for each change, and `error TEXT` for each call that fails. Eureka has no configurations, so its

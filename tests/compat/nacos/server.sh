@@ -5,7 +5,7 @@
 #   server.sh VERSION                               only installs it
 #
 # DIR gets the data and the logs. Nacos also uses PORT - 1000, PORT + 1000 and PORT + 1001. The first run takes the jars from
-# Maven Central, where they are builds of third parties. Needs JDK 17 and Maven.
+# Maven Central, where they are builds of third parties. Needs a JDK and Maven.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 version=${1:-}

@@ -6,7 +6,7 @@
 
 Each kind of client provides a service of its name at both sites, and a caller of each kind looks up all services at west.
 This process serves the providers' ports on loopback, and calls each instance in each list that a caller gets.
-It needs JDK 17, Maven and Go.
+It needs a JDK, Maven and Go.
 """
 
 import argparse
