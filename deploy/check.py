@@ -121,20 +121,33 @@ def check_pod(manifest: str) -> None:
         sys.exit(f"the chart does not merge the value pod: {found}")
 
 
+def reached_ports(found: dict[tuple[str, str], Any], service: str) -> set[str]:
+    """Returns the ports of a node, such as 8848/TCP, that the Service leads to and that the NetworkPolicy allows."""
+    numbers = {(port["name"], port.get("protocol", "TCP")): port["containerPort"] for port in node_of(found)["ports"]}
+
+    def resolve(ports: list[Any], field: str) -> set[str]:
+        targets = [(port[field], port.get("protocol", "TCP")) for port in ports]
+        return {f"{numbers.get((target, protocol), target)}/{protocol}" for target, protocol in targets}
+
+    served = resolve(found["Service", service]["spec"]["ports"], "targetPort")
+    allowed = resolve(found["NetworkPolicy", "muster"]["spec"]["ingress"][0]["ports"], "port")
+    return served & allowed
+
+
 def check_more_options(manifest: str) -> None:
     """Checks the objects that the chart creates with `MORE_OPTIONS`."""
     found = objects(manifest)
     template = found["StatefulSet", "muster"]["spec"]["template"]
     [node] = template["spec"]["containers"]
     ports = found["Service", "muster"]["spec"]["ports"]
-    allowed = {port["port"] for port in found["NetworkPolicy", "muster"]["spec"]["ingress"][0]["ports"]}
     values = [variable["value"] for variable in node["env"] if variable["name"].startswith(("MUSTER_LOG", "MUSTER_PODS"))]
     roles = [item["metadata"].get("namespace") for item in yaml.safe_load_all(manifest) if item and item["kind"] == "Role"]
     for got, expected in [
         (node["image"], "registry.example:5000/muster:new"),
         ([port["port"] for port in ports], [8848, 9848, 8600, 8600, 8761, 11800]),
         ([port["nodePort"] for port in ports[:2]], [30848, 31848]),
-        ({port["targetPort"] for port in ports} - (allowed & {port["name"] for port in node["ports"]}), set()),
+        (reached_ports(found, "muster"), {"8848/TCP", "9848/TCP", "8600/UDP", "8600/TCP", "8761/TCP", "11800/TCP"}),
+        (reached_ports(found, "muster-resolver"), {"8600/UDP", "8600/TCP"}),
         (values, ["on", "shop,bank", "text"]),
         ([[it["name"] for it in listed] for listed in (node["volumeMounts"][1:], template["spec"]["volumes"])], [["cluster-key", "admin", "ldap"]] * 2),
         (template["metadata"]["labels"], {"app": "muster", "team": "platform"}),

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""check_kubernetes.py PROGRAM: installs the Helm chart in a real Kubernetes, upgrades it, uses it from a pod, and changes the number of nodes.
+"""check_kubernetes.py PROGRAM: installs the Helm chart in a real Kubernetes, upgrades it, uses it from a pod, scales it, and restores a backup.
 
 Kubernetes runs on this machine, in namespaces that end with the command. This needs root, micromamba, target/tools/debian,
 and the Debian packages buildah, containerd, containernetworking-plugins, dnsmasq-base, python3-yaml and runc. The programs of
@@ -23,7 +23,7 @@ from typing import Any
 
 # Otherwise the import writes to this folder.
 sys.dont_write_bytecode = True
-from check import CHART, node_of, rendered, run
+from check import CHART, expect, node_of, reached_ports, rendered, run
 from check_packages import TARGET, build_image
 
 TOOLS = TARGET / "tools/kubernetes"
@@ -320,7 +320,7 @@ def check_upgrade():
     print("ok: the chart of the last release", flush=True)
     run("kubectl", "create", "namespace", "shop")
     new = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-CA", "ca.crt", "-CAkey", "ca.key", "-subj", "/CN=muster"]
-    names = f"subjectAltName=DNS:{ADDRESS},DNS:*.muster-peers.default.svc"
+    names = f"subjectAltName=DNS:{ADDRESS},DNS:*.muster-peers.default.svc,IP:127.0.0.1"
     openssl(*new, "-keyout", "tls.key", "-out", "tls.crt", "-addext", names, "-addext", "basicConstraints=CA:FALSE")
     run("kubectl", "create", "secret", "tls", "muster-tls", "--cert=tls.crt", "--key=tls.key")
     more = "generateSecrets=true,adminSecret=muster-admin,tlsSecret=muster-tls,service.type=NodePort,pods.mode=on,pods.namespaces={shop}"
@@ -351,14 +351,14 @@ def check_application():
     own = in_application("printenv", "POD_IP").strip()
     until("the application registers", lambda: succeeds(*MUSTER, "service", "show", "orders"))
 
-    def expect(text):
+    def explains(text):
         until(text, lambda: text in muster("instance", "why", "orders", f"{own}:80"))
 
-    expect("its pod shop/orders is not ready")
+    explains("its pod shop/orders is not ready")
     in_application("touch", "/tmp/ready")
-    expect("clients use it")
+    explains("clients use it")
     run("kubectl", "delete", "pod", "--namespace=shop", "orders", "--wait=false")
-    expect("its pod shop/orders is terminating")
+    explains("its pod shop/orders is terminating")
     print("ok: an application", flush=True)
 
 
@@ -373,6 +373,49 @@ def check_scaling_without_permission() -> None:
     muster("cluster", "remove", "3")
     expect_members([1, 2])
     print("ok: a node that could not leave", flush=True)
+
+
+def check_restore() -> None:
+    """Replaces a cluster of three nodes by the steps in docs/operations/helm-chart.md."""
+    password = secret("muster-admin", "password")
+    variables = [f"HOME={Path.cwd()}", "MUSTER_SERVER=https://127.0.0.1:8848", "MUSTER_CA=ca.crt"]
+    operator = ["env", "-i", *variables, "./muster"]
+
+    def connect() -> subprocess.Popen[bytes]:
+        forward = start("forward", "kubectl", "port-forward", "muster-0", "8848")
+        login = [*operator, "login", "nacos"]
+        until("the operator logs in", lambda: subprocess.run(login, input=password, text=True, capture_output=True).returncode == 0)
+        return forward
+
+    def select(label: str | None) -> None:
+        run("kubectl", "patch", "service", "muster", "--patch", json.dumps({"spec": {"selector": {"restoring": label}}}))
+
+    def is_reached() -> bool:
+        return succeeds(*IN_APPLICATION, "curl", "-fsS", "--max-time", "5", "--cacert", "/login/ca.crt", f"https://{ADDRESS}:8848/health/live")
+
+    forward = connect()
+    run(*operator, "snapshot", "save", "muster.backup")
+    forward.terminate()
+    run(*operator, "snapshot", "inspect", "muster.backup")
+    select("true")
+    run("kubectl", "scale", "statefulset/muster", "--replicas=0")
+    run("kubectl", "delete", "pvc", "--selector", "app=muster")
+    run("kubectl", "scale", "statefulset/muster", "--replicas=3")
+    rolled_out()
+    forward = connect()
+    if succeeds(*operator, "config", "get", "kept"):
+        sys.exit("the new cluster has the old data before the restore")
+    if is_reached():
+        sys.exit("the application reaches the empty cluster")
+    run(*operator, "snapshot", "restore", "muster.backup")
+    forward.terminate()
+    select(None)
+    until("the application reaches the cluster", is_reached)
+    in_application("sh", "-c", "muster login nacos < /login/password")
+    if muster("config", "get", "kept").strip() != "old":
+        sys.exit("the restore has lost a configuration")
+    expect_members([1, 2, 3])
+    print("ok: the restore", flush=True)
 
 
 def check_doctor() -> None:
@@ -391,7 +434,8 @@ def check(folder):
     start_kubernetes(folder)
     for name in IMAGES:
         run("ctr", "--address", "/run/containerd.sock", "--namespace", "k8s.io", "images", "import", f"{name}.tar")
-    disks = [folder / f"disk-{number}" for number in range(5)]
+    # Five for the largest cluster, and three empty ones for the restore.
+    disks = [folder / f"disk-{number}" for number in range(8)]
     for disk in disks:
         disk.mkdir()
     run("kubectl", "apply", "-f", "-", text="".join(DISK.format(number=number, path=path) for number, path in enumerate(disks)))
@@ -415,6 +459,7 @@ def check(folder):
     check_doctor()
     run("kubectl", "scale", "statefulset/muster", "--replicas=3")
     expect_members([1, 2, 3])
+    check_restore()
     check_scaling_without_permission()
 
 
@@ -481,6 +526,33 @@ def check_upgrade_after_scaling() -> None:
         if has_job and owners != ["helm"]:
             sys.exit(f"after {change} and an upgrade with {options}, the job has left the owners {owners}")
     print("ok: upgrades after kubectl scale", flush=True)
+
+
+def deploy(tool: str, namespace: str, chart: Path | str, dns_port: int | None) -> dict[tuple[str, str], Any]:
+    """Installs or upgrades the release `muster`, and returns its live objects."""
+    place = f"--namespace={namespace}"
+    release = ["muster", chart, place, *([f"--set=settings.MUSTER_DNS__LISTEN=0.0.0.0:{dns_port}"] if dns_port else [])]
+    if tool == "kubectl":
+        run("kubectl", "apply", place, "-f", "-", text=run("helm", "template", *release))
+    else:
+        # Without server-side apply, Helm 4 patches as Helm 3 does.
+        run("helm", "upgrade", "--install", *release, f"--server-side={tool == 'helm-4'}".lower())
+    return {(item["kind"], item["metadata"]["name"]): item for item in get("services,statefulsets,networkpolicies", place)["items"]}
+
+
+def check_dns_in_upgrades() -> None:
+    """Checks that DNS has UDP and TCP after an upgrade that turns it on, changes its port or keeps it."""
+    for tool in ["helm-3", "helm-4", "kubectl"]:
+        run("kubectl", "create", "namespace", f"{tool}-new")
+        deploy(tool, f"{tool}-new", RELEASED_CHART, None)
+        for port in [8600, 8600, 8653]:
+            live = deploy(tool, f"{tool}-new", CHART, port)
+            expect(f"DNS with {tool}", reached_ports(live, "muster-resolver"), {f"{port}/UDP", f"{port}/TCP"})
+        run("kubectl", "create", "namespace", f"{tool}-kept")
+        before = deploy(tool, f"{tool}-kept", RELEASED_CHART, 8600)
+        live = deploy(tool, f"{tool}-kept", CHART, 8600)
+        expect(f"the ports after an upgrade with {tool}", reached_ports(live, "muster"), reached_ports(before, "muster"))
+    print("ok: DNS after upgrades", flush=True)
 
 
 def check_upgrade_on_openshift() -> None:
@@ -567,6 +639,7 @@ def check_without_kubelet(folder: Path) -> None:
     check_cluster_at("ipv4", ["10.244.0.1{}"])
     start_api(folder)
     check_upgrade_after_scaling()
+    check_dns_in_upgrades()
     check_upgrade_on_openshift()
 
 

@@ -241,7 +241,10 @@ spec:
         # - name: tls
         #   secret: { secretName: muster-tls, defaultMode: 0440 }
   volumeClaimTemplates:
-    - metadata:
+    # Kubernetes adds apiVersion and kind. Without them, tools that compare this list with the live one see a difference.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]

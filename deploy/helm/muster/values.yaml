@@ -78,6 +78,7 @@ access: enforced
 # example:
 #   MUSTER_NAMING__METADATA_CHARS_MAX: 4096
 # The Service and the NetworkPolicy get the ports of MUSTER_DNS__LISTEN, MUSTER_EUREKA__LISTEN and MUSTER_COLLECTOR__GRPC_LISTEN.
+# DNS also gets the Service NAME-resolver, with the port 53.
 settings: {}
 
 # More variables, volumes and mounts of the nodes, and more labels and annotations of their pods, in the formats of Kubernetes.

@@ -109,6 +109,13 @@ Nodes that already run with the chart's ids keep them, because another user coul
   {{- get (dict "observe" "observe" "on" "on" "true" "on") (toString (.Values.pods).mode) }}
 {{- end }}
 
+{{/* The port of the DNS listener, or nothing. */}}
+{{- define "muster.dnsPort" }}
+  {{- with (.Values.settings).MUSTER_DNS__LISTEN }}
+    {{- toString . | splitList ":" | last }}
+  {{- end }}
+{{- end }}
+
 {{/* The ports of the listeners that the value `settings` turns on, as a list under the key `ports`. */}}
 {{- define "muster.optionalPorts" }}
 ports:

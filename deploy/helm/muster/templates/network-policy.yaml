@@ -13,8 +13,9 @@ spec:
         - { port: http, protocol: TCP }
         - { port: grpc, protocol: TCP }
         - { port: push, protocol: UDP }
+        {{- /* By number, because the container can lack the name dns-tcp: see dns-service.yaml. */}}
         {{- range (include "muster.optionalPorts" . | fromYaml).ports }}
-        - { port: {{ .name }}, protocol: {{ .protocol }} }
+        - { port: {{ .port }}, protocol: {{ .protocol }} }
         {{- end }}
     # Istio's ambient mode tunnels all connections through this port. Without Istio, nothing listens there.
     - ports:

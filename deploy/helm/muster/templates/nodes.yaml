@@ -88,7 +88,10 @@ spec:
     spec:
       {{- toYaml $pod | nindent 6 }}
   volumeClaimTemplates:
-    - metadata:
+    # Kubernetes adds apiVersion and kind. Without them, tools that compare this list with the live one see a difference.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
