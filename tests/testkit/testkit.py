@@ -58,7 +58,7 @@ def free_port(offsets: Sequence[int] = PORT_OFFSETS) -> int:
             return port
 
 
-def eventually(what: str, is_true: Callable[[], object], within_s: float = 40, pause_s: float = 0.05) -> float:
+def eventually(what: str, is_true: Callable[[], object], within_s: float = WAIT_SECONDS, pause_s: float = 0.05) -> float:
     """Waits until a condition holds, and returns the seconds that it took."""
     begun = time.monotonic()
     while not is_true():

@@ -1,7 +1,7 @@
 //! Instances that gRPC connections publish.
 
 use anyhow::{Context, ensure};
-use muster_testkit::{GrpcClient, eventually};
+use muster_testkit::{GrpcClient, PATIENCE, eventually};
 use serde_json::json;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,7 +13,6 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 /// The pause after a refusal. Without it, the clients would use up the time of the nodes.
 const CONNECT_AGAIN: Duration = Duration::from_millis(100);
-const SOON: Duration = Duration::from_secs(15);
 
 /// Clients of 2.x and 3.x. Each publishes one instance, and uses the next node when its own is gone, silent, or stops. Like Java's
 /// clients, they close the old connection when they have the new one.
@@ -43,7 +42,7 @@ impl Holders {
             };
             tasks.spawn(holder.hold());
         }
-        eventually(SOON, "all connections have published", || async {
+        eventually(PATIENCE, "all connections have published", || async {
             let so_far = published.load(Ordering::Relaxed);
             ensure!(so_far >= usize::from(count), "{so_far} of {count}");
             Ok(())

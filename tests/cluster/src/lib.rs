@@ -25,5 +25,5 @@ pub use damage::{damage_something, paths_below};
 pub use holders::Holders;
 pub use hosts::cluster_on_hosts;
 pub use metric::metric;
-pub use waits::{GONE_WITHIN, WRITTEN_WITHIN, nothing_lost, written};
+pub use waits::{nothing_lost, written};
 pub use watch::Watch;

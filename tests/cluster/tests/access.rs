@@ -4,12 +4,10 @@ use anyhow::ensure;
 use muster_sdk::calls::CallError;
 use muster_sdk::{Instance, Naming};
 use muster_testkit::login::{act_as, log_in, token};
-use muster_testkit::{Cluster, GrpcClient, Http, Listed, Spec, Subscriber, V1, cluster_prepared, eventually};
+use muster_testkit::{Cluster, GrpcClient, Http, Listed, PATIENCE, Spec, Subscriber, V1, cluster_prepared, eventually};
 use std::ops::Deref;
 use std::time::Duration;
 use tokio::sync::{Mutex, MutexGuard};
-
-const SOON: Duration = Duration::from_secs(10);
 
 /// All clients of this process send the same token, so these tests run one after the other.
 pub(crate) static TURN: Mutex<()> = Mutex::const_new(());
@@ -64,7 +62,7 @@ fn has(list: &Listed, address: &str) -> bool {
 
 /// Waits until every node answers the list of a service to the current user with this status.
 async fn all_answer(cluster: &Cluster, status: u16) {
-    eventually(SOON, "every node gives the same verdict", || async {
+    eventually(PATIENCE, "every node gives the same verdict", || async {
         for node in cluster.ids() {
             let (address, list) = (cluster.address(node), [("serviceName", "shop")]);
             let answer = cluster
@@ -105,7 +103,7 @@ async fn a_script_with_a_login_gets_udp_pushes_of_both_kinds_from_each_node() {
                 .unwrap()
                 .ok()
                 .unwrap();
-            while !has(&socket.next(SOON).await.unwrap().list, "127.0.0.1:9") {}
+            while !has(&socket.next(PATIENCE).await.unwrap().list, "127.0.0.1:9") {}
         }
     }
 }
@@ -139,10 +137,10 @@ async fn a_revoked_reader_gets_no_pushes_on_any_node_and_others_still_do() {
     let publisher = GrpcClient::connect(&cluster.grpc_address(1)).await.unwrap();
     publisher.register("shop", "10.1.0.1", 80).await.unwrap();
     for stream in revoked.iter_mut().chain(&mut others) {
-        stream.until_listed("shop", &["10.1.0.1:80"], SOON).await.unwrap();
+        stream.until_listed("shop", &["10.1.0.1:80"], PATIENCE).await.unwrap();
     }
     for socket in &sockets {
-        while !has(&socket.next(SOON).await.unwrap().list, "10.1.0.1:80") {}
+        while !has(&socket.next(PATIENCE).await.unwrap().list, "10.1.0.1:80") {}
     }
 
     let grant = [("role", "ann"), ("resource", "public:*:*"), ("action", "r")];
@@ -160,7 +158,7 @@ async fn a_revoked_reader_gets_no_pushes_on_any_node_and_others_still_do() {
     second.register("shop", "10.1.0.2", 80).await.unwrap();
     for stream in &mut others {
         stream
-            .until_listed("shop", &["10.1.0.1:80", "10.1.0.2:80"], SOON)
+            .until_listed("shop", &["10.1.0.1:80", "10.1.0.2:80"], PATIENCE)
             .await
             .unwrap();
     }
@@ -238,7 +236,7 @@ async fn a_revoked_oauth2_token_ends_on_all_nodes_with_its_pushes() {
     let publisher = GrpcClient::connect(&cluster.grpc_address(1)).await.unwrap();
     publisher.register("shop", "10.1.0.1", 80).await.unwrap();
     for stream in &mut streams {
-        stream.until_listed("shop", &["10.1.0.1:80"], SOON).await.unwrap();
+        stream.until_listed("shop", &["10.1.0.1:80"], PATIENCE).await.unwrap();
     }
 
     let form = [&client[..], &[("token", tokens[0].as_str())]].concat();
@@ -291,7 +289,7 @@ async fn a_node_with_an_emptied_disk_lets_nobody_in_without_a_login() {
     cluster.start(3).unwrap();
     let (http, address) = (cluster.http(), cluster.address(3));
     let instance = [("serviceName", "shop"), ("ip", "10.1.0.1"), ("port", "80")];
-    eventually(Duration::from_secs(60), "the node knows its users again", || async {
+    eventually(PATIENCE, "the node knows its users again", || async {
         act_as(None);
         for (path, parameters) in [
             ("/nacos/v1/ns/instance", &instance[..]),
@@ -324,7 +322,7 @@ async fn a_client_of_the_library_logs_in_with_a_password_or_as_an_oauth2_client(
     ];
     for client in clients {
         let naming = client.build().unwrap();
-        let registered = eventually(SOON, "the node knows the new role", || async {
+        let registered = eventually(PATIENCE, "the node knows the new role", || async {
             Ok(naming.register("shop", Instance::local(1)).await?)
         });
         let registration = registered.await.unwrap();

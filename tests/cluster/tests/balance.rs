@@ -4,14 +4,13 @@ use crate::connections::{client, lists, soon_lists};
 use crate::operators::muster;
 use anyhow::ensure;
 use muster_cluster::metric;
-use muster_testkit::{Cluster, GrpcClient, Place, always, cluster_at, eventually, free_port, naming_setup};
+use muster_testkit::{Cluster, GrpcClient, PATIENCE, Place, always, cluster_at, eventually, free_port, naming_setup};
 use serde_json::json;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-const SOON: Duration = Duration::from_secs(60);
 const RESET: &str = "ConnectResetRequest";
 
 /// Clients find a named node by its host.
@@ -40,7 +39,9 @@ async fn stay(node: &str, port: u16) -> anyhow::Result<String> {
     client
         .register(&format!("spread-{}", port / 100), "127.0.0.1", port)
         .await?;
-    let asked = client.until(SOON * 10, |heard| heard.kind == RESET).await?;
+    let asked = client
+        .until(Duration::from_secs(3_600), |heard| heard.kind == RESET)
+        .await?;
     Ok(asked.json["serverIp"].as_str().unwrap_or("none").to_owned())
 }
 
@@ -63,7 +64,7 @@ async fn counts(cluster: &Cluster) -> Vec<u64> {
 }
 
 async fn soon_counts(cluster: &Cluster, expected: [u64; 3]) {
-    let reached = eventually(SOON, "the connections", || async {
+    let reached = eventually(PATIENCE, "the connections", || async {
         let counts = counts(cluster).await;
         ensure!(counts == expected, "{counts:?}");
         Ok(())
@@ -87,7 +88,7 @@ async fn an_operator_sees_uneven_connections_and_spreads_them_and_edits_stay() {
     for port in 1..=30 {
         clients.spawn(follow(cluster.grpc_addresses(), 0, port));
     }
-    eventually(SOON, "all are listed", || have_instances(&cluster, 30))
+    eventually(PATIENCE, "all are listed", || have_instances(&cluster, 30))
         .await
         .unwrap();
     assert!(muster(&cluster, &["instance", "disable", "spread-0", "--all"]).await.0);
@@ -109,7 +110,7 @@ async fn an_operator_sees_uneven_connections_and_spreads_them_and_edits_stay() {
     };
     tokio::select! {
         () = moving => {}
-        ended = always(SOON * 5, "all stay", || have_instances(&cluster, 30)) => panic!("{ended:?}"),
+        ended = always(Duration::MAX, "all stay", || have_instances(&cluster, 30)) => panic!("{ended:?}"),
     }
     lists(&cluster, &[1, 2, 3], "spread-0", &[]).await.unwrap();
 }
@@ -128,8 +129,8 @@ async fn a_client_is_asked_once_may_stay_and_delays_a_drain_which_holds_further_
         client.subscribe("stays").await.unwrap();
     }
     java.register("stays", "127.0.0.1", 1).await.unwrap();
-    soon_lists(&cluster, "stays", &["127.0.0.1:1"], SOON).await.unwrap();
-    let asking = eventually(SOON, "another member is ready", || async {
+    soon_lists(&cluster, "stays", &["127.0.0.1:1"]).await.unwrap();
+    let asking = eventually(PATIENCE, "another member is ready", || async {
         ensure!(
             loader(&cluster, "reloadClient", &[("connectionId", &java.name)]).await == 200,
             "refused"
@@ -137,7 +138,7 @@ async fn a_client_is_asked_once_may_stay_and_delays_a_drain_which_holds_further_
         Ok(())
     });
     asking.await.unwrap();
-    java.until(SOON, |heard| heard.kind == RESET).await.unwrap();
+    java.until(PATIENCE, |heard| heard.kind == RESET).await.unwrap();
     for name in [&java.name, &python.name] {
         assert_eq!(loader(&cluster, "reloadClient", &[("connectionId", name)]).await, 409);
     }
@@ -174,7 +175,7 @@ async fn three_minutes_after_a_rolling_restart_3000_connections_are_even() {
         clients.spawn(follow(cluster.grpc_addresses(), usize::from(port % 3), port));
         sleep(Duration::from_millis(5)).await;
     }
-    eventually(SOON, "all are listed", || have_instances(&cluster, 3_000))
+    eventually(PATIENCE, "all are listed", || have_instances(&cluster, 3_000))
         .await
         .unwrap();
     for id in cluster.ids() {
@@ -182,7 +183,7 @@ async fn three_minutes_after_a_rolling_restart_3000_connections_are_even() {
         cluster.restart(id).await.unwrap();
     }
     let before = counts(&cluster).await;
-    always(SOON * 3, "all stay", || have_instances(&cluster, 3_000))
+    always(Duration::from_secs(180), "all stay", || have_instances(&cluster, 3_000))
         .await
         .unwrap();
     let after = counts(&cluster).await;

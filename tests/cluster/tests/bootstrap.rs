@@ -1,10 +1,9 @@
 //! Initial members form one group, whichever starts first.
 
 use anyhow::{Context, ensure};
-use muster_testkit::{Cluster, Spec, cluster, cluster_staggered, eventually, log_lines};
+use muster_testkit::{Cluster, PATIENCE, Spec, cluster, cluster_staggered, eventually, log_lines};
 use std::time::Duration;
 
-const SOON: Duration = Duration::from_secs(20);
 /// How often a busy machine may disturb the start of a cluster.
 const ROUNDS_MAX: usize = 5;
 
@@ -20,7 +19,7 @@ async fn founders_that_start_apart_found_one_group_and_none_is_readmitted() {
     ] {
         let cluster = cluster_staggered(&delays_ms.map(Duration::from_millis)).await.unwrap();
         // The nodes are asked one after the other, so an election may happen in between.
-        let agreed = eventually(SOON, "one leader and term of three voters", || async {
+        let agreed = eventually(PATIENCE, "one leader and term of three voters", || async {
             let leader = cluster.leader(Duration::ZERO).await?;
             let mut terms = Vec::new();
             for id in cluster.ids() {
@@ -47,7 +46,7 @@ async fn founders_that_start_apart_found_one_group_and_none_is_readmitted() {
             let spec = Spec::persistent("p", "10.2.0.1", id as u16);
             cluster.v1(id).register(&spec).await.unwrap().ok().unwrap();
         }
-        let listed = eventually(SOON, "all nodes list three instances", || async {
+        let listed = eventually(PATIENCE, "all nodes list three instances", || async {
             for id in cluster.ids() {
                 let listed = cluster.v1(id).list("p").await?.all.len();
                 ensure!(listed == 3, "node {id} lists {listed}");
@@ -63,7 +62,7 @@ async fn founders_that_start_apart_found_one_group_and_none_is_readmitted() {
 async fn undisturbed() -> Cluster {
     for _ in 0..ROUNDS_MAX {
         let cluster = cluster(3).await.unwrap();
-        cluster.voters(SOON).await.unwrap();
+        cluster.voters(PATIENCE).await.unwrap();
         let has_lost_one = |id: u64| cluster.node(id).log().contains(log_lines::MEMBER_LOST);
         if !cluster.ids().into_iter().any(has_lost_one) {
             return cluster;
@@ -87,13 +86,13 @@ async fn a_healthy_start_logs_no_warnings_and_a_lost_member_is_one_line() {
         let is_healthy = log.lines().all(|line| !is_warning(line) || is_expected(line));
         assert!(is_healthy, "node {id}:\n{log}");
     }
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let lost = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     let start = cluster.node(leader).log().len();
     let [says_lost, says_alive] =
         [log_lines::MEMBER_LOST, log_lines::MEMBER_ALIVE].map(|text| format!("{text} member={lost} "));
     cluster.kill(lost).await.unwrap();
-    let noticed = eventually(SOON, "a line tells that it is lost", || async {
+    let noticed = eventually(PATIENCE, "a line tells that it is lost", || async {
         let log = cluster.node(leader).log()[start..].to_owned();
         ensure!(log.contains(&says_lost), "{log}");
         Ok(())
@@ -105,7 +104,7 @@ async fn a_healthy_start_logs_no_warnings_and_a_lost_member_is_one_line() {
     assert_eq!(log.matches(&says_lost).count(), 1, "{log}");
     assert!(log.lines().count() < 20 && !log.contains("openraft"), "{log}");
     cluster.restart(lost).await.unwrap();
-    eventually(SOON, "one line tells that it is back", || async {
+    eventually(PATIENCE, "one line tells that it is back", || async {
         let log = cluster.node(leader).log()[start..].to_owned();
         ensure!(log.matches(&says_alive).count() == 1, "{log}");
         Ok(())

@@ -5,7 +5,7 @@ use anyhow::{Context, ensure};
 use muster_cluster::cluster_on_hosts;
 use muster_sdk::calls::{CallError, Event, InstanceSnapshot, Rule, Settings};
 use muster_sdk::{Drained, Endpoints, Instance, Naming, Registration, ServiceClient, service_client};
-use muster_testkit::{Cluster, Signal, cluster, eventually};
+use muster_testkit::{Cluster, PATIENCE, Signal, cluster, eventually};
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -15,8 +15,6 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-/// Longer than anything takes on a slow machine. The tests print times, and do not check them.
-const LONG: Duration = Duration::from_secs(120);
 const CALLERS: usize = 4;
 /// Leaves time to other tests. All callers together make some hundred calls per second.
 const PAUSE: Duration = Duration::from_millis(5);
@@ -49,7 +47,7 @@ impl Backend {
         });
         // Each instance has its own connection to the registry, as another process has.
         let naming = naming_builder().servers(cluster.addresses());
-        let naming = naming.timeout(LONG).drain_wait(LONG).build().unwrap();
+        let naming = naming.timeout(PATIENCE).drain_wait(PATIENCE).build().unwrap();
         Self {
             port,
             registration: naming.register("orders", Instance::local(port)).await.unwrap(),
@@ -95,7 +93,7 @@ impl Load {
     /// Waits until the calls have ended that are in progress now.
     async fn present_calls_ended(&self) {
         let before = self.ended.each_ref().map(|count| count.load(Ordering::Relaxed));
-        let ended = eventually(LONG, "the calls in progress end", || async {
+        let ended = eventually(PATIENCE, "the calls in progress end", || async {
             let mut counts = self.ended.iter().zip(&before);
             let have_ended = counts.all(|(now, before)| now.load(Ordering::Relaxed) > *before);
             ensure!(have_ended, "a call is in progress");
@@ -108,7 +106,7 @@ impl Load {
 /// Settings under which no call fails because the machine is slow.
 fn patient() -> Settings {
     let mut settings = Settings::default();
-    (settings.timeout, settings.connect_timeout, settings.instance_wait) = (LONG, LONG, LONG);
+    (settings.timeout, settings.connect_timeout, settings.instance_wait) = (PATIENCE, PATIENCE, PATIENCE);
     settings
 }
 
@@ -118,7 +116,7 @@ async fn gone_from(lists: Vec<Endpoints>, port: u16) -> Instant {
     for mut endpoints in lists {
         let mut list = endpoints.current();
         while list.iter().any(|one| one.port == port) {
-            list = timeout(LONG, endpoints.changed()).await.unwrap().unwrap();
+            list = timeout(PATIENCE, endpoints.changed()).await.unwrap().unwrap();
         }
     }
     Instant::now()
@@ -137,7 +135,7 @@ async fn replace(count: usize, nodes: u64) {
     for caller in 0..CALLERS {
         // Each caller is a subscriber of its own, as another process is.
         let naming = naming_builder().servers(cluster.addresses());
-        let naming = naming.timeout(LONG).calls(settings.clone()).build().unwrap();
+        let naming = naming.timeout(PATIENCE).calls(settings.clone()).build().unwrap();
         lists.push(naming.watch("orders").await.unwrap());
         let orders = naming.service("orders");
         callers.spawn(load.clone().call(caller, OrdersApiClient::with_service(orders.clone())));
@@ -192,7 +190,7 @@ async fn no_call_fails_while_a_thousand_instances_are_replaced_one_after_the_oth
 
 /// Waits until a client uses the setting for the maximum number of attempts.
 async fn has_attempts(client: &ServiceClient, expected: u32) {
-    let changed = eventually(LONG, "the client has the new settings", || async {
+    let changed = eventually(PATIENCE, "the client has the new settings", || async {
         let attempts = client.snapshot().settings.retry.attempts;
         ensure!(attempts == expected, "it makes {attempts} attempts");
         Ok(())
@@ -233,7 +231,7 @@ async fn a_program_that_runs_follows_the_weight_that_an_operator_gives_an_instan
     let (edited, _other) = (Backend::start(&cluster).await, Backend::start(&cluster).await);
     let address = format!("127.0.0.1:{}", edited.port);
     let naming = naming_builder().servers(cluster.addresses());
-    let naming = naming.timeout(LONG).calls(patient()).build().unwrap();
+    let naming = naming.timeout(PATIENCE).calls(patient()).build().unwrap();
     // With both instances in the first list, none of them counts as new, which would make its share smaller.
     naming.watch("orders").await.unwrap();
     let client = naming.service("orders");
@@ -246,7 +244,7 @@ async fn a_program_that_runs_follows_the_weight_that_an_operator_gives_an_instan
         let path = "/nacos/v3/admin/muster/instances";
         let changed = cluster.http().put(&cluster.address(1), path, &change).await;
         changed.unwrap().ok().unwrap();
-        let followed = eventually(LONG, "the instance has the new share of the calls", || async {
+        let followed = eventually(PATIENCE, "the instance has the new share of the calls", || async {
             let share = known(&client, &address)?.share;
             ensure!((share * 100.0).round() == percent, "it has {share}");
             Ok(())
@@ -274,7 +272,7 @@ trait NodesApi {
 /// Registers the nodes as instances. Node 1 is also the registry.
 async fn register_nodes(cluster: &Cluster) -> (Naming, Registration) {
     let naming = naming_builder().servers([cluster.address(1)]);
-    let naming = naming.timeout(LONG).build().unwrap();
+    let naming = naming.timeout(PATIENCE).build().unwrap();
     let places = cluster.ids().into_iter().map(|id| &cluster.node(id).place);
     let instances = places.map(|place| Instance::new(place.ip.to_string(), place.port));
     let registration = naming.register_all("nodes", instances).await.unwrap();
@@ -313,7 +311,7 @@ async fn only_calls_in_flight_that_are_not_idempotent_fail_when_an_instance_is_k
         let is_idempotent = caller < CALLERS;
         callers.spawn(async move { (is_idempotent, call_nodes(client, is_idempotent).await) });
     }
-    let waiting = eventually(LONG, "each caller waits for the paused instance", || async {
+    let waiting = eventually(PATIENCE, "each caller waits for the paused instance", || async {
         for client in &clients {
             let in_flight = known(client, &killed)?.in_flight;
             ensure!(in_flight == 1, "{in_flight} calls are in flight");
@@ -351,7 +349,7 @@ async fn an_instance_behind_a_cut_link_gets_no_more_calls() {
     let mut settings = patient();
     settings.connect_timeout = Duration::from_secs(2);
     settings.rule = Rule::RoundRobin;
-    (settings.ejection.time, settings.ejection.time_max) = (LONG, LONG);
+    (settings.ejection.time, settings.ejection.time_max) = (PATIENCE, PATIENCE);
     let client = naming.service_with("nodes", settings);
     let errors = call_nodes(client.clone(), true).await;
     assert!(errors.is_empty(), "{errors:?}");
@@ -361,7 +359,7 @@ async fn an_instance_behind_a_cut_link_gets_no_more_calls() {
     for _ in 0..CALLERS {
         callers.spawn(call_nodes(client.clone(), true));
     }
-    let ejected = eventually(LONG, "the client notices that the instance is cut off", || async {
+    let ejected = eventually(PATIENCE, "the client notices that the instance is cut off", || async {
         let is_ejected = known(&client, &lost)?.ejected_for.is_some();
         ensure!(is_ejected, "it still gets calls");
         Ok(())

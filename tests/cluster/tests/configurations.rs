@@ -3,12 +3,10 @@
 use anyhow::{Context, ensure};
 use futures_util::future::join_all;
 use muster_cluster::cluster_on_hosts;
-use muster_testkit::{GrpcClient, Http, cluster, eventually};
+use muster_testkit::{GrpcClient, Http, PATIENCE, cluster, eventually};
 use serde_json::{Value, json};
-use std::time::Duration;
 use tokio::sync::watch;
 
-const SOON: Duration = Duration::from_secs(60);
 const IDS: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
 /// Versions of each configuration.
 const WRITES: usize = 30;
@@ -19,7 +17,9 @@ async fn publish_all(http: &Http, address: &str, id: &str, acknowledged: &watch:
         let content = number.to_string();
         let config = [("dataId", id), ("group", "G"), ("content", &content)];
         let publishing = || async { http.post(address, "/nacos/v1/cs/configs", &config).await?.ok() };
-        eventually(SOON, "a version is published", publishing).await.unwrap();
+        eventually(PATIENCE, "a version is published", publishing)
+            .await
+            .unwrap();
         acknowledged.send_modify(|count| *count += 1);
     }
 }
@@ -38,7 +38,7 @@ async fn history(http: &Http, address: &str, id: &str) -> anyhow::Result<Value> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn after_kills_during_writes_all_nodes_have_one_row_for_each_acknowledged_change() {
     let mut cluster = cluster(3).await.unwrap();
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     let (http, addresses) = (Http::new(), cluster.addresses());
     let (acknowledged, mut count) = watch::channel(0);
     let writers = IDS.iter().zip(addresses.iter().cycle());
@@ -47,7 +47,7 @@ async fn after_kills_during_writes_all_nodes_have_one_row_for_each_acknowledged_
         for third in [1, 2] {
             let due = third * IDS.len() * WRITES / 3;
             count.wait_for(|count| *count >= due).await.unwrap();
-            let leader = cluster.leader(SOON).await.unwrap();
+            let leader = cluster.leader(PATIENCE).await.unwrap();
             cluster.kill(leader).await.unwrap();
             cluster.start(leader).unwrap();
         }
@@ -56,7 +56,7 @@ async fn after_kills_during_writes_all_nodes_have_one_row_for_each_acknowledged_
     for id in IDS {
         let mut histories = Vec::new();
         for address in &addresses {
-            let complete = eventually(SOON, "the history is complete", || history(&http, address, id));
+            let complete = eventually(PATIENCE, "the history is complete", || history(&http, address, id));
             histories.push(complete.await.unwrap());
         }
         assert!(histories.iter().all(|history| *history == histories[0]));
@@ -82,7 +82,9 @@ async fn publish(address: &str, id: &str, content: &str) -> String {
         ensure!(found == content, "the node has {found}");
         Ok(md5)
     };
-    eventually(SOON, "a version is published", publishing).await.unwrap()
+    eventually(PATIENCE, "a version is published", publishing)
+        .await
+        .unwrap()
 }
 
 /// Whether a listener with this copy is told that it has changed.
@@ -95,7 +97,7 @@ async fn is_reported(client: &GrpcClient, id: &str, md5: &str) -> bool {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_cut_off_leads_no_listener_back() {
     let (cluster, hosts) = cluster_on_hosts(3).await;
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let behind = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     let (current, stale) = (cluster.grpc_address(leader), cluster.grpc_address(behind));
     let older = publish(&stale, "a", "1").await;
@@ -124,7 +126,7 @@ async fn a_node_that_is_cut_off_leads_no_listener_back() {
     publish(&current, "a", "5").await;
     hosts.heal().unwrap();
     let told = moved
-        .until(SOON, |heard| heard.kind == "ConfigChangeNotifyRequest")
+        .until(PATIENCE, |heard| heard.kind == "ConfigChangeNotifyRequest")
         .await;
     assert_eq!(told.unwrap().json["dataId"], "a");
     assert_eq!(read(&moved, "a").await.unwrap().0, "5");

@@ -1,13 +1,11 @@
 //! The connections of 2.x and 3.x clients. Instances stay listed while the connection that published them is open.
 
 use anyhow::ensure;
-use muster_cluster::GONE_WITHIN;
-use muster_testkit::{Cluster, GrpcClient, Signal, Spec, always, cluster, eventually};
+use muster_testkit::{Cluster, GrpcClient, PATIENCE, Signal, Spec, always, cluster, eventually};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const SOON: Duration = Duration::from_secs(15);
 const SERVICE: &str = "held";
 const LIVING: &str = "10.2.0.1:80";
 
@@ -34,14 +32,9 @@ pub(crate) async fn lists(cluster: &Cluster, nodes: &[u64], service: &str, addre
     Ok(())
 }
 
-pub(crate) async fn soon_lists(
-    cluster: &Cluster,
-    service: &str,
-    addresses: &[&str],
-    within: Duration,
-) -> anyhow::Result<()> {
+pub(crate) async fn soon_lists(cluster: &Cluster, service: &str, addresses: &[&str]) -> anyhow::Result<()> {
     let running = cluster.running();
-    eventually(within, "all nodes list the same", || {
+    eventually(PATIENCE, "all nodes list the same", || {
         lists(cluster, &running, service, addresses)
     })
     .await
@@ -49,7 +42,7 @@ pub(crate) async fn soon_lists(
 
 /// Waits until no node lists an instance. Usually this happens at once, but after a pause of a node it takes a whole lease.
 async fn gone(cluster: &Cluster, service: &str, since: Instant) -> anyhow::Result<()> {
-    soon_lists(cluster, service, &[], GONE_WITHIN).await?;
+    soon_lists(cluster, service, &[]).await?;
     eprintln!("gone everywhere after {:?}", since.elapsed());
     Ok(())
 }
@@ -63,14 +56,14 @@ async fn what_a_connection_publishes_leaves_all_nodes_when_it_ends() {
     near.subscribe(SERVICE).await.unwrap();
     far.subscribe(SERVICE).await.unwrap();
     publisher.register(SERVICE, "10.2.0.1", 80).await.unwrap();
-    near.until_listed(SERVICE, &[LIVING], SOON).await.unwrap();
-    far.until_listed(SERVICE, &[LIVING], SOON).await.unwrap();
-    soon_lists(&cluster, SERVICE, &[LIVING], SOON).await.unwrap();
+    near.until_listed(SERVICE, &[LIVING], PATIENCE).await.unwrap();
+    far.until_listed(SERVICE, &[LIVING], PATIENCE).await.unwrap();
+    soon_lists(&cluster, SERVICE, &[LIVING]).await.unwrap();
     let killed = Instant::now();
     drop(publisher);
-    let told = near.until_listed(SERVICE, &[], GONE_WITHIN).await.unwrap();
+    let told = near.until_listed(SERVICE, &[], PATIENCE).await.unwrap();
     eprintln!("removed at its node after {:?}", told.received - killed);
-    let told = far.until_listed(SERVICE, &[], GONE_WITHIN).await.unwrap();
+    let told = far.until_listed(SERVICE, &[], PATIENCE).await.unwrap();
     eprintln!("removed at another node after {:?}", told.received - killed);
     gone(&cluster, SERVICE, killed).await.unwrap();
 }
@@ -89,13 +82,13 @@ async fn a_client_that_answers_nothing_loses_what_it_published_and_one_that_idle
         ("mute", "10.2.0.3:80"),
         ("frozen", "10.2.0.4:80"),
     ] {
-        soon_lists(&cluster, service, &[address], SOON).await.unwrap();
+        soon_lists(&cluster, service, &[address]).await.unwrap();
     }
     mute.set_mute(true);
     frozen.freeze();
     let silent = Instant::now();
     let running = cluster.running();
-    eventually(GONE_WITHIN, "both instances are removed", || async {
+    eventually(PATIENCE, "both instances are removed", || async {
         lists(&cluster, &running, "mute", &[]).await?;
         lists(&cluster, &running, "frozen", &[]).await
     })
@@ -117,13 +110,13 @@ async fn a_client_that_answers_nothing_loses_what_it_published_and_one_that_idle
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_dies_takes_nobody_with_it_who_moves_and_everybody_who_died() {
     let mut cluster = cluster(3).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let living = client(&cluster, leader).await.unwrap();
     living.register(SERVICE, "10.2.0.1", 80).await.unwrap();
     let dying = client(&cluster, leader).await.unwrap();
     dying.register("dying", "10.2.0.9", 80).await.unwrap();
-    soon_lists(&cluster, SERVICE, &[LIVING], SOON).await.unwrap();
-    soon_lists(&cluster, "dying", &["10.2.0.9:80"], SOON).await.unwrap();
+    soon_lists(&cluster, SERVICE, &[LIVING]).await.unwrap();
+    soon_lists(&cluster, "dying", &["10.2.0.9:80"]).await.unwrap();
     let survivors: Vec<_> = cluster.ids().into_iter().filter(|id| *id != leader).collect();
     cluster.kill(leader).await.unwrap();
     let killed = Instant::now();
@@ -136,7 +129,7 @@ async fn a_node_that_dies_takes_nobody_with_it_who_moves_and_everybody_who_died(
     .unwrap();
     let moved = client(&cluster, survivors[0]).await.unwrap();
     moved.register(SERVICE, "10.2.0.1", 80).await.unwrap();
-    eventually(GONE_WITHIN, "the instance of the dead client is removed", || async {
+    eventually(PATIENCE, "the instance of the dead client is removed", || async {
         lists(&cluster, &survivors, SERVICE, &[LIVING])
             .await
             .expect("the instance of the living client stays listed");
@@ -149,8 +142,8 @@ async fn a_node_that_dies_takes_nobody_with_it_who_moves_and_everybody_who_died(
         killed.elapsed()
     );
     cluster.restart(leader).await.unwrap();
-    soon_lists(&cluster, SERVICE, &[LIVING], SOON).await.unwrap();
-    soon_lists(&cluster, "dying", &[], SOON).await.unwrap();
+    soon_lists(&cluster, SERVICE, &[LIVING]).await.unwrap();
+    soon_lists(&cluster, "dying", &[]).await.unwrap();
     let ended = Instant::now();
     drop(moved);
     gone(&cluster, SERVICE, ended).await.unwrap();
@@ -161,17 +154,17 @@ async fn a_node_that_stops_sends_its_clients_elsewhere_and_nobody_misses_them() 
     let mut cluster = cluster(3).await.unwrap();
     let mut publisher = client(&cluster, 1).await.unwrap();
     publisher.register(SERVICE, "10.2.0.1", 80).await.unwrap();
-    soon_lists(&cluster, SERVICE, &[LIVING], SOON).await.unwrap();
+    soon_lists(&cluster, SERVICE, &[LIVING]).await.unwrap();
     cluster.node_mut(1).signal(Signal::Term).unwrap();
     let reset = publisher
-        .until(SOON, |heard| heard.kind == "ConnectResetRequest")
+        .until(PATIENCE, |heard| heard.kind == "ConnectResetRequest")
         .await
         .unwrap();
     // Clients compare only the IP address with their servers. All nodes share it here, so the node must not name one.
     assert!(reset.json["serverIp"].is_null(), "{}", reset.json);
     let moved = client(&cluster, 2).await.unwrap();
     drop(publisher);
-    cluster.node_mut(1).ended(SOON * 2).await.unwrap();
+    cluster.node_mut(1).ended(PATIENCE).await.unwrap();
     always(Duration::from_secs(3), "it stays listed while it moves", || {
         lists(&cluster, &[2, 3], SERVICE, &[LIVING])
     })
@@ -193,12 +186,12 @@ async fn an_old_connection_that_ends_late_takes_nothing_from_the_new_one() {
     let mut watcher = client(&cluster, 3).await.unwrap();
     let old = client(&cluster, 1).await.unwrap();
     old.register(SERVICE, "10.2.0.1", 80).await.unwrap();
-    soon_lists(&cluster, SERVICE, &[LIVING], SOON).await.unwrap();
+    soon_lists(&cluster, SERVICE, &[LIVING]).await.unwrap();
     watcher.subscribe(SERVICE).await.unwrap();
-    watcher.until_listed(SERVICE, &[LIVING], SOON).await.unwrap();
+    watcher.until_listed(SERVICE, &[LIVING], PATIENCE).await.unwrap();
     let new = client(&cluster, 2).await.unwrap();
     new.register(SERVICE, "10.2.0.1", 80).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     drop(old);
     always(Duration::from_secs(5), "it stays listed", || {
         lists(&cluster, &[1, 2, 3], SERVICE, &[LIVING])
@@ -209,7 +202,7 @@ async fn an_old_connection_that_ends_late_takes_nothing_from_the_new_one() {
     assert!(pushed.is_none(), "an unchanged list was pushed: {pushed:?}");
     let ended = Instant::now();
     drop(new);
-    let told = watcher.until_listed(SERVICE, &[], GONE_WITHIN).await.unwrap();
+    let told = watcher.until_listed(SERVICE, &[], PATIENCE).await.unwrap();
     eprintln!("gone after {:?}", told.received - ended);
 }
 
@@ -232,23 +225,23 @@ async fn persistent_instances_of_a_connection_outlive_it_and_the_whole_cluster()
 async fn clients_of_all_generations_see_each_other() {
     let cluster = cluster(3).await.unwrap();
     let old = cluster.v1(1);
-    old.register(&Spec::ephemeral(SERVICE, "10.2.0.5", 80))
+    old.register(&Spec::ephemeral(SERVICE, "10.2.0.5", 80).with_lasting_lease())
         .await
         .unwrap()
         .ok()
         .unwrap();
     let mut new = client(&cluster, 2).await.unwrap();
     new.subscribe(SERVICE).await.unwrap();
-    new.until_listed(SERVICE, &["10.2.0.5:80"], SOON).await.unwrap();
+    new.until_listed(SERVICE, &["10.2.0.5:80"], PATIENCE).await.unwrap();
     new.register(SERVICE, "10.2.0.1", 80).await.unwrap();
-    new.until_listed(SERVICE, &["10.2.0.5:80", LIVING], SOON).await.unwrap();
-    soon_lists(&cluster, SERVICE, &["10.2.0.5:80", LIVING], SOON)
+    new.until_listed(SERVICE, &["10.2.0.5:80", LIVING], PATIENCE)
         .await
         .unwrap();
+    soon_lists(&cluster, SERVICE, &["10.2.0.5:80", LIVING]).await.unwrap();
     old.deregister(&Spec::ephemeral(SERVICE, "10.2.0.5", 80))
         .await
         .unwrap()
         .ok()
         .unwrap();
-    new.until_listed(SERVICE, &[LIVING], SOON).await.unwrap();
+    new.until_listed(SERVICE, &[LIVING], PATIENCE).await.unwrap();
 }

@@ -1,16 +1,14 @@
-//! Random faults, and many differences between nodes. Ten seconds later, all nodes list the same. Needs root and `ip netns`.
+//! Random faults, and many differences between nodes. Afterwards, all nodes list the same. Needs root and `ip netns`.
+//!
+//! The invariant `stores_converge` of the simulation checks that this takes at most ten seconds (G4).
 
 use anyhow::{Context, ensure};
 use muster_cluster::{Holders, cluster_on_hosts};
-use muster_testkit::{Cluster, GrpcClient, Hosts, Publisher, Random, Signal, Spec, V1, eventually};
+use muster_testkit::{Cluster, GrpcClient, Hosts, PATIENCE, Publisher, Random, Signal, Spec, V1, eventually};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-
-const SOON: Duration = Duration::from_secs(30);
-/// G4.
-const EQUAL_WITHIN: Duration = Duration::from_secs(10);
 
 /// Registers and deregisters instances at random nodes. Errors do not matter.
 async fn churn(nodes: Vec<V1>, seed: u64) {
@@ -27,7 +25,7 @@ async fn churn(nodes: Vec<V1>, seed: u64) {
         } else {
             format!("p-{service}")
         };
-        let spec = Spec { service, ..spec };
+        let spec = Spec { service, ..spec }.with_lasting_lease();
         let asked = async {
             if random.below(3) == 0 {
                 node.deregister(&spec).await
@@ -99,7 +97,7 @@ async fn storm(cluster: &mut Cluster, hosts: &Hosts, seed: u64, steps: u32) -> a
     cluster.start_all().await?;
     let quiet = Instant::now();
     eprintln!("seed {seed}: {}", story.join(", "));
-    cluster.converged(EQUAL_WITHIN).await?;
+    cluster.converged(PATIENCE).await?;
     eprintln!(
         "seed {seed}: all are equal {:?} after the last was ready, {:?} after the healing",
         quiet.elapsed(),
@@ -107,7 +105,7 @@ async fn storm(cluster: &mut Cluster, hosts: &Hosts, seed: u64, steps: u32) -> a
     );
     // The lists are equal if the digests are.
     for service in (0..8).flat_map(|n| [format!("churn-{n}"), format!("p-churn-{n}")]) {
-        eventually(EQUAL_WITHIN, "equal lists", || async {
+        eventually(PATIENCE, "equal lists", || async {
             let first = nodes[0].list(&service).await?;
             for node in &nodes[1..] {
                 let other = node.list(&service).await?;
@@ -143,7 +141,7 @@ async fn storms(seeds: &[u64], steps: u32) {
         }
     }
     let living: BTreeSet<_> = publisher.published().chain(holders.published()).collect();
-    eventually(EQUAL_WITHIN, "the living instances are listed", || async {
+    eventually(PATIENCE, "the living instances are listed", || async {
         for node in cluster.ids() {
             let listed = cluster.v1(node).list("living").await?;
             let missing: Vec<_> = living.difference(&listed.healthy).collect();
@@ -156,7 +154,7 @@ async fn storms(seeds: &[u64], steps: u32) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn after_a_storm_of_cuts_kills_and_pauses_all_nodes_are_equal_within_ten_seconds() {
+async fn after_a_storm_of_cuts_kills_and_pauses_all_nodes_are_equal() {
     storms(&[7], 12).await;
 }
 
@@ -172,7 +170,7 @@ fn seeds() -> Vec<u64> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "cluster-long: takes six minutes; MUSTER_STORM_SEEDS=2,3 names others than 2 to 16"]
-async fn after_storms_of_many_seeds_all_nodes_are_equal_within_ten_seconds() {
+async fn after_storms_of_many_seeds_all_nodes_are_equal() {
     storms(&seeds(), 14).await;
 }
 
@@ -196,7 +194,7 @@ async fn publish_many(cluster: &Cluster, node: u64, services: u16) -> anyhow::Re
 /// Publishes `services` lists on each side of a cut, and repairs it. Then restarts a node, which must load all lists.
 async fn many_differences(services: u16) -> anyhow::Result<()> {
     let (mut cluster, hosts) = cluster_on_hosts(3).await;
-    cluster.leader(SOON).await?;
+    cluster.leader(PATIENCE).await?;
     hosts.isolate(1)?;
     let begun = Instant::now();
     let (here, there) = tokio::join!(publish_many(&cluster, 1, services), publish_many(&cluster, 2, services));
@@ -207,7 +205,7 @@ async fn many_differences(services: u16) -> anyhow::Result<()> {
     ensure!(listed(cluster.status(1).await?)? == total / 2, "the nodes are isolated");
     hosts.heal()?;
     let healed = Instant::now();
-    cluster.converged(EQUAL_WITHIN).await?;
+    cluster.converged(PATIENCE).await?;
     for node in cluster.ids() {
         let count = listed(cluster.status(node).await?)?;
         ensure!(count == total, "node {node} lists {count} of {total}");
@@ -228,16 +226,16 @@ async fn many_differences(services: u16) -> anyhow::Result<()> {
         cluster.metrics(3).await?.contains("muster_ephemeral_divergence"),
         "the metrics contain the age of the last equal digest"
     );
-    cluster.converged(EQUAL_WITHIN).await
+    cluster.converged(PATIENCE).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn twenty_thousand_differences_after_a_cut_are_gone_within_ten_seconds_and_a_node_starts_with_all() {
+async fn twenty_thousand_differences_after_a_cut_are_gone_and_a_node_starts_with_all() {
     many_differences(20).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "optimized: needs --release"]
-async fn a_hundred_thousand_differences_after_a_cut_are_gone_within_ten_seconds_and_a_node_starts_with_all() {
+async fn a_hundred_thousand_differences_after_a_cut_are_gone_and_a_node_starts_with_all() {
     many_differences(120).await.unwrap();
 }

@@ -2,11 +2,9 @@
 
 use anyhow::ensure;
 use muster_cluster::cluster_on_hosts;
-use muster_testkit::{Cluster, Hosts, Publisher, Spec, Subscriber, always, eventually};
+use muster_testkit::{Cluster, Hosts, PATIENCE, Publisher, Spec, Subscriber, always, eventually};
 use std::time::Duration;
 use tokio::time::Instant;
-
-const SOON: Duration = Duration::from_secs(20);
 
 async fn lists(cluster: &Cluster, node: u64, service: &str, wanted: &[String]) -> anyhow::Result<()> {
     let listed = cluster.v1(node).list(service).await?;
@@ -52,7 +50,7 @@ async fn cut_off(cluster: &Cluster, hosts: &Hosts, minority: u64) -> anyhow::Res
     let everywhere = Publisher::start(http, &cluster.addresses(), specs("old", 1..10), Duration::from_secs(1)).await?;
     let old: Vec<_> = everywhere.published().collect();
     for node in cluster.ids() {
-        eventually(SOON, "all list all", || lists(cluster, node, "old", &old)).await?;
+        eventually(PATIENCE, "all list all", || lists(cluster, node, "old", &old)).await?;
         cluster
             .v1(node)
             .register(&Spec::persistent("p", "10.2.0.1", node as u16))
@@ -61,9 +59,9 @@ async fn cut_off(cluster: &Cluster, hosts: &Hosts, minority: u64) -> anyhow::Res
     }
 
     hosts.isolate(minority as u8)?;
-    cluster.leader_among(&majority, SOON).await?;
+    cluster.leader_among(&majority, PATIENCE).await?;
     // After this time, a silent leader does not count any more, and nothing is forwarded to it.
-    eventually(SOON, "the minority names no leader and no majority", || async {
+    eventually(PATIENCE, "the minority names no leader and no majority", || async {
         let status = cluster.status(minority).await?;
         ensure!(status["leader"].is_null() && status["quorum"] == false, "{status}");
         Ok(())
@@ -82,7 +80,7 @@ async fn cut_off(cluster: &Cluster, hosts: &Hosts, minority: u64) -> anyhow::Res
     );
     says_that_it_has_no_leader(cluster, minority).await?;
     let silent = format!("Node {minority}: ");
-    eventually(SOON, "the comparison names the minority", || {
+    eventually(PATIENCE, "the comparison names the minority", || {
         compares(cluster, majority[0], &silent)
     })
     .await?;
@@ -119,7 +117,7 @@ async fn cut_off(cluster: &Cluster, hosts: &Hosts, minority: u64) -> anyhow::Res
         );
         for node in &majority {
             lists(cluster, *node, "old", &heard).await?;
-            eventually(SOON, "copied", || lists(cluster, *node, "new", &large_side)).await?;
+            eventually(PATIENCE, "copied", || lists(cluster, *node, "new", &large_side)).await?;
         }
         Ok(())
     })
@@ -130,20 +128,20 @@ async fn cut_off(cluster: &Cluster, hosts: &Hosts, minority: u64) -> anyhow::Res
     let written_meanwhile = ["10.2.0.8:8".to_owned()];
     let all = [small_side, large_side].concat();
     for node in cluster.ids() {
-        eventually(Duration::from_secs(10), "healed", || lists(cluster, node, "new", &all)).await?;
-        eventually(SOON, "what beat within the minority is back", || {
+        eventually(PATIENCE, "healed", || lists(cluster, node, "new", &all)).await?;
+        eventually(PATIENCE, "what beat within the minority is back", || {
             lists(cluster, node, "old", &old)
         })
         .await?;
-        eventually(SOON, "the log caught up", || {
+        eventually(PATIENCE, "the log caught up", || {
             lists(cluster, node, "p", &written_meanwhile)
         })
         .await?;
     }
     eprintln!("all lists hold all {:?} after the healing", healed.elapsed());
-    cluster.converged(Duration::from_secs(10)).await?;
+    cluster.converged(PATIENCE).await?;
     eprintln!("all digests equal {:?} after the healing", healed.elapsed());
-    eventually(SOON, "the comparison finds no differences", || {
+    eventually(PATIENCE, "the comparison finds no differences", || {
         compares(cluster, minority, "3 nodes list the same instances")
     })
     .await?;
@@ -160,7 +158,7 @@ async fn cut_off(cluster: &Cluster, hosts: &Hosts, minority: u64) -> anyhow::Res
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_follower_cut_off_refuses_persistent_writes_and_serves_ephemeral_ones() {
     let (cluster, hosts) = cluster_on_hosts(3).await;
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let follower = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     cut_off(&cluster, &hosts, follower).await.unwrap();
 }
@@ -169,7 +167,7 @@ async fn a_follower_cut_off_refuses_persistent_writes_and_serves_ephemeral_ones(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_cut_off_refuses_persistent_writes_and_serves_ephemeral_ones() {
     let (cluster, hosts) = cluster_on_hosts(3).await;
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     cut_off(&cluster, &hosts, leader).await.unwrap();
 }
 
@@ -185,7 +183,7 @@ async fn a_change_on_one_host_is_pushed_from_another() {
     let spec = Spec::ephemeral("pushed", "10.1.0.1", 80);
     cluster.v1(2).register(&spec).await.unwrap().ok().unwrap();
     let seen = subscriber
-        .until(SOON, |push| push.list.all.contains("10.1.0.1:80"))
+        .until(PATIENCE, |push| push.list.all.contains("10.1.0.1:80"))
         .await
         .unwrap();
     eprintln!("pushed by another node {:?} after the call", seen.received - changed);

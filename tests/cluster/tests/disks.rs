@@ -7,7 +7,7 @@
 use anyhow::ensure;
 use muster_cluster::{nothing_lost, paths_below, written};
 use muster_testkit::{
-    Cluster, Listed, SmallDisk, Spec, Writer, always, cluster, cluster_prepared, eventually, log_lines,
+    Cluster, Listed, PATIENCE, SmallDisk, Spec, Writer, always, cluster, cluster_prepared, eventually, log_lines,
 };
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,7 +15,6 @@ use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::time::Duration;
 
-const SOON: Duration = Duration::from_secs(20);
 const DISK_MEBIBYTES: u32 = 48;
 /// The free space of a disk that is almost full. The reserve of such a small disk is a quarter of it, 12 MiB.
 const LEFT_BYTES: u64 = 1024 * 1024;
@@ -37,9 +36,9 @@ async fn serves_ephemeral_instances(cluster: &Cluster, node: u64) -> anyhow::Res
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_whose_disk_is_almost_full_says_so_and_the_others_take_the_writes() {
     let mut cluster = cluster(3).await.unwrap();
-    let node = cluster.leader(SOON).await.unwrap();
+    let node = cluster.leader(PATIENCE).await.unwrap();
     let disk = SmallDisk::under(&mut cluster, node, DISK_MEBIBYTES).await.unwrap();
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     let writer = Writer::start(cluster.http(), &cluster.addresses(), "kept", 8);
     written(&writer, 50).await.unwrap();
     disk.fill(LEFT_BYTES).unwrap();
@@ -47,7 +46,7 @@ async fn a_node_whose_disk_is_almost_full_says_so_and_the_others_take_the_writes
     // Longer than the interval of the checkpoints.
     tokio::time::sleep(Duration::from_secs(8)).await;
     assert!(cluster.node(node).log().contains(log_lines::DISK_SPACE_LOW));
-    eventually(SOON, "the node is behind", || async {
+    eventually(PATIENCE, "the node is behind", || async {
         ensure!(!serves_ephemeral_instances(&cluster, node).await?, "it serves");
         Ok(())
     })
@@ -59,7 +58,7 @@ async fn a_node_whose_disk_is_almost_full_says_so_and_the_others_take_the_writes
     let (acknowledged, refused, last) = writer.stop().await;
     eprintln!("{} acknowledged, {refused} not, the last: {last}", acknowledged.len());
     nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -69,13 +68,13 @@ async fn when_all_disks_are_almost_full_only_persistent_writes_are_refused_and_n
     for node in cluster.ids() {
         disks.push(SmallDisk::under(&mut cluster, node, DISK_MEBIBYTES).await.unwrap());
     }
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     let writer = Writer::start(cluster.http(), &cluster.addresses(), "kept", 8);
     written(&writer, 50).await.unwrap();
     for disk in &disks {
         disk.fill(LEFT_BYTES).unwrap();
     }
-    eventually(SOON, "writes are refused with the reason", || async {
+    eventually(PATIENCE, "writes are refused with the reason", || async {
         let late = Spec::persistent("kept", "10.9.9.9", 9);
         let refused = cluster.v1(1).register(&late).await?;
         ensure!(
@@ -97,7 +96,7 @@ async fn when_all_disks_are_almost_full_only_persistent_writes_are_refused_and_n
         disk.make_room().unwrap();
     }
     cluster.start_all().await.unwrap();
-    eventually(SOON, "writes are accepted again", || async {
+    eventually(PATIENCE, "writes are accepted again", || async {
         let late = Spec::persistent("kept", "10.9.9.9", 9);
         cluster.v1(1).register(&late).await?.ok().map(drop)
     })
@@ -106,7 +105,7 @@ async fn when_all_disks_are_almost_full_only_persistent_writes_are_refused_and_n
     let (acknowledged, refused, last) = writer.stop().await;
     eprintln!("{} acknowledged, {refused} not, the last: {last}", acknowledged.len());
     nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }
 
 /// The files of a folder and its subfolders.
@@ -130,7 +129,7 @@ async fn refuses_or_shows_all(cluster: &mut Cluster, node: u64, wanted: &BTreeSe
     let begun = tokio::time::Instant::now();
     let mut shown = 0;
     while shown < 20 {
-        assert!(begun.elapsed() < SOON * 2, "{}", cluster.node(node).log_tail());
+        assert!(begun.elapsed() < PATIENCE, "{}", cluster.node(node).log_tail());
         if let Some(status) = cluster.node_mut(node).exit_status().unwrap() {
             return Some(status);
         }
@@ -164,10 +163,10 @@ async fn with_snapshots() -> (Cluster, u64, BTreeSet<String>) {
     let mut acknowledged = BTreeSet::new();
     written(&writer, 700).await.unwrap();
     acknowledged.extend(writer.stop().await.0);
-    cluster.converged(SOON).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let victim = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
-    eventually(SOON, "a snapshot is taken", || async {
+    eventually(PATIENCE, "a snapshot is taken", || async {
         let status = cluster.status(victim).await?;
         ensure!(status["snapshot_index"].as_u64() >= Some(200), "{status}");
         Ok(())
@@ -224,7 +223,7 @@ async fn a_damaged_snapshot_and_a_damaged_checkpoint_are_named_and_no_list_lacks
     let log = cluster.node(victim).log();
     assert!(log.contains(log_lines::CHECKPOINT_DAMAGED), "{log}");
     assert!(ended.is_none(), "{}", cluster.node(victim).log_tail());
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
 }
 
@@ -251,17 +250,17 @@ async fn a_node_with_a_damaged_log_sets_it_aside_and_heals_from_the_others() {
     let writer = Writer::start(cluster.http(), &cluster.addresses(), "kept", 8);
     written(&writer, 200).await.unwrap();
     let (acknowledged, ..) = writer.stop().await;
-    cluster.converged(SOON).await.unwrap();
-    let victim = cluster.leader(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
+    let victim = cluster.leader(PATIENCE).await.unwrap();
     cluster.kill(victim).await.unwrap();
     let damaged = flip_bit_in_log(&cluster, victim);
     cluster.start(victim).unwrap();
     let ended = refuses_or_shows_all(&mut cluster, victim, &acknowledged).await;
     assert!(ended.is_none(), "{}", cluster.node(victim).log_tail());
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     assert!(has_set_aside(&cluster, victim, &damaged));
     nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }
 
 /// Whether a node knows a leader. `None` while it does not answer.
@@ -275,7 +274,7 @@ async fn has_leader(cluster: &Cluster, node: u64) -> Option<bool> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn after_one_flipped_bit_a_node_votes_only_when_it_has_all_writes_again() {
     let mut cluster = cluster(5).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let followers: Vec<_> = cluster.ids().into_iter().filter(|id| *id != leader).collect();
     let (behind, victim, other) = (&followers[..2], followers[2], followers[3]);
     for node in behind {
@@ -285,14 +284,14 @@ async fn after_one_flipped_bit_a_node_votes_only_when_it_has_all_writes_again() 
     let writer = Writer::start(cluster.http(), &addresses, "kept", 8);
     written(&writer, 200).await.unwrap();
     let (acknowledged, ..) = writer.stop().await;
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     cluster.kill_all().await.unwrap();
 
     let damaged = flip_bit_in_log(&cluster, victim);
     for node in [behind[0], behind[1], victim] {
         cluster.start(node).unwrap();
     }
-    let started = eventually(SOON, "the three nodes run, and the log is set aside", || async {
+    let started = eventually(PATIENCE, "the three nodes run, and the log is set aside", || async {
         ensure!(has_set_aside(&cluster, victim, &damaged), "it does not say so");
         for node in cluster.running() {
             ensure!(
@@ -318,18 +317,18 @@ async fn after_one_flipped_bit_a_node_votes_only_when_it_has_all_writes_again() 
     for node in cluster.ids() {
         cluster.ready(node).await.unwrap();
     }
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     let aside = cluster.node(victim).data_dir.join("raft/log.damaged");
     assert!(aside.join(damaged).exists());
     nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }
 
 /// A majority runs, but only its damaged member has had the last writes. The lists of the other one are old.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so() {
     let mut cluster = cluster(3).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let followers: Vec<_> = cluster.ids().into_iter().filter(|id| *id != leader).collect();
     let (late, victim) = (followers[0], followers[1]);
     // No instance sends beats.
@@ -338,7 +337,7 @@ async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so(
     for spec in [&living, &early] {
         cluster.v1(late).register(spec).await.unwrap().ok().unwrap();
     }
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     cluster.stop(late).await.unwrap();
     let addresses = [leader, victim].map(|node| cluster.address(node));
     let writer = Writer::start(cluster.http(), &addresses, "kept", 8);
@@ -372,7 +371,7 @@ async fn a_node_that_finds_no_leader_opens_with_what_is_on_its_disk_and_says_so(
     for node in cluster.ids() {
         cluster.ready(node).await.unwrap();
     }
-    cluster.voters(SOON).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     nothing_lost(&cluster, "kept", &acknowledged).await.unwrap();
 }

@@ -3,13 +3,11 @@
 use crate::encryption::{cluster_with, folders_with};
 use anyhow::{Context, ensure};
 use muster_cluster::metric;
-use muster_testkit::{Cluster, eventually, muster};
+use muster_testkit::{Cluster, PATIENCE, eventually, muster};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
-const SOON: Duration = Duration::from_secs(60);
 const CONFIGS: &str = "/nacos/v1/cs/configs";
 
 async fn publish(cluster: &Cluster, node: u64, name: &str, count: usize) {
@@ -18,7 +16,7 @@ async fn publish(cluster: &Cluster, node: u64, name: &str, count: usize) {
         let config = [("dataId", &*id), ("group", "G"), ("content", "a password")];
         let address = cluster.address(node);
         let publishing = || async { cluster.http().post(&address, CONFIGS, &config).await?.ok() };
-        eventually(SOON, "a configuration is published", publishing)
+        eventually(PATIENCE, "a configuration is published", publishing)
             .await
             .unwrap();
     }
@@ -70,11 +68,11 @@ fn run(cluster: &Cluster, arguments: &[&str]) -> (bool, String) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_gets_them_back() {
     let mut cluster = cluster_with("1", &[]).await.unwrap();
-    cluster.voters(SOON).await.unwrap();
-    let holder = cluster.leader(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
+    let holder = cluster.leader(PATIENCE).await.unwrap();
     let (behind, reverted) = (holder % 3 + 1, (holder + 1) % 3 + 1);
     publish(&cluster, holder, "first", 1).await;
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     cluster.kill(behind).await.unwrap();
     cluster.kill(reverted).await.unwrap();
     let backup = cluster.folder().join("backup");
@@ -88,15 +86,15 @@ async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_g
     cluster.start(behind).unwrap();
     cluster.start(reverted).unwrap();
     publish(&cluster, behind, "later", 3).await;
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 
     cluster.start(holder).unwrap();
     let pid = cluster.node(holder).pid();
-    let served = eventually(SOON, "the node serves", || count(&cluster, holder, "lost")).await;
+    let served = eventually(PATIENCE, "the node serves", || count(&cluster, holder, "lost")).await;
     assert_eq!(served.unwrap(), 0, "it never serves what the others lack");
     assert_eq!(count(&cluster, holder, "later").await.unwrap(), 3);
     assert_eq!(cluster.node(holder).pid(), pid);
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     let log = cluster.node(holder).log();
     assert!(
         log.lines()
@@ -128,7 +126,7 @@ async fn a_node_with_writes_that_the_cluster_has_lost_reloads_and_the_operator_g
     let (is_restored, output) = run(&cluster, &["snapshot", "restore", "--only-missing", file, &key]);
     assert!(is_restored, "{output}");
     fs::remove_dir_all(folder).unwrap();
-    eventually(SOON, "all nodes have all writes, and the warning ends", || async {
+    eventually(PATIENCE, "all nodes have all writes, and the warning ends", || async {
         for node in cluster.ids() {
             ensure!(
                 (
@@ -163,7 +161,7 @@ async fn an_emptied_node_that_starts_without_the_members_stops_serving_and_the_o
         }
         Ok(())
     };
-    eventually(SOON, "the node refuses clients and operators", refuses)
+    eventually(PATIENCE, "the node refuses clients and operators", refuses)
         .await
         .unwrap();
 

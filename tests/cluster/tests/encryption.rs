@@ -2,14 +2,12 @@
 
 use anyhow::{Result, ensure};
 use muster_cluster::{nothing_lost, paths_below, written};
-use muster_testkit::{Cluster, Writer, cluster_prepared, eventually, muster};
+use muster_testkit::{Cluster, PATIENCE, Writer, cluster_prepared, eventually, muster};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::Duration;
 
-const SOON: Duration = Duration::from_secs(60);
 const SECRET: &str = "hunter2-hunter2";
 
 fn key_file(cluster: &Cluster, node: u64) -> PathBuf {
@@ -62,7 +60,7 @@ fn run(cluster: &Cluster, line: &str) -> Result<String> {
 }
 
 async fn says(cluster: &Cluster, line: &str, text: &str) -> Result<()> {
-    eventually(SOON, text, || async {
+    eventually(PATIENCE, text, || async {
         let output = run(cluster, line)?;
         ensure!(output.contains(text), "{output}");
         Ok(())
@@ -87,7 +85,7 @@ async fn a_cluster_is_encrypted_while_it_serves_and_starts_only_with_its_keys() 
         ],
     )
     .await?;
-    cluster.voters(SOON).await?;
+    cluster.voters(PATIENCE).await?;
     run(&cluster, &format!("config set db --content {SECRET}"))?;
     let (address, http) = (cluster.address(1), cluster.http().clone());
     let deleted = [("dataId", "gone"), ("group", "G"), ("content", SECRET)];
@@ -105,7 +103,7 @@ async fn a_cluster_is_encrypted_while_it_serves_and_starts_only_with_its_keys() 
     http.post(&address, "/nacos/v1/ns/instance", &instance).await?.ok()?;
     let writer = Writer::start(&http, &cluster.addresses(), "kept", 1);
     written(&writer, 150).await?;
-    eventually(SOON, "the search finds the secret in plain files", || async {
+    eventually(PATIENCE, "the search finds the secret in plain files", || async {
         ensure!(folders_with(&cluster, 3, SECRET) == ["log", "snapshots", "state", "warm"]);
         Ok(())
     })
@@ -116,7 +114,7 @@ async fn a_cluster_is_encrypted_while_it_serves_and_starts_only_with_its_keys() 
     cluster.empty(3)?;
     fs::write(key_file(&cluster, 3), lines("3"))?;
     cluster.restart(3).await?;
-    cluster.voters(SOON).await?;
+    cluster.voters(PATIENCE).await?;
     says(&cluster, "doctor", "member 2 has a plain data folder").await?;
     for node in [1, 2] {
         restart_with(&mut cluster, node, "1").await?;
@@ -151,7 +149,7 @@ async fn a_cluster_is_encrypted_while_it_serves_and_starts_only_with_its_keys() 
         for wrong in [Some("4"), Some(""), Some("0"), None] {
             wrong.map_or_else(|| fs::remove_file(&file), |keys| fs::write(&file, lines(keys)))?;
             cluster.start(node)?;
-            assert_eq!(cluster.node_mut(node).ended(SOON).await?.code(), Some(1));
+            assert_eq!(cluster.node_mut(node).ended(PATIENCE).await?.code(), Some(1));
             let log = cluster.node(node).log();
             assert!(log.lines().last().unwrap().contains(&fingerprint), "{log}");
         }

@@ -8,15 +8,13 @@
 
 use anyhow::{Context, bail, ensure};
 use muster_cluster::{damage_something, paths_below};
-use muster_testkit::{Cluster, Random, cluster_prepared, eventually, log_lines, muster};
+use muster_testkit::{Cluster, PATIENCE, Random, cluster_prepared, eventually, log_lines, muster};
 use std::collections::BTreeMap;
 use std::fs;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 use tokio::task::JoinSet;
 
-const SOON: Duration = Duration::from_secs(60);
 const SEEDS_IN_CI: &str = "1-5";
 const CONFIGS: &str = "/nacos/v1/cs/configs";
 /// Few writes hit each configuration, so that some of them are only in the snapshot.
@@ -60,7 +58,7 @@ impl Rig {
             writes.spawn(async move {
                 let config = [("dataId", key.as_str()), ("group", "G"), ("content", &content)];
                 let publish = || async { http.post_form(&address, CONFIGS, &config).await?.ok() };
-                eventually(SOON, "a write is acknowledged", publish).await.map(drop)
+                eventually(PATIENCE, "a write is acknowledged", publish).await.map(drop)
             });
         }
         writes.join_all().await.into_iter().collect()
@@ -68,10 +66,10 @@ impl Rig {
 
     async fn make_leader(&self, node: u64) -> anyhow::Result<()> {
         let (id, address) = (node.to_string(), self.cluster.address(node));
-        eventually(SOON, "the leadership is transferred", || async {
+        eventually(PATIENCE, "the leadership is transferred", || async {
             let (path, to) = ("/nacos/v3/admin/muster/cluster/transfer-leader", [("to", id.as_str())]);
             self.cluster.http().post(&address, path, &to).await?.ok()?;
-            ensure!(self.cluster.leader(SOON).await? == node, "another node leads");
+            ensure!(self.cluster.leader(PATIENCE).await? == node, "another node leads");
             Ok(())
         })
         .await
@@ -80,7 +78,7 @@ impl Rig {
     /// Waits until all nodes are ready, vote, and have everything.
     async fn healed(&mut self) -> anyhow::Result<()> {
         self.cluster.start_all().await?;
-        self.cluster.voters(SOON).await?;
+        self.cluster.voters(PATIENCE).await?;
         let all = [
             ("search", "blur"),
             ("dataId", "key-*"),
@@ -88,7 +86,7 @@ impl Rig {
             ("pageNo", "1"),
             ("pageSize", "100"),
         ];
-        eventually(SOON, "all nodes show what was acknowledged", || async {
+        eventually(PATIENCE, "all nodes show what was acknowledged", || async {
             for address in self.cluster.addresses() {
                 let page = self.cluster.http().get(&address, CONFIGS, &all).await?.ok()?.json()?;
                 let items = page["pageItems"].as_array().context("pageItems")?;
@@ -264,7 +262,7 @@ async fn a_leader_that_reads_a_damaged_entry_reloads_and_heals() {
     rig.make_leader(3).await.unwrap();
     fs::write(rig.folder(1).join("raft/log/00000000000000000001.log"), "").unwrap();
     let (cluster, logged) = (&rig.cluster, rig.cluster.node(1).log().len());
-    eventually(SOON, "node 1 has led", || async {
+    eventually(PATIENCE, "node 1 has led", || async {
         let path = "/nacos/v3/admin/muster/cluster/transfer-leader";
         let moved = cluster.http().post(&cluster.address(3), path, &[("to", "1")]).await?;
         ensure!(

@@ -1,12 +1,11 @@
 //! A leader whose links lose packets gives up the leadership (G16). Needs root and `ip netns`.
+//!
+//! `a_leader_that_loses_packets_hands_over_within_ten_seconds` in `muster-consensus` checks the time, on a paused clock.
 
 use anyhow::ensure;
-use muster_testkit::{BadLink, Hosts, LinkFault, cluster_at, eventually};
+use muster_testkit::{BadLink, Hosts, LinkFault, PATIENCE, cluster_at, eventually};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
-
-/// 10 s are guaranteed. The test prints how long it took.
-const SOON: Duration = Duration::from_secs(45);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "partial: a new cluster for each rate of loss"]
@@ -14,15 +13,15 @@ async fn a_leader_that_loses_packets_hands_over() -> anyhow::Result<()> {
     for percent in [10, 20, 20, 30] {
         let hosts = Hosts::new(3)?;
         let cluster = cluster_at(hosts.places(), &[]).await?;
-        cluster.voters(SOON).await?;
+        cluster.voters(PATIENCE).await?;
         // The members have probed all links by then.
         sleep(Duration::from_secs(3)).await;
-        let old = u8::try_from(cluster.leader(SOON).await?)?;
+        let old = u8::try_from(cluster.leader(PATIENCE).await?)?;
         let others = [old % 3 + 1, (old + 1) % 3 + 1];
         let lossy = |other| BadLink::new(&hosts, old, other, LinkFault::Loss(percent));
         let _links = [lossy(others[0])?, lossy(others[1])?];
         let begun = Instant::now();
-        eventually(SOON, "another node leads", || async {
+        eventually(PATIENCE, "another node leads", || async {
             let leader = cluster.status(others[0].into()).await?["leader"].as_u64();
             ensure!(
                 leader.is_some_and(|leader| leader != u64::from(old)),

@@ -1,12 +1,10 @@
 //! Invalid input on every port must not stop a node. Clients that use too much must not shut out others.
 
 use anyhow::Context;
-use muster_testkit::{Cluster, GrpcClient, PEER_OFFSET, SDK_OFFSET, Spec, cluster, cluster_prepared, login};
+use muster_testkit::{Cluster, GrpcClient, PATIENCE, PEER_OFFSET, SDK_OFFSET, Spec, cluster, cluster_prepared, login};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream, UdpSocket};
-
-const SOON: Duration = Duration::from_secs(20);
 
 fn noise(length: usize) -> Vec<u8> {
     // xorshift with a fixed seed, so that all runs send the same bytes
@@ -63,8 +61,8 @@ async fn is_well(cluster: &mut Cluster) {
         assert!(cluster.node_mut(id).exit_status().unwrap().is_none(), "node {id} ended");
         cluster.ready(id).await.unwrap();
     }
-    cluster.leader(SOON).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.leader(PATIENCE).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -154,7 +152,7 @@ async fn status_from(source: [u8; 4], address: &str, path: &str) -> anyhow::Resu
     let request = format!("GET {path} HTTP/1.1\r\nHost: a\r\n{login}Connection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
     let mut answer = Vec::new();
-    tokio::time::timeout(SOON, stream.read_to_end(&mut answer)).await??;
+    tokio::time::timeout(PATIENCE, stream.read_to_end(&mut answer)).await??;
     let text = String::from_utf8_lossy(&answer);
     Ok(text.split(' ').nth(1).context("no answer")?.parse()?)
 }
@@ -199,7 +197,7 @@ async fn polls_take_no_subscriptions_from_grpc_clients() {
     client.subscribe("wanted").await.unwrap();
     let one = Spec::ephemeral("wanted", "10.0.0.1", 80);
     cluster.v1(1).register(&one).await.unwrap().ok().unwrap();
-    let told = client.until_listed("wanted", &[&one.address()], SOON).await;
+    let told = client.until_listed("wanted", &[&one.address()], PATIENCE).await;
     told.unwrap();
 }
 

@@ -2,13 +2,12 @@
 
 use anyhow::{Context, ensure};
 use muster_cluster::cluster_on_hosts;
-use muster_testkit::{Cluster, Hosts, Spec, always, cluster, eventually, login};
+use muster_testkit::{Cluster, Hosts, PATIENCE, Spec, always, cluster, eventually, login};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
-const SOON: Duration = Duration::from_secs(15);
 const SERVICE: &str = "leaving";
 const PORT: u16 = 80;
 /// After a deregistration, a node ignores beats for one beat interval (5 s) and a second. A later beat counts as that of another
@@ -19,7 +18,7 @@ const ROUNDS_MAX: usize = 5;
 const UNDER_WAY: [Duration; 3] = [Duration::ZERO, Duration::from_secs(1), Duration::from_secs(3)];
 
 fn spec() -> Spec {
-    Spec::ephemeral(SERVICE, "10.1.0.1", PORT)
+    Spec::ephemeral(SERVICE, "10.1.0.1", PORT).with_lasting_lease()
 }
 
 /// A complete beat whose last byte has not been sent yet.
@@ -44,7 +43,7 @@ impl UnderWay {
     async fn arrive(mut self) -> anyhow::Result<String> {
         self.0.write_all(b"\n").await?;
         let mut answer = String::new();
-        let read = tokio::time::timeout(SOON, self.0.read_to_string(&mut answer)).await;
+        let read = tokio::time::timeout(PATIENCE, self.0.read_to_string(&mut answer)).await;
         read.context("no answer")??;
         Ok(answer)
     }
@@ -63,14 +62,14 @@ async fn listed(cluster: &Cluster, nodes: &[u64], count: usize) -> anyhow::Resul
 async fn beats_arrive_late(cluster: &Cluster, delay: Duration) -> anyhow::Result<bool> {
     let ids = cluster.ids();
     cluster.v1(1).register(&spec()).await?.ok()?;
-    eventually(SOON, "listed everywhere", || listed(cluster, &ids, 1)).await?;
+    eventually(PATIENCE, "listed everywhere", || listed(cluster, &ids, 1)).await?;
     let mut beats = Vec::new();
     for node in &ids {
         beats.push((*node, UnderWay::send(cluster, *node).await?));
     }
     let deregistered = Instant::now();
     cluster.v1(2).deregister(&spec()).await?.ok()?;
-    eventually(SOON, "gone everywhere", || listed(cluster, &ids, 0)).await?;
+    eventually(PATIENCE, "gone everywhere", || listed(cluster, &ids, 0)).await?;
     tokio::time::sleep_until(deregistered + delay).await;
     for (node, beat) in beats {
         let answer = beat.arrive().await?;
@@ -99,23 +98,23 @@ async fn a_beat_under_way_to_another_node_while_its_instance_is_deregistered_bri
         }
         // A registration of the client counts.
         cluster.v1(3).register(&spec()).await.unwrap().ok().unwrap();
-        eventually(SOON, "listed again", || listed(&cluster, &ids, 1))
+        eventually(PATIENCE, "listed again", || listed(&cluster, &ids, 1))
             .await
             .unwrap();
     }
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }
 
 /// Lets a beat arrive at a node that does not know of the deregistration. Returns false if it arrived too late for this test.
 async fn beats_at_one_cut_off(cluster: &Cluster, hosts: &Hosts) -> anyhow::Result<bool> {
     let ids = cluster.ids();
     cluster.v1(1).register(&spec()).await?.ok()?;
-    eventually(SOON, "listed everywhere", || listed(cluster, &ids, 1)).await?;
+    eventually(PATIENCE, "listed everywhere", || listed(cluster, &ids, 1)).await?;
     hosts.isolate(2)?;
     let beat = UnderWay::send(cluster, 2).await?;
     let deregistered = Instant::now();
     cluster.v1(1).deregister(&spec()).await?.ok()?;
-    eventually(SOON, "gone at the others", || listed(cluster, &[1, 3], 0)).await?;
+    eventually(PATIENCE, "gone at the others", || listed(cluster, &[1, 3], 0)).await?;
     beat.arrive().await?;
     cluster.v1(2).beat(&spec()).await?.ok()?;
     let in_time = deregistered.elapsed() < SWALLOWED_FOR;
@@ -133,11 +132,11 @@ async fn a_beat_at_a_node_that_is_cut_off_from_the_deregistration_brings_nothing
         assert!(rounds < ROUNDS_MAX, "no beat came in time to be judged");
         rounds += 1;
     }
-    eventually(Duration::from_secs(10), "gone everywhere", || listed(&cluster, &ids, 0))
+    eventually(PATIENCE, "gone everywhere", || listed(&cluster, &ids, 0))
         .await
         .unwrap();
     always(Duration::from_secs(3), "it stays gone", || listed(&cluster, &ids, 0))
         .await
         .unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }

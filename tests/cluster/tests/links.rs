@@ -6,11 +6,10 @@
 
 use anyhow::{Context, ensure};
 use muster_cluster::{Beating, Clients, Holders, Watch, Written, cluster_on_hosts};
-use muster_testkit::{Cluster, Hosts, Spec, always, eventually};
+use muster_testkit::{Cluster, Hosts, PATIENCE, Spec, always, eventually};
 use std::time::Duration;
 use tokio::time::Instant;
 
-const SOON: Duration = Duration::from_secs(20);
 /// Longer than a node trusts a silent leader (2 s), than a silent member counts as alive (3 s), and than a write waits (5 s).
 const CUT_FOR: Duration = Duration::from_millis(5_500);
 /// For tests that take minutes: the nodes have as long again after they have noticed the cut.
@@ -54,7 +53,7 @@ async fn play(cluster: &Cluster, hosts: &Hosts, cuts: &[Cut], cut_for: Duration)
     let beating = Beating::start(cluster.http(), &cluster.addresses(), specs, Duration::from_secs(1)).await?;
     let holders = Holders::start(&cluster.grpc_addresses(), "living", "10.1.0.2", 15).await?;
     let wanted = beating.published().chain(holders.published()).count();
-    eventually(SOON, "all nodes list all", || async {
+    eventually(PATIENCE, "all nodes list all", || async {
         for node in cluster.ids() {
             let listed = cluster.v1(node).list("living").await?.healthy.len();
             ensure!(listed == wanted, "node {node} lists {listed}");
@@ -73,7 +72,7 @@ async fn play(cluster: &Cluster, hosts: &Hosts, cuts: &[Cut], cut_for: Duration)
     .await?;
     let mut total = Written::default();
     for (number, cut) in (1..).zip(cuts) {
-        let leader = cluster.leader(SOON).await?;
+        let leader = cluster.leader(PATIENCE).await?;
         let written = one_cut(cluster, hosts, number, *cut, cut_for).await?;
         eprintln!(
             "{cut:?} with leader {leader}: {} writes, {} of them at the second node, {} refused by both, the slowest {:?}",
@@ -101,8 +100,8 @@ async fn play(cluster: &Cluster, hosts: &Hosts, cuts: &[Cut], cut_for: Duration)
         total.acknowledged.len(),
         total.at_the_second
     );
-    cluster.leader(SOON).await?;
-    cluster.converged(Duration::from_secs(10)).await?;
+    cluster.leader(PATIENCE).await?;
+    cluster.converged(PATIENCE).await?;
     for node in cluster.ids() {
         for number in 1..=cuts.len() {
             let service = format!("persistent-{number}");
@@ -124,7 +123,7 @@ async fn all_stay_ready(cluster: &Cluster) -> anyhow::Result<()> {
         }
         Ok(())
     };
-    eventually(2 * SOON, "all nodes are ready", || {
+    eventually(PATIENCE, "all nodes are ready", || {
         always(Duration::from_secs(1), "they stay ready", are_ready)
     })
     .await
@@ -145,7 +144,7 @@ async fn one_cut(cluster: &Cluster, hosts: &Hosts, number: u8, cut: Cut, cut_for
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_write_fails_twice_and_nobody_is_marked_with_one_link_of_three_cut() {
     let (cluster, hosts) = cluster_on_hosts(3).await;
-    let leader = cluster.leader(SOON).await.unwrap() as u8;
+    let leader = cluster.leader(PATIENCE).await.unwrap() as u8;
     let (one, other) = (leader % 3 + 1, (leader + 1) % 3 + 1);
     let cuts = [Cut::Way(one, leader), Cut::Both(one, other)];
     play(&cluster, &hosts, &cuts, CUT_FOR).await.unwrap();
@@ -154,7 +153,7 @@ async fn no_write_fails_twice_and_nobody_is_marked_with_one_link_of_three_cut() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_write_fails_twice_and_nobody_is_marked_with_one_link_of_five_cut() {
     let (cluster, hosts) = cluster_on_hosts(5).await;
-    let leader = cluster.leader(SOON).await.unwrap() as u8;
+    let leader = cluster.leader(PATIENCE).await.unwrap() as u8;
     play(&cluster, &hosts, &[Cut::Way(leader, leader % 5 + 1)], CUT_FOR)
         .await
         .unwrap();
@@ -184,7 +183,7 @@ async fn a_leader_acknowledges_nothing_from_the_moment_it_is_cut_off() {
     let before = Spec::persistent("p", "10.2.0.1", 1);
     let mut rounds = 1;
     let (old, cut) = loop {
-        let old = cluster.leader(SOON).await.unwrap();
+        let old = cluster.leader(PATIENCE).await.unwrap();
         cluster.v1(old).register(&before).await.unwrap().ok().unwrap();
         hosts.isolate(old as u8).unwrap();
         let cut = Instant::now();
@@ -221,16 +220,16 @@ async fn a_leader_acknowledges_nothing_from_the_moment_it_is_cut_off() {
     }
     eprintln!("answers of the first two seconds: {said:#?}");
     let others: Vec<_> = cluster.ids().into_iter().filter(|id| *id != old).collect();
-    cluster.leader_among(&others, SOON).await.unwrap();
+    cluster.leader_among(&others, PATIENCE).await.unwrap();
     let elsewhere = Spec::persistent("p", "10.2.0.1", 99);
     cluster.v1(others[0]).register(&elsewhere).await.unwrap().ok().unwrap();
     hosts.heal().unwrap();
-    cluster.leader(SOON).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.leader(PATIENCE).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     for node in cluster.ids() {
         // The old leader was cut off for over 5 s, so it can count as behind, and refuse clients for some seconds (G16).
         let v1 = cluster.v1(node);
-        let listed = eventually(SOON, "a list", || v1.list("p")).await.unwrap().all;
+        let listed = eventually(PATIENCE, "a list", || v1.list("p")).await.unwrap().all;
         let expected = [before.address(), elsewhere.address()].into();
         assert_eq!(
             listed, expected,
@@ -246,13 +245,13 @@ fn ports(from: u16, to: u16) -> impl Iterator<Item = Spec> {
 
 /// Kills a follower after ten writes, and makes ten more. Returns the leader and this follower.
 async fn one_misses_writes(cluster: &mut Cluster) -> anyhow::Result<(u64, u64)> {
-    let leader = cluster.leader(SOON).await?;
+    let leader = cluster.leader(PATIENCE).await?;
     let late = cluster.ids().into_iter().find(|id| *id != leader);
     let late = late.context("a follower")?;
     for spec in ports(1, 10) {
         cluster.v1(late).register(&spec).await?.ok()?;
     }
-    cluster.converged(SOON).await?;
+    cluster.converged(PATIENCE).await?;
     cluster.kill(late).await?;
     for spec in ports(11, 20) {
         cluster.v1(leader).register(&spec).await?.ok()?;

@@ -2,27 +2,25 @@
 
 use crate::operators::muster;
 use anyhow::ensure;
-use muster_testkit::{Cluster, Signal, Spec, cluster, eventually};
+use muster_testkit::{Cluster, PATIENCE, Signal, Spec, cluster, eventually};
 use std::path::PathBuf;
 use std::time::Duration;
 
-const SOON: Duration = Duration::from_secs(60);
-
 async fn with_data() -> anyhow::Result<Cluster> {
     let cluster = cluster(3).await?;
-    cluster.voters(SOON).await?;
+    cluster.voters(PATIENCE).await?;
     cluster
         .v1(1)
         .register(&Spec::persistent("kept", "10.2.0.1", 1))
         .await?
         .ok()?;
-    cluster.converged(SOON).await?;
+    cluster.converged(PATIENCE).await?;
     Ok(cluster)
 }
 
 /// Waits until `doctor` at node 1 says `words`. No answer may advise a loss without its condition.
 async fn doctor_says(cluster: &Cluster, words: &str) -> anyhow::Result<()> {
-    eventually(SOON, words, || async {
+    eventually(PATIENCE, words, || async {
         let (_, said) = muster(cluster, &["doctor"]).await;
         for line in said.lines() {
             let unconditional = line.split("Only if").next().unwrap_or_default();
@@ -64,7 +62,7 @@ async fn the_advice_for_nodes_on_wrong_folders_brings_the_cluster_back_with_its_
         cluster.node_mut(id).data_dir = folder;
     }
     cluster.start_all().await?;
-    cluster.converged(SOON).await?;
+    cluster.converged(PATIENCE).await?;
     ensure!(cluster.v1(3).list("kept").await?.all.len() == 1);
     Ok(())
 }
@@ -100,5 +98,5 @@ async fn founders_get_one_cluster_if_one_of_them_is_replaced_while_another_one_h
     pause().await;
     cluster.node_mut(1).signal(Signal::Continue)?;
     cluster.start_all().await?;
-    cluster.voters(SOON).await
+    cluster.voters(PATIENCE).await
 }

@@ -3,18 +3,16 @@
 use crate::connections::{client, lists, soon_lists};
 use crate::sdk::{has_moved, naming_builder, node_of, shows};
 use anyhow::ensure;
-use muster_cluster::GONE_WITHIN;
 use muster_sdk::Instance;
 use muster_testkit::{
-    Cluster, GrpcClient, Heard, SDK_OFFSET, Signal, SmallDisk, Spec, always, cluster, cluster_prepared, eventually,
-    free_port,
+    Cluster, GrpcClient, Heard, PATIENCE, SDK_OFFSET, Signal, SmallDisk, Spec, always, cluster, cluster_prepared,
+    eventually, free_port,
 };
 use std::time::Duration;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-const SOON: Duration = Duration::from_secs(30);
 const SERVICE: &str = "moving";
 const FIRST: &str = "127.0.0.1:1";
 
@@ -31,7 +29,7 @@ async fn publisher(cluster: &Cluster, node: u64, port: u16) -> GrpcClient {
 }
 
 async fn asked_to_move(client: &mut GrpcClient) {
-    let asked = client.until(SOON, |heard| heard.kind == "ConnectResetRequest");
+    let asked = client.until(PATIENCE, |heard| heard.kind == "ConnectResetRequest");
     asked.await.unwrap();
 }
 
@@ -52,7 +50,7 @@ async fn balance(listener: TcpListener, first: String, later: String) {
 async fn a_client_that_changes_its_node_twice_stays_listed_until_it_stops() {
     let mut cluster = cluster(3).await.unwrap();
     let mut old = publisher(&cluster, 1, 1).await;
-    soon_lists(&cluster, SERVICE, &[FIRST], SOON).await.unwrap();
+    soon_lists(&cluster, SERVICE, &[FIRST]).await.unwrap();
     cluster.node_mut(1).signal(Signal::Term).unwrap();
     asked_to_move(&mut old).await;
     drop(old);
@@ -61,7 +59,7 @@ async fn a_client_that_changes_its_node_twice_stays_listed_until_it_stops() {
     always(Duration::from_secs(2), "it stays listed", listed).await.unwrap();
     drop(publisher(&cluster, 3, 1).await);
     let gone = || lists(&cluster, &[2, 3], SERVICE, &[]);
-    eventually(GONE_WITHIN, "it leaves", gone).await.unwrap();
+    eventually(PATIENCE, "it leaves", gone).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -74,7 +72,7 @@ async fn a_node_that_stops_waits_for_its_clients_only_while_they_have_a_node_to_
     always(Duration::from_secs(4), "it is served", served).await.unwrap();
     cluster.stop(2).await.unwrap();
     cluster.stop(3).await.unwrap();
-    assert!(cluster.node_mut(1).ended(SOON * 2).await.unwrap().success());
+    assert!(cluster.node_mut(1).ended(PATIENCE).await.unwrap().success());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -91,7 +89,7 @@ async fn the_sdk_moves_although_it_knows_only_a_load_balancer() {
     }
     let naming = naming_builder().servers([format!("127.0.0.1:{port}")]).build().unwrap();
     let _registration = naming.register(SERVICE, Instance::local(1)).await.unwrap();
-    soon_lists(&cluster, SERVICE, &[FIRST], SOON).await.unwrap();
+    soon_lists(&cluster, SERVICE, &[FIRST]).await.unwrap();
     cluster.stop(1).await.unwrap();
     lists(&cluster, &[2, 3], SERVICE, &[FIRST]).await.unwrap();
 }
@@ -100,11 +98,11 @@ async fn the_sdk_moves_although_it_knows_only_a_load_balancer() {
 async fn a_node_that_is_behind_keeps_the_instances_of_clients_that_cannot_move_and_serves_them_when_it_is_back() {
     let mut cluster = cluster(3).await.unwrap();
     let disk = SmallDisk::under(&mut cluster, 1, 64).await.unwrap();
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     let mut staying = publisher(&cluster, 1, 1).await;
     let mut moving = publisher(&cluster, 1, 2).await;
     // Each client of the SDK chooses its node at random.
-    let free = eventually(SOON, "a client uses node 1", || async {
+    let free = eventually(PATIENCE, "a client uses node 1", || async {
         let naming = naming_builder().servers(cluster.addresses()).build()?;
         naming.watch(SERVICE).await?;
         ensure!(node_of(&cluster, &naming).await == 1, "it uses another one");
@@ -115,12 +113,12 @@ async fn a_node_that_is_behind_keeps_the_instances_of_clients_that_cannot_move_a
     let _free = free.register(SERVICE, Instance::local(3)).await.unwrap();
     let _bound = bound.register(SERVICE, Instance::local(4)).await.unwrap();
     let all = [FIRST, "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4"];
-    soon_lists(&cluster, SERVICE, &all, SOON).await.unwrap();
+    soon_lists(&cluster, SERVICE, &all).await.unwrap();
     staying.subscribe("news").await.unwrap();
     let news = bound.watch("news").await.unwrap();
 
     disk.fill(0).unwrap();
-    eventually(SOON * 2, "node 1 is behind", || async {
+    eventually(PATIENCE, "node 1 is behind", || async {
         // The node goes on until it needs a new page of its disk.
         for port in 1..=20 {
             cluster
@@ -154,7 +152,7 @@ async fn a_node_that_is_behind_keeps_the_instances_of_clients_that_cannot_move_a
     assert!(staying.until(Duration::from_millis(100), is_news).await.is_err());
 
     disk.make_room().unwrap();
-    staying.until_listed("news", &["127.0.0.1:9"], SOON * 2).await.unwrap();
+    staying.until_listed("news", &["127.0.0.1:9"], PATIENCE).await.unwrap();
     shows(&news, &[9]).await;
-    soon_lists(&cluster, SERVICE, &all, SOON).await.unwrap();
+    soon_lists(&cluster, SERVICE, &all).await.unwrap();
 }

@@ -1,15 +1,14 @@
 //! Changes that operators make to instances and services.
 
 use anyhow::{Context, ensure};
-use muster_cluster::{GONE_WITHIN, metric};
-use muster_testkit::{Cluster, GrpcClient, Spec, Subscriber, cluster, eventually, login};
+use muster_cluster::metric;
+use muster_testkit::{Cluster, GrpcClient, PATIENCE, Spec, Subscriber, cluster, eventually, login};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 use tokio::time::Instant;
 
-const SOON: Duration = Duration::from_secs(15);
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 async fn admin(cluster: &Cluster, node: u64, service: &str) -> anyhow::Result<Value> {
@@ -53,7 +52,7 @@ async fn a_protected_service_looks_healthy_on_every_wire_and_as_it_is_to_operato
         ("healthChecker", r#"{"type":"NONE"}"#),
     ];
     put(&cluster, 2, "/nacos/v1/ns/cluster", &by_hand).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     let (mut ears, mut streams) = (Vec::new(), Vec::new());
     for node in cluster.ids() {
         let ear = Subscriber::bind(LOOPBACK).await.unwrap();
@@ -99,7 +98,7 @@ async fn a_protected_service_looks_healthy_on_every_wire_and_as_it_is_to_operato
     ] {
         set_health(ports, healthy).await;
         for node in cluster.ids() {
-            eventually(SOON, "the node reports the health", || async {
+            eventually(PATIENCE, "the node reports the health", || async {
                 let said = says(node).await?;
                 ensure!(said == wanted, "node {node} reports {said:?}, not {wanted:?}");
                 Ok(())
@@ -109,12 +108,12 @@ async fn a_protected_service_looks_healthy_on_every_wire_and_as_it_is_to_operato
         }
         let healthy = wanted.0;
         for ear in &ears {
-            ear.until(SOON, |push| push.list.healthy.len() == healthy)
+            ear.until(PATIENCE, |push| push.list.healthy.len() == healthy)
                 .await
                 .unwrap();
         }
         for stream in &mut streams {
-            let pushed = stream.until(SOON, |heard| {
+            let pushed = stream.until(PATIENCE, |heard| {
                 muster_testkit::list_of(&heard.json).is_ok_and(|list| list.healthy.len() == healthy)
             });
             pushed.await.unwrap();
@@ -142,7 +141,7 @@ async fn shown(cluster: &Cluster, node: u64, service: &str, port: u16) -> anyhow
 
 async fn all_show(cluster: &Cluster, service: &str, port: u16, wanted: &Shown, what: &str) {
     for node in cluster.ids() {
-        let looked = eventually(SOON, what, || async {
+        let looked = eventually(PATIENCE, what, || async {
             let found = shown(cluster, node, service, port).await?;
             ensure!(found == *wanted, "node {node}, {service}: {found:?}, not {wanted:?}");
             Ok(())
@@ -273,7 +272,7 @@ async fn an_operators_edit_lasts_until_the_instance_registers_something_else_or_
         all_show(&cluster, &spec.service, spec.port, &plain("other"), "back").await;
     }
     // The edit must not come back later from another node.
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     for (spec, _, _) in &cases {
         all_show(&cluster, &spec.service, spec.port, &plain("other"), "still").await;
     }
@@ -299,7 +298,7 @@ async fn an_operators_edit_survives_reconnects_and_a_restart_of_the_node_until_t
     all_show(&cluster, "held", 80, &edited, "repeated").await;
     let ended = Instant::now();
     drop(publisher);
-    let gone = eventually(GONE_WITHIN, "it has left", || async {
+    let gone = eventually(PATIENCE, "it has left", || async {
         for node in cluster.ids() {
             ensure!(
                 cluster.v1(node).list("held").await?.all.is_empty(),
@@ -375,7 +374,7 @@ async fn an_instance_is_safe_to_stop_only_when_every_subscriber_on_every_node_ha
     );
     let (done, _) = muster(&cluster, &["instance", "enable", "drained", "10.6.0.4:80"]).await;
     assert!(done);
-    let enabled = eventually(SOON, "it is listed again", || async {
+    let enabled = eventually(PATIENCE, "it is listed again", || async {
         ensure!(cluster.v1(3).list("drained").await?.all.len() == 2);
         Ok(())
     });
@@ -410,7 +409,7 @@ async fn all_instances_of_a_host_are_drained_and_enabled_with_one_command() {
     let subscriber = GrpcClient::connect(&cluster.grpc_address(2)).await.unwrap();
     subscriber.subscribe("two").await.unwrap();
     let shown = async |count: usize| {
-        let shown = eventually(SOON, "all nodes list this number of instances", || async {
+        let shown = eventually(PATIENCE, "all nodes list this number of instances", || async {
             for (node, service) in [(1, "one"), (2, "two"), (3, "one")] {
                 let listed = cluster.v1(node).list(service).await?.all;
                 ensure!(listed.len() == count, "node {node} lists {listed:?} of {service}");
@@ -454,7 +453,7 @@ async fn a_snapshot_of_one_remaining_node_is_restored_into_a_new_cluster() {
             .ok()
             .unwrap();
     }
-    old.converged(SOON).await.unwrap();
+    old.converged(PATIENCE).await.unwrap();
     for lost in [2, 3] {
         old.kill(lost).await.unwrap();
     }

@@ -11,8 +11,8 @@ use anyhow::{Context, ensure};
 use futures_util::future::join_all;
 use muster_power::{Disk, Faults};
 use muster_testkit::{
-    Answer, BadLink, Closed, ClosedPort, Cluster, Hosts, Http, LinkFault, PEER_OFFSET, Publisher, SmallDisk, Spec,
-    Starved, V1, cluster_prepared_at, eventually, login, muster,
+    Answer, BadLink, Closed, ClosedPort, Cluster, Hosts, Http, LinkFault, PATIENCE, PEER_OFFSET, Publisher, SmallDisk,
+    Spec, Starved, V1, cluster_prepared_at, eventually, login, muster,
 };
 use std::any::Any;
 use std::collections::BTreeSet;
@@ -22,8 +22,6 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-/// 10 s are guaranteed. The tests print how long it took.
-const SOON: Duration = Duration::from_secs(45);
 /// How long a fault of the table lasts at least. It is longer than [`LEASE_MS`].
 const LASTS: Duration = Duration::from_secs(20);
 const LEASE_MS: u32 = 15_000;
@@ -122,7 +120,7 @@ impl Rig {
         }
         let specs = (1..=6).map(|port| living("beating", port)).collect();
         let beating = Publisher::start(cluster.http(), &cluster.addresses(), specs, Duration::from_secs(1)).await?;
-        cluster.converged(SOON).await?;
+        cluster.converged(PATIENCE).await?;
         let mut observer = JoinSet::new();
         observer.spawn(observe(cluster.addresses(), beating.published().collect()));
         Ok(Self {
@@ -151,8 +149,8 @@ impl Rig {
 
     /// Makes [`LEADER`] lead, and begins the fault.
     async fn begin(&mut self) -> anyhow::Result<()> {
-        eventually(SOON, "the first node leads", || async {
-            let leader = self.cluster.leader(SOON).await?;
+        eventually(PATIENCE, "the first node leads", || async {
+            let leader = self.cluster.leader(PATIENCE).await?;
             if leader != u64::from(LEADER) {
                 let (path, to) = ("/nacos/v3/admin/muster/cluster/transfer-leader", LEADER.to_string());
                 let address = self.cluster.address(leader);
@@ -194,15 +192,15 @@ impl Rig {
             .try_for_each(|disk| disk.tell(&Faults::default()))?;
         self.small_disk.iter().try_for_each(SmallDisk::make_room)?;
         self.changed = Instant::now();
-        eventually(SOON, "all nodes are ready and take writes", || async {
+        eventually(PATIENCE, "all nodes are ready and take writes", || async {
             let ready = self.write_at_ready_nodes().await?;
             ensure!(ready == NODES, "only {ready:?} are ready");
             Ok(())
         })
         .await?;
         self.note("after the repair, all nodes are ready and take writes");
-        self.cluster.converged(SOON).await?;
-        eventually(2 * SOON, "doctor finds no problem", || async {
+        self.cluster.converged(PATIENCE).await?;
+        eventually(PATIENCE, "doctor finds no problem", || async {
             sleep(Duration::from_secs(1)).await;
             let (code, said) = self.doctor()?;
             let is_load = |line: &str| [LOSS, SLOW_DISK, STARVED].iter().any(|words| line.contains(words));
@@ -247,7 +245,7 @@ impl Rig {
 
     /// Writes at each ready node until the fault has lasted for `span`, and three rounds in a row have succeeded.
     async fn writes_succeed(&self, span: Duration) -> anyhow::Result<()> {
-        eventually(span + SOON, "writes succeed at each ready node", || async {
+        eventually(span + PATIENCE, "writes succeed at each ready node", || async {
             let (begun, mut rounds, mut slowest) = (self.changed.elapsed(), 0, Duration::ZERO);
             let mut ready = Vec::new();
             while rounds < 3 || self.changed.elapsed() < span {
@@ -268,7 +266,7 @@ impl Rig {
     /// Registers an ephemeral instance at each ready node, and waits until each ready node lists them all.
     async fn ephemeral_instances_spread(&self) -> anyhow::Result<()> {
         let (begun, service) = (Instant::now(), format!("new-{}", self.writes.load(Ordering::Relaxed)));
-        eventually(SOON, "ready nodes list each other's instances", || async {
+        eventually(PATIENCE, "ready nodes list each other's instances", || async {
             let (mut ready, mut all) = (Vec::new(), BTreeSet::new());
             for node in NODES {
                 if readiness(self.cluster.http(), &self.address(node)).await?.status == 200 {
@@ -297,13 +295,13 @@ impl Rig {
         // The removal of ten would be held as a mass silence.
         for port in 1..=9 {
             let dead = living("dead", port).with_lease_ms(500, 1_000, 2_000);
-            eventually(SOON, "a registration", || async {
+            eventually(PATIENCE, "a registration", || async {
                 self.cluster.v1(THIRD.into()).register(&dead).await?.ok()
             })
             .await?;
         }
         let begun = Instant::now();
-        eventually(SOON, "instances without beats leave", || async {
+        eventually(PATIENCE, "instances without beats leave", || async {
             for node in NODES {
                 if readiness(self.cluster.http(), &self.address(node)).await?.status == 200 {
                     let listed = self.cluster.v1(node.into()).list("dead").await?.all;
@@ -341,7 +339,7 @@ impl Rig {
             ends.iter().any(|end| line.contains(&format!("member {end}")))
                 && (line.contains(self.fault.cause()) || is_timed && line.contains(STARVED))
         };
-        let said = eventually(SOON, "doctor names the node and the cause", || async {
+        let said = eventually(PATIENCE, "doctor names the node and the cause", || async {
             // Some faults show only while there are writes.
             let _ = self.write_at_ready_nodes().await;
             sleep(Duration::from_secs(1)).await;
@@ -416,7 +414,7 @@ async fn writes_succeed_with_a_far_leader_also_after_a_pause_and_after_a_restart
         rig.cluster.kill(FOLLOWER.into()).await?;
         sleep(PAUSE).await;
         for node in [LEADER, THIRD] {
-            eventually(SOON, "a write over the slow link", || rig.publish(node, "far", "x")).await?;
+            eventually(PATIENCE, "a write over the slow link", || rig.publish(node, "far", "x")).await?;
         }
         rig.note("writes succeed with only the far node and one other");
         rig.cluster.restart(FOLLOWER.into()).await?;
@@ -429,7 +427,10 @@ async fn writes_succeed_with_a_far_leader_also_after_a_pause_and_after_a_restart
 async fn a_leader_that_nobody_can_call_hands_over() {
     run(Fault::Incoming(Closed::Dropped), AT_THE_LEADER, &[], async |rig| {
         rig.begin().await?;
-        let leader = rig.cluster.leader_among(&[FOLLOWER.into(), THIRD.into()], SOON).await?;
+        let leader = rig
+            .cluster
+            .leader_among(&[FOLLOWER.into(), THIRD.into()], PATIENCE)
+            .await?;
         rig.note(&format!("node {leader} leads"));
         rig.check(Duration::ZERO).await?;
         let (_, said) = rig.doctor()?;
@@ -481,7 +482,7 @@ async fn follower_answers(rig: &Rig, token: &str, status: u16, text: &str) -> an
 }
 
 async fn follower_becomes(rig: &Rig, status: u16, reason: &str) -> anyhow::Result<()> {
-    eventually(SOON, "the readiness of the follower", || async {
+    eventually(PATIENCE, "the readiness of the follower", || async {
         let answer = readiness(rig.cluster.http(), &rig.address(FOLLOWER)).await?;
         ensure!(answer.status == status && answer.body.contains(reason), "{answer:?}");
         Ok(())
@@ -497,7 +498,7 @@ async fn a_follower_with_a_full_disk_serves_nothing_old_while_the_others_go_on()
     run(Fault::FullDisk, AT_A_FOLLOWER, &[ENFORCED], async |rig| {
         let (admin, ann) = (rig.token.clone().context("no administrator")?, reader(rig).await?);
         rig.publish(LEADER, "app", "first").await?;
-        eventually(SOON, "the user reads", || follower_answers(rig, &ann, 200, "first")).await?;
+        eventually(PATIENCE, "the user reads", || follower_answers(rig, &ann, 200, "first")).await?;
 
         rig.begin().await?;
         // More than the rest of the last page of the log.

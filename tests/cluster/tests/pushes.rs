@@ -3,7 +3,7 @@
 use anyhow::{Context, ensure};
 use muster_cluster::metric;
 use muster_testkit::{
-    Cluster, GrpcClient, Hosts, Http, Listed, Push, Spec, Subscriber, cluster, cluster_at, eventually,
+    Cluster, GrpcClient, Hosts, Http, Listed, PATIENCE, Push, Spec, Subscriber, cluster, cluster_at, eventually,
 };
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -15,7 +15,6 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-const SOON: Duration = Duration::from_secs(15);
 /// A push within this time after a poll is sent twice.
 const ANSWER_WAIT: Duration = Duration::from_millis(500);
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
@@ -96,7 +95,7 @@ async fn a_subscriber_whose_datagrams_are_dropped_learns_a_change_within_three_s
     register(&cluster, 2, &first).await.unwrap();
     for other in &others {
         other
-            .until(SOON, |push| push.list.all.contains(&first.address()))
+            .until(PATIENCE, |push| push.list.all.contains(&first.address()))
             .await
             .unwrap();
     }
@@ -154,7 +153,7 @@ async fn ack_all(
 
 /// Waits until no node waits for an acknowledgement.
 async fn nothing_in_flight(cluster: &Cluster) -> anyhow::Result<()> {
-    eventually(SOON, "nothing is in flight", || async {
+    eventually(PATIENCE, "nothing is in flight", || async {
         for node in cluster.ids() {
             let waiting = metric(cluster, node, "muster_push_in_flight", &[]).await?;
             ensure!(waiting == 0, "{waiting} at node {node}");
@@ -187,7 +186,7 @@ async fn an_ack_of_every_shape_ends_the_delivery() {
     }
     tokio::time::sleep(ANSWER_WAIT).await;
     let mut next = async || -> (&str, u64, Listed) {
-        let received = tokio::time::timeout(SOON, told.recv()).await;
+        let received = tokio::time::timeout(PATIENCE, told.recv()).await;
         received.expect("a datagram").expect("the tasks are running")
     };
     let mut acked = Vec::new();
@@ -221,7 +220,7 @@ async fn an_ack_of_every_shape_ends_the_delivery() {
     }
     let lists = acked.iter().collect::<BTreeSet<_>>().len() as u64;
     assert!(lists >= 9, "{acked:?}");
-    eventually(SOON, "every ack is counted", || async {
+    eventually(PATIENCE, "every ack is counted", || async {
         let acks = async |outcome: &str| {
             let of = ["via=\"udp\"", &format!("\"{outcome}\"")];
             metric(&cluster, 1, "muster_push_acks_total", &of).await
@@ -262,7 +261,7 @@ impl Ear {
         let (port, (tell, pushes)) = (subscriber.port, mpsc::unbounded_channel());
         let mut task = JoinSet::new();
         task.spawn(async move {
-            while let Ok(push) = subscriber.next(SOON * 100).await
+            while let Ok(push) = subscriber.next(Duration::from_secs(3_600)).await
                 && tell.send(push).is_ok()
             {}
         });
@@ -278,7 +277,7 @@ impl Ear {
             while !wanted(&self.pushes.recv().await.context("the task has ended")?) {}
             anyhow::Ok(())
         };
-        tokio::time::timeout(SOON, heard).await.context("no such push")?
+        tokio::time::timeout(PATIENCE, heard).await.context("no such push")?
     }
 }
 
@@ -311,7 +310,10 @@ async fn a_thousand_equal_registrations_push_nothing() {
             .unwrap();
     }
     for stream in &mut streams {
-        stream.until_listed("quiet", &[&all[0], &all[1]], SOON).await.unwrap();
+        stream
+            .until_listed("quiet", &[&all[0], &all[1]], PATIENCE)
+            .await
+            .unwrap();
     }
     let deliveries = async || {
         let mut sum = 0;
@@ -423,7 +425,7 @@ impl BadNetwork {
         let begun = Instant::now();
         self.run_until(begun + Duration::from_secs(3)).await?;
         while !self.on_its_way.is_empty() || self.holds != *wanted {
-            ensure!(begun.elapsed() < SOON * 2, "it has {:?}", self.holds);
+            ensure!(begun.elapsed() < PATIENCE, "it has {:?}", self.holds);
             self.run_until(Instant::now() + Duration::from_millis(100)).await?;
         }
         Ok(())
@@ -459,8 +461,8 @@ async fn skewed_cluster() -> anyhow::Result<Cluster> {
         cluster.node_mut(node).skew_clock(skew)?;
         cluster.restart(node).await?;
     }
-    cluster.voters(SOON).await?;
-    eventually(SOON, "the metrics show the skew", || async {
+    cluster.voters(PATIENCE).await?;
+    eventually(PATIENCE, "the metrics show the skew", || async {
         let skew = metric(&cluster, 1, "muster_clock_skew_max_milliseconds", &[]).await?;
         ensure!((4_500..6_000).contains(&skew), "{skew} ms");
         Ok(())
@@ -487,7 +489,7 @@ async fn with_skewed_clocks_and_a_network_that_reorders_and_doubles_a_java_clien
             .unwrap();
         steady.spawn(async move {
             let (mut holds, mut stamp, mut heard) = (BTreeSet::new(), 0, 0);
-            let all_by = Instant::now() + SOON * 4;
+            let all_by = Instant::now() + PATIENCE;
             // Until it has all instances, and then some seconds more, in which an older list could follow.
             let patience = |held: usize| {
                 if held < WRITES {

@@ -4,16 +4,14 @@ use crate::operators::change_cluster;
 use anyhow::{Context, ensure};
 use muster_cluster::{Beating, Watch, written};
 use muster_testkit::{
-    Cluster, GrpcClient, Listed, Publisher, Signal, Spec, Subscriber, Writer, always, cluster, eventually, log_lines,
-    login, muster,
+    Cluster, GrpcClient, Listed, PATIENCE, Publisher, Signal, Spec, Subscriber, Writer, always, cluster, eventually,
+    log_lines, login, muster,
 };
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::process::Command;
 use std::time::Duration;
-
-const SOON: Duration = Duration::from_secs(20);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_orderly_end_of_a_node_loses_no_ephemeral_instance() {
@@ -23,7 +21,7 @@ async fn an_orderly_end_of_a_node_loses_no_ephemeral_instance() {
     let beating = Beating::start(cluster.http(), &addresses, specs.collect(), beat_every)
         .await
         .unwrap();
-    eventually(SOON, "all nodes list all instances", || async {
+    eventually(PATIENCE, "all nodes list all instances", || async {
         for node in cluster.ids() {
             let count = cluster.v1(node).list("living").await?.healthy.len();
             ensure!(count == 30, "node {node} lists {count} as healthy");
@@ -34,19 +32,19 @@ async fn an_orderly_end_of_a_node_loses_no_ephemeral_instance() {
     .unwrap();
     let (ear, beats) = (Ipv4Addr::LOCALHOST.into(), (&beating, Duration::from_secs(5)));
     let watch = Watch::start(&cluster, ear, "living", beats, []).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     cluster.stop(leader).await.unwrap();
     // Longer than a lease, so that only beats to the other nodes keep the instances.
     tokio::time::sleep(Duration::from_secs(12)).await;
     watch.verdict("a node was stopped").unwrap();
     cluster.restart(leader).await.unwrap();
-    cluster.leader(SOON).await.unwrap();
+    cluster.leader(PATIENCE).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_restarted_at_another_address_rejoins() {
     let mut cluster = cluster(3).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let moved = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     let before = Spec::persistent("p", "10.2.0.1", 1);
     cluster.v1(moved).register(&before).await.unwrap().ok().unwrap();
@@ -56,7 +54,7 @@ async fn a_node_restarted_at_another_address_rejoins() {
     cluster.move_to_another_port(moved).unwrap();
     cluster.restart(moved).await.unwrap();
     let v1 = cluster.v1(moved);
-    let caught_up = eventually(SOON, "the moved node lists both instances", || async {
+    let caught_up = eventually(PATIENCE, "the moved node lists both instances", || async {
         let listed = v1.list("p").await?;
         ensure!(listed.all.len() == 2, "{:?}", listed.all);
         Ok(())
@@ -72,7 +70,7 @@ async fn a_node_restarted_at_another_address_rejoins() {
         .unwrap()
         .ok()
         .unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     // the moved node is a voter: without the third node, it and the leader are the majority
     let third = cluster
         .ids()
@@ -80,7 +78,7 @@ async fn a_node_restarted_at_another_address_rejoins() {
         .find(|id| *id != leader && *id != moved)
         .unwrap();
     cluster.kill(third).await.unwrap();
-    cluster.leader(SOON).await.unwrap();
+    cluster.leader(PATIENCE).await.unwrap();
     v1.register(&Spec::persistent("p", "10.2.0.1", 4))
         .await
         .unwrap()
@@ -91,7 +89,7 @@ async fn a_node_restarted_at_another_address_rejoins() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_operator_may_record_where_a_node_has_moved() {
     let mut cluster = cluster(3).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let moved = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     cluster.stop(moved).await.unwrap();
     cluster.move_to_another_port(moved).unwrap();
@@ -102,8 +100,8 @@ async fn an_operator_may_record_where_a_node_has_moved() {
     cluster.ready(moved).await.unwrap();
     let written = Spec::persistent("p", "10.2.0.1", 1);
     cluster.v1(moved).register(&written).await.unwrap().ok().unwrap();
-    cluster.voters(SOON).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }
 
 /// Makes some writes and returns the acknowledged instances.
@@ -114,7 +112,7 @@ async fn some_writes(cluster: &Cluster) -> BTreeSet<String> {
 }
 
 async fn has_all(cluster: &Cluster, node: u64, acknowledged: &BTreeSet<String>) {
-    let caught_up = eventually(SOON, "the node has caught up", || async {
+    let caught_up = eventually(PATIENCE, "the node has caught up", || async {
         let listed = cluster.v1(node).list("kept").await?;
         let lacking = acknowledged.difference(&listed.all).count();
         ensure!(lacking == 0, "{lacking} of {} are lacking", acknowledged.len());
@@ -132,19 +130,19 @@ async fn a_member_with_an_emptied_disk_is_taken_back_and_catches_up() {
         cluster.empty(lost).unwrap();
         cluster.restart(lost).await.unwrap();
         has_all(&cluster, lost, &acknowledged).await;
-        cluster.voters(SOON).await.unwrap();
+        cluster.voters(PATIENCE).await.unwrap();
         assert!(cluster.node(lost).log().contains(log_lines::READMITTED));
     }
     // by now, every node has lost the disk on which the writes were acknowledged
-    cluster.leader(SOON).await.unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.leader(PATIENCE).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }
 
 /// Adds node 4. The command starts `lead` before the node does.
 async fn added_ahead(lead: Duration) {
     let mut cluster = cluster(3).await.unwrap();
     let acknowledged = some_writes(&cluster).await;
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     cluster.prepare(4).unwrap();
     let (server, member) = (cluster.address(leader), format!("4@{}", cluster.address(4)));
     let starting = async {
@@ -154,7 +152,7 @@ async fn added_ahead(lead: Duration) {
     let (added, ()) = tokio::join!(change_cluster(&server, ["add", &member]), starting);
     added.unwrap();
     cluster.ready(4).await.unwrap();
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     has_all(&cluster, 4, &acknowledged).await;
 }
 
@@ -172,7 +170,7 @@ async fn a_member_may_be_added_while_it_starts() {
 async fn a_member_is_removed_and_a_new_one_added_in_its_place() {
     let mut cluster = cluster(3).await.unwrap();
     let acknowledged = some_writes(&cluster).await;
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let gone = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     let server = cluster.address(leader);
     cluster.kill(gone).await.unwrap();
@@ -180,7 +178,7 @@ async fn a_member_is_removed_and_a_new_one_added_in_its_place() {
     cluster.forget(gone);
     cluster.start_joining(4).unwrap();
     let (http, address) = (cluster.http().clone(), cluster.address(4));
-    let live = eventually(SOON, "the new node lives", || async {
+    let live = eventually(PATIENCE, "the new node lives", || async {
         http.get(&address, "/health/live", &[]).await?.ok().map(drop)
     });
     live.await.unwrap();
@@ -197,11 +195,11 @@ async fn a_member_is_removed_and_a_new_one_added_in_its_place() {
     change_cluster(&server, ["add", &format!("4@{address}")]).await.unwrap();
     cluster.ready(4).await.unwrap();
     has_all(&cluster, 4, &acknowledged).await;
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     // the new member is a voter: without one of the old members, it and the leader are the majority
     let old = cluster.ids().into_iter().find(|id| *id != 4 && *id != leader).unwrap();
     cluster.kill(old).await.unwrap();
-    cluster.leader(SOON).await.unwrap();
+    cluster.leader(PATIENCE).await.unwrap();
     cluster
         .v1(4)
         .register(&Spec::persistent("p", "10.2.0.1", 4))
@@ -222,11 +220,11 @@ async fn a_node_with_the_file_leave_leaves_the_cluster_when_it_stops_and_can_joi
     for _ in 0..2 {
         cluster.start_joining(4).unwrap();
         cluster.ready(4).await.unwrap();
-        cluster.voters(SOON).await.unwrap();
+        cluster.voters(PATIENCE).await.unwrap();
         has_all(&cluster, 4, &acknowledged).await;
         std::fs::write(cluster.node(4).data_dir.join("leave"), "").unwrap();
         cluster.stop(4).await.unwrap();
-        eventually(SOON, "the other nodes are the members", || async {
+        eventually(PATIENCE, "the other nodes are the members", || async {
             for id in cluster.running() {
                 let status = cluster.status(id).await?;
                 let members = status["members"].as_array().context("no members")?;
@@ -244,7 +242,7 @@ async fn a_node_with_the_file_leave_leaves_the_cluster_when_it_stops_and_can_joi
 async fn an_emptied_founder_is_taken_back_while_a_member_added_later_leads() {
     let mut cluster = cluster(3).await.unwrap();
     let acknowledged = some_writes(&cluster).await;
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let held = Spec::ephemeral("held", "10.1.0.1", 1).with_lease_ms(60_000, 60_000, 60_000);
     cluster.v1(leader).register(&held).await.unwrap().ok().unwrap();
     cluster.start_joining(4).unwrap();
@@ -255,10 +253,10 @@ async fn an_emptied_founder_is_taken_back_while_a_member_added_later_leads() {
     // Would fail if the node had loaded its state before it became a member.
     let listed = cluster.v1(4).list("held").await.unwrap();
     assert_eq!(listed.healthy.len(), 1, "the first list of an added member");
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     for lost in [1, 2, 3] {
         // Another member may become the leader when a node is killed and restarted, so the leadership is transferred again.
-        eventually(SOON, "4 leads", || async {
+        eventually(PATIENCE, "4 leads", || async {
             let leader = cluster.leader(Duration::ZERO).await?;
             if leader != 4 {
                 change_cluster(&cluster.address(leader), ["transfer-leader", "--to=4"]).await?;
@@ -271,21 +269,21 @@ async fn an_emptied_founder_is_taken_back_while_a_member_added_later_leads() {
         cluster.kill(lost).await.unwrap();
         cluster.empty(lost).unwrap();
         cluster.restart(lost).await.unwrap();
-        cluster.voters(SOON).await.unwrap();
+        cluster.voters(PATIENCE).await.unwrap();
         has_all(&cluster, lost, &acknowledged).await;
     }
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_living_member_that_is_removed_is_not_ready_any_more() {
     let cluster = cluster(3).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let removed = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     let changed = change_cluster(&cluster.address(leader), ["remove", &removed.to_string()]).await;
     changed.unwrap();
     let (http, address) = (cluster.http().clone(), cluster.address(removed));
-    eventually(SOON, "the removed member says that it is not ready", || async {
+    eventually(PATIENCE, "the removed member says that it is not ready", || async {
         let answer = http.get(&address, "/health/ready", &[]).await?;
         ensure!(answer.status == 503, "{answer:?}");
         http.get(&address, "/health/live", &[]).await?.ok().map(drop)
@@ -306,7 +304,7 @@ async fn a_node_that_is_told_to_stop_says_so_before_it_stops_answering() {
     let client = GrpcClient::connect(&cluster.node(1).grpc_address()).await.unwrap();
     let (http, address) = (cluster.http().clone(), cluster.address(1));
     cluster.node_mut(1).signal(Signal::Term).unwrap();
-    eventually(SOON, "it answers that it is not ready", || async {
+    eventually(PATIENCE, "it answers that it is not ready", || async {
         let answer = http.get(&address, "/health/ready", &[]).await?;
         ensure!(answer.status == 503, "{answer:?}");
         Ok(())
@@ -314,7 +312,7 @@ async fn a_node_that_is_told_to_stop_says_so_before_it_stops_answering() {
     .await
     .unwrap();
     drop(client);
-    let status = cluster.node_mut(1).ended(SOON * 2).await.unwrap();
+    let status = cluster.node_mut(1).ended(PATIENCE).await.unwrap();
     assert!(status.success(), "{status}");
 }
 
@@ -322,7 +320,7 @@ async fn a_node_that_is_told_to_stop_says_so_before_it_stops_answering() {
 async fn the_operators_status_is_the_same_at_every_node() {
     let cluster = cluster(3).await.unwrap();
     // The nodes are asked one after the other, so an election may happen in between.
-    eventually(SOON, "the same leader and members at every node", || async {
+    eventually(PATIENCE, "the same leader and members at every node", || async {
         let leader = cluster.leader(Duration::ZERO).await?;
         for id in cluster.ids() {
             let mut command = Command::new(muster()?);
@@ -366,7 +364,7 @@ async fn a_change_at_any_node_reaches_a_subscriber_of_each_other_node() {
             cluster.v1(from).register(&spec).await.unwrap().ok().unwrap();
             let wanted = spec.address();
             let push = subscriber
-                .until(SOON, |push| push.list.all.contains(&wanted))
+                .until(PATIENCE, |push| push.list.all.contains(&wanted))
                 .await
                 .unwrap();
             eprintln!(
@@ -383,7 +381,9 @@ async fn refuses_or_shows_all(cluster: &Cluster, node: u64, service: &str, wante
     let (http, address) = (cluster.http(), cluster.address(node));
     let parameters = [("serviceName", service)];
     let list = || http.get(&address, "/nacos/v1/ns/instance/list", &parameters);
-    let mut answer = eventually(SOON, "the node accepts connections", list).await.unwrap();
+    let mut answer = eventually(PATIENCE, "the node accepts connections", list)
+        .await
+        .unwrap();
     let (mut refused, mut shown) = (0, 0);
     while shown < 50 {
         if answer.status == 200 {
@@ -403,7 +403,7 @@ async fn refuses_or_shows_all(cluster: &Cluster, node: u64, service: &str, wante
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_starts_refuses_until_it_shows_all() {
     let mut cluster = cluster(3).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let victim = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     cluster.kill(victim).await.unwrap();
     let survivors: Vec<_> = cluster.running().iter().map(|id| cluster.address(*id)).collect();

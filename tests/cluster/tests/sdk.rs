@@ -4,7 +4,7 @@ use anyhow::{Context, ensure};
 use muster_sdk::calls::Settings;
 use muster_sdk::{Drained, Endpoint, Endpoints, Error, Instance, Naming, NamingBuilder};
 use muster_testkit::{
-    Cluster, GrpcClient, SDK_OFFSET, Signal, V1, cluster, cluster_prepared, eventually, free_port, login,
+    Cluster, GrpcClient, PATIENCE, SDK_OFFSET, Signal, V1, cluster, cluster_prepared, eventually, free_port, login,
 };
 use papers::Authority;
 use std::collections::BTreeSet;
@@ -17,7 +17,6 @@ use tokio::task::JoinSet;
 #[path = "../../../crates/server/tests/node/papers.rs"]
 mod papers;
 
-const SOON: Duration = Duration::from_secs(20);
 const SERVICE: &str = "orders";
 
 /// A client that logs in if it must.
@@ -39,7 +38,7 @@ fn ports(list: &[Endpoint]) -> BTreeSet<u16> {
 /// Waits until the client knows exactly these instances.
 pub(crate) async fn shows(endpoints: &Endpoints, expected: &[u16]) {
     let expected = BTreeSet::from_iter(expected.iter().copied());
-    let shown = eventually(SOON, "the client knows the instances", || async {
+    let shown = eventually(PATIENCE, "the client knows the instances", || async {
         let ports = ports(&endpoints.current());
         ensure!(ports == expected, "it shows {ports:?}, not {expected:?}");
         Ok(())
@@ -67,7 +66,7 @@ async fn a_program_follows_a_typed_configuration_and_starts_from_its_disk() {
     );
     configs.publish("ports.json", "[1]").await.unwrap();
     assert_eq!(
-        *tokio::time::timeout(SOON, ports.changed()).await.unwrap().unwrap(),
+        *tokio::time::timeout(PATIENCE, ports.changed()).await.unwrap().unwrap(),
         [1]
     );
 
@@ -78,7 +77,7 @@ async fn a_program_follows_a_typed_configuration_and_starts_from_its_disk() {
             .await
             .unwrap()
     );
-    let rejected = eventually(SOON, "the content is rejected", || async {
+    let rejected = eventually(PATIENCE, "the content is rejected", || async {
         ports.rejection().context("it is not")
     });
     assert!(rejected.await.unwrap().starts_with("expected u16"));
@@ -86,7 +85,7 @@ async fn a_program_follows_a_typed_configuration_and_starts_from_its_disk() {
 
     configs.publish_json("ports.json", &[3]).await.unwrap();
     assert_eq!(
-        *tokio::time::timeout(SOON, ports.changed()).await.unwrap().unwrap(),
+        *tokio::time::timeout(PATIENCE, ports.changed()).await.unwrap().unwrap(),
         [3]
     );
     drop((configs, ports));
@@ -97,7 +96,7 @@ async fn a_program_follows_a_typed_configuration_and_starts_from_its_disk() {
     cluster.start(1).unwrap();
     cluster.ready(1).await.unwrap();
     restarted.remove("ports.json").await.unwrap();
-    let removed = eventually(SOON, "the value is gone", || async {
+    let removed = eventually(PATIENCE, "the value is gone", || async {
         ensure!(ports.current().is_none());
         Ok(())
     });
@@ -107,7 +106,7 @@ async fn a_program_follows_a_typed_configuration_and_starts_from_its_disk() {
 /// Waits until a node lists exactly these ports.
 async fn lists(node: &V1, expected: &[u16]) {
     let expected: BTreeSet<_> = expected.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-    let listed = eventually(SOON, "the node lists the instances", || async {
+    let listed = eventually(PATIENCE, "the node lists the instances", || async {
         let listed = node.list(SERVICE).await?;
         ensure!(
             listed.healthy == expected,
@@ -121,7 +120,7 @@ async fn lists(node: &V1, expected: &[u16]) {
 
 /// The id of the node that a client uses.
 pub(crate) async fn node_of(cluster: &Cluster, naming: &Naming) -> u64 {
-    let connected = eventually(SOON, "the client is connected", || async {
+    let connected = eventually(PATIENCE, "the client is connected", || async {
         let server = naming.server().context("no server")?;
         let used = cluster.ids().into_iter().find(|id| cluster.address(*id) == server);
         used.context("an unknown server")
@@ -131,7 +130,7 @@ pub(crate) async fn node_of(cluster: &Cluster, naming: &Naming) -> u64 {
 
 /// Waits until the client uses another node than `before`.
 pub(crate) async fn has_moved(cluster: &Cluster, naming: &Naming, before: u64) {
-    let moved = eventually(SOON, "the client uses another node", || async {
+    let moved = eventually(PATIENCE, "the client uses another node", || async {
         let used = node_of(cluster, naming).await;
         ensure!(used != before, "it still uses node {used}");
         Ok(())
@@ -141,7 +140,7 @@ pub(crate) async fn has_moved(cluster: &Cluster, naming: &Naming, before: u64) {
 
 /// Waits until a list is on disk. Returns its file.
 async fn stored(folder: &Path) -> PathBuf {
-    let stored = eventually(SOON, "the list is on disk", || async {
+    let stored = eventually(PATIENCE, "the list is on disk", || async {
         let mut files = folder.read_dir()?.filter_map(|entry| Some(entry.ok()?.path()));
         // The others are not complete.
         let file = files.find(|file| file.extension().is_some_and(|it| it == "json"));
@@ -260,7 +259,7 @@ async fn while_the_folder_has_the_switch_clients_use_the_lists_that_operators_ed
     let edited = list.replace(r#""port": 1,"#, r#""port": 9,"#);
     let switch = folder.path().join("failover");
     std::fs::write(&switch, "").unwrap();
-    let used = eventually(SOON, "the client uses the edited list", || async {
+    let used = eventually(PATIENCE, "the client uses the edited list", || async {
         // The client can store the list once more before it notices the switch.
         std::fs::write(&file, &edited)?;
         let shown = ports(&endpoints.current());

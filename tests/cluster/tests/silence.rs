@@ -3,13 +3,11 @@
 use crate::operators::muster;
 use anyhow::ensure;
 use muster_cluster::cluster_on_hosts;
-use muster_testkit::{Cluster, GrpcClient, Publisher, Spec, cluster, eventually, list_of};
+use muster_testkit::{Cluster, GrpcClient, PATIENCE, Publisher, Spec, cluster, eventually, list_of};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::Instant;
-
-const SOON: Duration = Duration::from_secs(30);
 
 async fn held(cluster: &Cluster, node: u64) -> anyhow::Result<Value> {
     let address = cluster.address(node);
@@ -19,7 +17,7 @@ async fn held(cluster: &Cluster, node: u64) -> anyhow::Result<Value> {
 
 /// Waits until each node lists `listed` instances and holds the removal of `held_there`.
 async fn until(cluster: &Cluster, service: &str, listed: usize, held_there: usize) {
-    let all_do = eventually(SOON, "all nodes list and hold the same", || async {
+    let all_do = eventually(PATIENCE, "all nodes list and hold the same", || async {
         for node in cluster.ids() {
             let seen = cluster.v1(node).list(service).await?;
             ensure!(seen.all.len() == listed, "node {node} lists {}", seen.all.len());
@@ -34,7 +32,7 @@ async fn until(cluster: &Cluster, service: &str, listed: usize, held_there: usiz
 
 /// Waits until `muster instance why` says all of this.
 async fn explains(cluster: &Cluster, texts: &[&str]) {
-    let explained = eventually(SOON, "the instance is explained", || async {
+    let explained = eventually(PATIENCE, "the instance is explained", || async {
         let (_, said) = muster(cluster, &["instance", "why", "silent", "10.7.0.1:7"]).await;
         ensure!(texts.iter().all(|text| said.contains(text)), "{said}");
         Ok(())
@@ -78,7 +76,7 @@ async fn told(caller: &mut GrpcClient, healthy: &[u16]) {
         let wanted: BTreeSet<_> = healthy.iter().map(|port| format!("10.7.0.1:{port}")).collect();
         listed.all == wanted && listed.healthy == wanted
     };
-    caller.until(SOON * 2, shows).await.unwrap();
+    caller.until(PATIENCE, shows).await.unwrap();
     eprintln!("{healthy:?} are healthy after {:?}", begun.elapsed());
 }
 

@@ -6,12 +6,11 @@ use crate::operators::muster;
 use anyhow::ensure;
 use muster_cluster::metric;
 use muster_testkit::{
-    BadLink, Cluster, GrpcClient, Hosts, LinkFault, Subscriber, always, cluster_at, eventually, login,
+    BadLink, Cluster, GrpcClient, Hosts, LinkFault, PATIENCE, Subscriber, always, cluster_at, eventually, login,
 };
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const SOON: Duration = Duration::from_secs(60);
 const FAR: LinkFault = LinkFault::Delay(Duration::from_millis(80));
 const CONFIGS: &str = "/nacos/v1/cs/configs";
 const PATTERN: &str = "public:*:config/*";
@@ -84,7 +83,7 @@ async fn publish(cluster: &Cluster, content: &str) -> String {
 }
 
 async fn soon_serves(cluster: &Cluster, content: &str) {
-    let served = eventually(SOON, content, || async {
+    let served = eventually(PATIENCE, content, || async {
         let answer = cluster
             .http()
             .get(&cluster.address(2), CONFIGS, &[("dataId", "a"), ("group", "G")])
@@ -138,10 +137,10 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
     assert!(subscriber.subscribe("a").await.unwrap().all.iter().eq(["127.0.0.1:2"]));
     let begun = Instant::now();
     here.deregister("a", "127.0.0.1", 2).await.unwrap();
-    subscriber.until_listed("a", &far, SOON).await.unwrap();
+    subscriber.until_listed("a", &far, PATIENCE).await.unwrap();
     println!("failover: {:?}", begun.elapsed());
     assert!(
-        udp.until(SOON, |push| !push.list.all.contains("127.0.0.1:2"))
+        udp.until(PATIENCE, |push| !push.list.all.contains("127.0.0.1:2"))
             .await
             .unwrap()
             .list
@@ -149,7 +148,7 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
             .iter()
             .eq(far)
     );
-    eventually(SOON, "all fail over", || lists(west, &[1, 2, 3], "a", &far))
+    eventually(PATIENCE, "all fail over", || lists(west, &[1, 2, 3], "a", &far))
         .await
         .unwrap();
     says(west, "instance why a 127.0.0.1:1", true, "failed over with 0 usable").await;
@@ -245,10 +244,10 @@ async fn bytes_of_a_change(services: usize) -> usize {
                 .unwrap();
         }
     }
-    east.converged(SOON).await.unwrap();
+    east.converged(PATIENCE).await.unwrap();
     let begun = Instant::now();
     add(west, "east", east).await;
-    let copied = eventually(SOON, "all nodes have the copies", || async {
+    let copied = eventually(PATIENCE, "all nodes have the copies", || async {
         for id in west.ids() {
             ensure!(metric(west, id, "muster_site_copies", &[]).await? == services as u64 * 10);
         }
@@ -270,7 +269,7 @@ async fn bytes_of_a_change(services: usize) -> usize {
         let begun = Instant::now();
         publishers[0].register("changing", "127.0.0.1", port).await.unwrap();
         subscriber
-            .until_listed("changing", &[&format!("127.0.0.1:{port}")], SOON)
+            .until_listed("changing", &[&format!("127.0.0.1:{port}")], PATIENCE)
             .await
             .unwrap();
         slowest = slowest.max(begun.elapsed());

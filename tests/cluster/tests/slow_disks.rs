@@ -2,18 +2,17 @@
 
 use anyhow::ensure;
 use muster_power::{Disk, Faults};
-use muster_testkit::{Cluster, Signal, Spec, cluster_prepared, eventually, muster};
+use muster_testkit::{Cluster, PATIENCE, Signal, Spec, cluster_prepared, eventually, muster};
 use std::process::Command;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-const WITHIN: Duration = Duration::from_secs(120);
 const PAUSE: Duration = Duration::from_millis(2_500);
 
 /// Waits until node `at` acknowledges a new persistent instance.
 async fn write(cluster: &Cluster, at: u64, service: &str) -> anyhow::Result<()> {
     let instance = Spec::persistent(service, "127.0.0.1", 9);
-    eventually(WITHIN, "a write", || async {
+    eventually(PATIENCE, "a write", || async {
         cluster.v1(at).register(&instance).await?.ok().map(drop)
     })
     .await
@@ -28,7 +27,7 @@ async fn writes_resume(sync_delay: Duration) -> anyhow::Result<()> {
         Ok(())
     })
     .await?;
-    cluster.voters(WITHIN).await?;
+    cluster.voters(PATIENCE).await?;
     let slow = Faults {
         sync_delay,
         ..Faults::default()
@@ -36,7 +35,7 @@ async fn writes_resume(sync_delay: Duration) -> anyhow::Result<()> {
     disks.iter().try_for_each(|disk| disk.tell(&slow))?;
     write(&cluster, 1, "before").await?;
 
-    let (paused, begun) = (cluster.leader(WITHIN).await?, Instant::now());
+    let (paused, begun) = (cluster.leader(PATIENCE).await?, Instant::now());
     cluster.node_mut(paused).signal(Signal::Stop)?;
     sleep(PAUSE).await;
     cluster.node_mut(paused).signal(Signal::Continue)?;
@@ -52,10 +51,10 @@ async fn writes_resume(sync_delay: Duration) -> anyhow::Result<()> {
     let said = String::from_utf8_lossy(&doctor.stdout);
     ensure!(said.contains("for a sync"), "{said}");
 
-    let (stopped, begun) = (cluster.leader(WITHIN).await?, Instant::now());
+    let (stopped, begun) = (cluster.leader(PATIENCE).await?, Instant::now());
     let other = stopped % 3 + 1;
     cluster.node_mut(stopped).signal(Signal::Term)?;
-    eventually(WITHIN, "another node leads", || async {
+    eventually(PATIENCE, "another node leads", || async {
         let leader = cluster.status(other).await?["leader"].as_u64();
         ensure!(leader.is_some_and(|leader| leader != stopped), "{leader:?} leads");
         Ok(())

@@ -8,14 +8,13 @@ use muster_model::MemberId;
 use muster_net::tls::{Members, MembersConfig, Proof, new_cluster_key};
 use muster_server::settings::Settings;
 use muster_storage::{Identity, RealDisk};
-use muster_testkit::{Cluster, PEER_OFFSET, Spec, cluster, eventually, log_lines};
+use muster_testkit::{Cluster, PATIENCE, PEER_OFFSET, Spec, cluster, eventually, log_lines};
 use muster_transport::grpc::{GrpcTransport, Handshake, Plaintext};
 use muster_transport::{Affiliation, Error, Route, Transport};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-const SOON: Duration = Duration::from_secs(20);
 const WITHIN: Duration = Duration::from_secs(3);
 /// The member that is attacked, and the one that the attacker claims to be.
 const ATTACKED: u64 = 1;
@@ -114,7 +113,7 @@ async fn whoever_does_not_prove_its_membership_is_not_heard_at_the_port_for_memb
         .unwrap()
         .ok()
         .unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     let before = state(&cluster).await.unwrap();
 
     // The call that reads all instances would be answered.
@@ -132,14 +131,14 @@ async fn whoever_does_not_prove_its_membership_is_not_heard_at_the_port_for_memb
     let more = cluster.node(ATTACKED).resident_bytes().unwrap().saturating_sub(memory);
     assert!(more < 64 << 20, "the node holds {more} bytes more");
 
-    eventually(SOON, "term and group are as before", || async {
+    eventually(PATIENCE, "term and group are as before", || async {
         let after = state(&cluster).await?;
         ensure!(after == before, "{before:?} became {after:?}");
         Ok(())
     })
     .await
     .unwrap();
-    cluster.converged(SOON).await.unwrap();
+    cluster.converged(PATIENCE).await.unwrap();
     cluster
         .v1(1)
         .register(&Spec::persistent("kept", "10.2.0.2", 1))

@@ -1,17 +1,15 @@
 //! One node of three starts while the others are down.
 
 use anyhow::ensure;
-use muster_testkit::{Cluster, Spec, cluster, eventually};
-use std::time::Duration;
+use muster_testkit::{Cluster, PATIENCE, Spec, cluster, eventually};
 
-const SOON: Duration = Duration::from_secs(60);
 const CONFIGS: &str = "/nacos/v1/cs/configs";
 const KEY: [(&str, &str); 2] = [("dataId", "a"), ("group", "G")];
 
 /// Returns three nodes with a configuration and a persistent instance.
 async fn with_data() -> Cluster {
     let cluster = cluster(3).await.unwrap();
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
     let instance = Spec::persistent("database", "10.2.0.1", 1);
     cluster.v1(1).register(&instance).await.unwrap().ok().unwrap();
     let (address, config) = (cluster.address(1), [KEY[0], KEY[1], ("content", "newest")]);
@@ -29,7 +27,7 @@ async fn with_data() -> Cluster {
 async fn serves(cluster: &Cluster) {
     let address = cluster.address(1);
     let read = || async { cluster.http().get(&address, CONFIGS, &KEY).await?.ok() };
-    let answer = eventually(SOON, "the node reads the configuration", read).await;
+    let answer = eventually(PATIENCE, "the node reads the configuration", read).await;
     assert_eq!(answer.unwrap().body, "newest");
     assert_eq!(cluster.v1(1).list("database").await.unwrap().all.len(), 1);
     let instance = Spec::ephemeral("orders", "10.2.0.1", 2);
@@ -50,7 +48,7 @@ async fn the_last_node_serves_and_is_ready_after_a_crash_and_after_a_stop() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_finds_nobody_after_a_rolling_stop_serves_but_is_ready_only_with_a_majority() {
     let mut cluster = with_data().await;
-    let all_are_ready = eventually(SOON, "node 1 knows that the others are ready", || async {
+    let all_are_ready = eventually(PATIENCE, "node 1 knows that the others are ready", || async {
         let status = cluster.status(1).await?;
         let members = status["members"].as_array().into_iter().flatten();
         ensure!(members.filter(|it| it["ready"] == true).count() == 3, "{status}");

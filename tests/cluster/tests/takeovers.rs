@@ -2,14 +2,13 @@
 
 use crate::operators::change_cluster;
 use anyhow::ensure;
-use muster_cluster::{Beating, GONE_WITHIN, Holders, Watch};
-use muster_testkit::{Cluster, Publisher, Signal, Spec, Writer, cluster, eventually};
+use muster_cluster::{Beating, Holders, Watch};
+use muster_testkit::{Cluster, PATIENCE, Publisher, Signal, Spec, Writer, cluster, eventually};
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::time::Instant;
 
-const SOON: Duration = Duration::from_secs(20);
 /// How long a node is paused: longer than it counts as alive (3 s), and than its clients wait for it.
 const PAUSED_FOR: Duration = Duration::from_secs(5);
 
@@ -37,7 +36,7 @@ impl Load {
         let beating = Beating::start(cluster.http(), &nodes, specs, Duration::from_secs(1)).await?;
         let holders = Holders::start(&cluster.grpc_addresses(), "living", "10.1.0.2", held).await?;
         let wanted = beating.published().chain(holders.published()).count();
-        eventually(SOON, "all nodes list all instances", || async {
+        eventually(PATIENCE, "all nodes list all instances", || async {
             for node in cluster.ids() {
                 let count = cluster.v1(node).list("living").await?.healthy.len();
                 ensure!(count == wanted, "node {node} lists {count} as healthy");
@@ -74,7 +73,7 @@ impl Load {
 }
 
 async fn leader_and_follower(cluster: &Cluster) -> (u64, u64) {
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let follower = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     (leader, follower)
 }
@@ -102,7 +101,7 @@ async fn nobody_who_lives_is_marked_while_nodes_are_killed_paused_and_restarted(
     tokio::time::sleep(Duration::from_secs(5)).await;
     load.verdict("a node was paused");
     drop(load.watch);
-    cluster.voters(SOON).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -149,7 +148,7 @@ async fn nobody_who_lives_is_marked_for_minutes_of_nodes_coming_and_going() {
             cluster.stop(victim).await.unwrap();
             cluster.restart(victim).await.unwrap();
             load.verdict("stopped and restarted");
-            cluster.voters(SOON).await.unwrap();
+            cluster.voters(PATIENCE).await.unwrap();
         }
         let (leader, follower) = leader_and_follower(&cluster).await;
         cluster.start_joining(4).unwrap();
@@ -186,7 +185,7 @@ async fn when_all_nodes_are_killed_and_started_again_no_list_lacks_who_goes_on_b
 
 /// Waits until no running node lists an instance of `service`.
 async fn nobody_left(cluster: &Cluster, services: &[&str]) -> anyhow::Result<()> {
-    eventually(GONE_WITHIN, "the instances are removed", || async {
+    eventually(PATIENCE, "the instances are removed", || async {
         for node in cluster.running() {
             for service in services {
                 let left = cluster.v1(node).list(service).await?.all;
@@ -205,7 +204,7 @@ async fn nobody_left(cluster: &Cluster, services: &[&str]) -> anyhow::Result<()>
 /// Kills a node with all its clients, and `later` a second node, which may have become responsible for the dead clients.
 async fn two_die(later: Duration) {
     let mut cluster = cluster(5).await.unwrap();
-    let leader = cluster.leader(SOON).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
     let first = cluster.ids().into_iter().find(|id| *id != leader).unwrap();
     let spec = |n| Spec::ephemeral("dying", "10.1.0.1", n).with_lease_ms(1_000, USUAL.0, USUAL.1);
     let (there, specs) = ([cluster.address(first)], (1..=60).map(spec).collect());
@@ -215,7 +214,7 @@ async fn two_die(later: Duration) {
     let holders = Holders::start(&[cluster.grpc_address(first)], "held", "10.1.0.2", 20)
         .await
         .unwrap();
-    eventually(SOON, "all nodes list all instances", || async {
+    eventually(PATIENCE, "all nodes list all instances", || async {
         for node in cluster.ids() {
             let counts = (
                 cluster.v1(node).list("dying").await?,
@@ -249,13 +248,13 @@ async fn two_die(later: Duration) {
 /// All are gone 35 s after the *last* node died: its successor does not know how long the clients were silent before.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "cluster-long: takes a minute; `ephemeral` has it with paused time"]
-async fn two_nodes_that_die_one_after_the_other_leave_nobody_behind_35_seconds_after_the_second() {
+async fn two_nodes_that_die_one_after_the_other_leave_nobody_behind() {
     two_die(Duration::from_secs(20)).await;
 }
 
 /// With clients that send beats, and clients with connections.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "cluster-long: takes 40 s; its siblings for beats and for connections are in `kills` and `connections`"]
-async fn two_nodes_that_die_at_once_leave_nobody_behind_after_35_seconds() {
+async fn two_nodes_that_die_at_once_leave_nobody_behind() {
     two_die(Duration::ZERO).await;
 }

@@ -2,15 +2,13 @@
 
 use anyhow::Context;
 use muster_telemetry::zipkin::{self, Span};
-use muster_testkit::{Cluster, GrpcClient, Spec, Subscriber, cluster_prepared, eventually, login};
+use muster_testkit::{Cluster, GrpcClient, PATIENCE, Spec, Subscriber, cluster_prepared, eventually, login};
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-const SOON: Duration = Duration::from_secs(30);
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 /// Takes what nodes send to Zipkin.
@@ -128,10 +126,10 @@ async fn register(
     };
     v1.register(&spec).await?.ok()?;
     for subscriber in &subscribers {
-        let pushed = subscriber.until(SOON, |push| push.list.all.contains("10.0.0.1:1"));
+        let pushed = subscriber.until(PATIENCE, |push| push.list.all.contains("10.0.0.1:1"));
         pushed.await?;
     }
-    let found = eventually(SOON, "the trace of the registration", || async {
+    let found = eventually(PATIENCE, "the trace of the registration", || async {
         let trace = collector.trace(service)?;
         anyhow::ensure!(notes(&trace, "push").len() == 2, "{trace:?}");
         Ok(trace)
@@ -148,7 +146,7 @@ async fn a_trace_shows_the_commit_of_a_registration_and_the_acks_of_its_pushes_f
     ask_as_part_of(trace, &cluster.address(1)).await.unwrap();
     let is_child =
         |span: &Span| span.trace_id.to_string() == trace && span.parent_id.is_some_and(|id| id.value() == 11);
-    let found = eventually(SOON, "a part of the trace of the sender", || async {
+    let found = eventually(PATIENCE, "a part of the trace of the sender", || async {
         let spans = collector.spans.lock().expect("no panic");
         spans.iter().any(is_child).then_some(()).context("it is missing")
     });
@@ -158,7 +156,7 @@ async fn a_trace_shows_the_commit_of_a_registration_and_the_acks_of_its_pushes_f
             let (cluster, collector, mut attempts) = (&cluster, &collector, 0);
             // A node can also learn of a change when it compares its instances with another node, which is rare. Its push is in no trace
             // then.
-            let found = eventually(4 * SOON, "a trace with the pushes of two nodes", || {
+            let found = eventually(2 * PATIENCE, "a trace with the pushes of two nodes", || {
                 attempts += 1;
                 let service = format!("traced-{node}-{is_persistent}-{attempts}");
                 async move { register(cluster, collector, node, &service, is_persistent).await }
@@ -189,7 +187,7 @@ async fn a_trace_names_a_paused_subscriber_that_does_not_acknowledge() {
     let address = format!("127.0.0.1:{port}");
     let spec = Spec::ephemeral("paused", "10.0.0.1", 1);
     cluster.v1(1).register(&spec).await.unwrap().ok().unwrap();
-    let found = eventually(4 * SOON, "the trace names the paused subscriber", || async {
+    let found = eventually(PATIENCE, "the trace names the paused subscriber", || async {
         let trace = collector.trace("paused")?;
         let is_late = |span: &&Span| span.tags.get("error").is_some_and(|error| error == "not acknowledged");
         let mut late = trace.iter().filter(is_late);

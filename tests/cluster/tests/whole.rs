@@ -2,14 +2,11 @@
 
 use anyhow::ensure;
 use muster_cluster::written;
-use muster_testkit::{Cluster, Spec, Writer, cluster, cluster_prepared, eventually};
+use muster_testkit::{Cluster, PATIENCE, Spec, Writer, cluster, cluster_prepared, eventually};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
-use std::time::Duration;
 use tokio::time::Instant;
-
-const SOON: Duration = Duration::from_secs(20);
 
 async fn call(cluster: &Cluster, node: u64, method: &str, path: &str, parameters: &[(&str, &str)]) {
     let method = method.parse().unwrap();
@@ -68,7 +65,7 @@ async fn fill(cluster: &Cluster, round: u16) {
 async fn switch_checks_off(cluster: &Cluster) {
     let path = "/nacos/v1/ns/operator/switches";
     call(cluster, 1, "PUT", path, &[("entry", "check"), ("value", "false")]).await;
-    eventually(SOON, "health checks are disabled on all nodes", || async {
+    eventually(PATIENCE, "health checks are disabled on all nodes", || async {
         for node in cluster.ids() {
             let switches = cluster
                 .http()
@@ -113,8 +110,8 @@ async fn all_shown(cluster: &Cluster, node: u64) -> anyhow::Result<BTreeMap<Stri
 
 /// Waits until all nodes show the same state, and returns it.
 async fn shown_by_all(cluster: &Cluster) -> BTreeMap<String, String> {
-    cluster.converged(SOON).await.unwrap();
-    eventually(SOON, "all nodes show the same", || async {
+    cluster.converged(PATIENCE).await.unwrap();
+    eventually(PATIENCE, "all nodes show the same", || async {
         let first = all_shown(cluster, 1).await?;
         for node in [2, 3] {
             let other = all_shown(cluster, node).await?;
@@ -166,7 +163,7 @@ async fn after_kill_9_of_all_nodes_each_shows_byte_for_byte_what_it_showed_befor
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn when_all_nodes_start_at_new_addresses_they_have_a_leader_within_15_seconds_and_lose_nothing() {
+async fn when_all_nodes_start_at_new_addresses_they_have_a_leader_and_lose_nothing() {
     let mut cluster = cluster(3).await.unwrap();
     let writer = Writer::start(cluster.http(), &cluster.addresses(), "kept", 8);
     written(&writer, 200).await.unwrap();
@@ -184,8 +181,7 @@ async fn when_all_nodes_start_at_new_addresses_they_have_a_leader_within_15_seco
         for id in cluster.ids() {
             cluster.start(id).unwrap();
         }
-        let led = eventually(Duration::from_secs(15), "a leader", || cluster.leader(Duration::ZERO));
-        let leader = led.await.unwrap();
+        let leader = cluster.leader(PATIENCE).await.unwrap();
         eprintln!(
             "all at new addresses: node {leader} leads after {:?}",
             started.elapsed()
@@ -205,8 +201,8 @@ async fn when_all_nodes_start_at_new_addresses_they_have_a_leader_within_15_seco
                 .with_lease_ms(5_000, 120_000, 180_000);
             cluster.v1(id).register(&living).await.unwrap().ok().unwrap();
         }
-        cluster.voters(SOON).await.unwrap();
-        eventually(SOON, "the members' new addresses are recorded", || async {
+        cluster.voters(PATIENCE).await.unwrap();
+        eventually(PATIENCE, "the members' new addresses are recorded", || async {
             let members = cluster.status(1).await?["members"].clone();
             for id in cluster.ids() {
                 let address = cluster.address(id);
@@ -221,7 +217,7 @@ async fn when_all_nodes_start_at_new_addresses_they_have_a_leader_within_15_seco
         })
         .await
         .unwrap();
-        cluster.converged(SOON).await.unwrap();
+        cluster.converged(PATIENCE).await.unwrap();
         for id in cluster.ids() {
             let count = cluster.v1(id).list(&format!("living-{round}")).await.unwrap().all.len();
             assert_eq!(count, 3, "ephemeral instances reach node {id}");

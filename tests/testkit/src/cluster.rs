@@ -5,7 +5,7 @@ use crate::login;
 use crate::node::{Node, Place, Signal};
 use crate::ports::free_port;
 use crate::v1::V1;
-use crate::wait::{Waiting, eventually};
+use crate::wait::{PATIENCE, Waiting, eventually};
 use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -21,10 +21,6 @@ use tokio::time::Instant;
 /// Clusters that run at the same time in a process. The machine may be small, but most of the time the tests wait for leases
 /// and elections.
 const CLUSTERS_AT_ONCE: usize = 2;
-/// How long a node may take to start. A debug build on a busy machine needs some seconds.
-const READY_WITHIN: Duration = Duration::from_secs(30);
-/// How long a node may take to stop. Its own deadlines are shorter together.
-const STOPPED_WITHIN: Duration = Duration::from_secs(30);
 
 /// The shared key of every cluster.
 const CLUSTER_KEY: &str = "6d7573746572206d7573746572206d7573746572206d7573746572206d757374";
@@ -148,7 +144,7 @@ async fn found(
     if members?.status == 403 {
         login::act_as_admin(&cluster.http, cluster.node(1)).await?;
     }
-    cluster.voters(READY_WITHIN).await?;
+    cluster.voters(PATIENCE).await?;
     Ok(cluster)
 }
 
@@ -281,8 +277,8 @@ impl Cluster {
             if answer.as_ref().is_ok_and(|answer| answer.status == 200) {
                 return Ok(());
             }
-            if waiting.time() > READY_WITHIN {
-                bail!("node {id} is not ready within {READY_WITHIN:?}: {answer:?}");
+            if waiting.time() > PATIENCE {
+                bail!("node {id} is not ready within {PATIENCE:?}: {answer:?}");
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
@@ -295,7 +291,7 @@ impl Cluster {
     pub async fn kill(&mut self, id: u64) -> anyhow::Result<()> {
         let node = self.node_mut(id);
         node.signal(Signal::Kill)?;
-        node.ended(STOPPED_WITHIN).await.map(drop)
+        node.ended(PATIENCE).await.map(drop)
     }
 
     /// Kills several nodes at once with `kill -9`.
@@ -307,7 +303,7 @@ impl Cluster {
             node.signal(Signal::Kill)?;
         }
         for node in self.nodes.values_mut().filter(|node| node.is_running()) {
-            node.ended(STOPPED_WITHIN).await?;
+            node.ended(PATIENCE).await?;
         }
         Ok(())
     }
@@ -319,7 +315,7 @@ impl Cluster {
     pub async fn stop(&mut self, id: u64) -> anyhow::Result<()> {
         let node = self.node_mut(id);
         node.signal(Signal::Term)?;
-        let status = node.ended(STOPPED_WITHIN).await?;
+        let status = node.ended(PATIENCE).await?;
         ensure!(status.success(), "node {id} ended with {status}:\n{}", node.log_tail());
         Ok(())
     }
@@ -438,9 +434,8 @@ impl Cluster {
     /// cluster needs all others.
     ///
     /// # Errors
-    /// Fails after `deadline`, but not before a minute: a node repeats a request to add it only every ten seconds if it gets no answer.
+    /// Fails after `deadline`.
     pub async fn voters(&self, deadline: Duration) -> anyhow::Result<()> {
-        let deadline = deadline.max(Duration::from_secs(60));
         eventually(deadline, "all nodes vote", || async {
             for id in self.running() {
                 let status = self.status(id).await?;

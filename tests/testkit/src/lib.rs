@@ -14,7 +14,7 @@
 //! - [`login`] switches access control on, and says which user the clients act as.
 //! - [`log_lines`] are the texts that tests look for in the log of a node.
 //! - [`Random`] makes a test repeatable that chooses at random.
-//! - [`eventually`] waits until a condition holds, with a deadline.
+//! - [`eventually`] waits until a condition holds. The deadline of a wait is [`PATIENCE`].
 //!
 //! A node reaches only loopback ([`confine`]), or else runs in a network namespace of the test. So a test may register any address.
 //!
@@ -57,5 +57,5 @@ pub use small_disk::SmallDisk;
 pub use starved::Starved;
 pub use subscriber::{Push, Subscriber};
 pub use v1::{Listed, Spec, V1};
-pub use wait::{always, eventually};
+pub use wait::{PATIENCE, always, eventually};
 pub use writer::Writer;

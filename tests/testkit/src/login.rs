@@ -3,18 +3,15 @@
 use crate::binary::variable;
 use crate::http::Http;
 use crate::node::Node;
-use crate::wait::eventually;
+use crate::wait::{PATIENCE, eventually};
 use anyhow::Context;
 use parking_lot::RwLock;
-use std::time::Duration;
 
 /// Environment: `enforced` runs every scenario with access control, and its clients as an administrator.
 const MODE: &str = "TEST_ACCESS_MODE";
 /// The administrator of each cluster that enforces access control.
 pub const ADMIN: &str = "nacos";
 pub const PASSWORD: &str = "secret";
-/// A node writes the token a moment after it is ready.
-const OFFERED_WITHIN: Duration = Duration::from_secs(10);
 
 static TOKEN: RwLock<Option<String>> = RwLock::new(None);
 
@@ -71,7 +68,7 @@ pub(crate) async fn act_as_admin(http: &Http, node: &Node) -> anyhow::Result<()>
     act_as(None);
     let file = node.data_dir.join("bootstrap-token");
     let read = || async { Ok(std::fs::read_to_string(&file)?) };
-    let secret = eventually(OFFERED_WITHIN, "a bootstrap token", read).await?;
+    let secret = eventually(PATIENCE, "a bootstrap token", read).await?;
     let account = [("password", PASSWORD), ("bootstrapToken", secret.trim())];
     http.post(&node.address(), "/nacos/v3/auth/user/admin", &account)
         .await?

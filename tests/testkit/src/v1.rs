@@ -50,6 +50,12 @@ impl Spec {
         self
     }
 
+    /// Sets a lease that outlasts every wait, so that its end cannot hide a lost deregistration. The beat interval is the default.
+    #[must_use]
+    pub fn with_lasting_lease(self) -> Self {
+        self.with_lease_ms(5_000, 3_600_000, 3_600_000)
+    }
+
     /// `ip:port`.
     pub fn address(&self) -> String {
         format!("{}:{}", self.ip, self.port)

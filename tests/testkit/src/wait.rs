@@ -6,6 +6,12 @@ use std::pin::pin;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
+/// The deadline for anything that must happen. It only ends a test that would hang, and proves nothing about time: the simulation and
+/// tests with a paused clock do that.
+///
+/// It is longer than a default lease. If the end of a lease would also meet the condition, use [`crate::Spec::with_lasting_lease`].
+pub const PATIENCE: Duration = Duration::from_secs(120);
+
 const PAUSE: Duration = Duration::from_millis(50);
 /// On a busy machine, a deadline is at most this many times as long.
 const STRETCH_MAX: u32 = 6;

@@ -1,12 +1,9 @@
 //! HTTP requests to one node.
 
 use anyhow::{Context, ensure};
-use muster_testkit::{Answer, Cluster, Http, eventually, login};
+use muster_testkit::{Answer, Cluster, Http, PATIENCE, eventually, login};
 use serde_json::Value;
-use std::time::Duration;
 
-/// The time for anything that a test waits for. It is long enough for an election on a busy machine.
-pub const WITHIN: Duration = Duration::from_secs(30);
 /// The password of all users.
 pub const PASSWORD: &str = "only-for-tests";
 /// The health checker of all persistent instances: with it, nodes connect to no instance.
@@ -49,7 +46,7 @@ impl Api {
         let create = format!("POST /nacos/v3/auth/user/admin?password={PASSWORD}");
         let log_in = format!("POST /nacos/v1/auth/login?username=nacos&password={PASSWORD}");
         // An attempt that fails with a timeout can have created the user, so the login decides.
-        let token = eventually(WITHIN, "the first administrator", || async {
+        let token = eventually(PATIENCE, "the first administrator", || async {
             let created = api.send(&create).await?;
             let login = api.ok(&log_in).await?;
             let token = login["accessToken"].as_str().filter(|_| login["globalAdmin"] == true);
@@ -72,7 +69,7 @@ impl Api {
     /// Fails if that takes too long.
     pub async fn wait_for_log(&self) -> anyhow::Result<()> {
         let caught_up = || self.ok("GET /nacos/v3/admin/muster/services?consistency=strong");
-        eventually(WITHIN, "the log is applied", caught_up).await.map(drop)
+        eventually(PATIENCE, "the log is applied", caught_up).await.map(drop)
     }
 
     /// Sends a request such as `PUT /path?name=value&other=value`. The values are not encoded, and contain no `&`. POST has

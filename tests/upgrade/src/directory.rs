@@ -1,11 +1,11 @@
 //! A real LDAP directory, so that a release stores the users of people who have logged in.
 
-use crate::api::{Api, PASSWORD, WITHIN};
+use crate::api::{Api, PASSWORD};
 use crate::content::PARTS;
 use crate::program::output;
 use crate::workspace;
 use anyhow::{Context, ensure};
-use muster_testkit::{eventually, free_port};
+use muster_testkit::{PATIENCE, eventually, free_port};
 use serde_json::json;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -53,7 +53,7 @@ impl Directory {
         command.args(["-f", "slapd.conf", "-d", "0", "-h", &format!("ldap://{address}")]);
         let slapd = command.stdin(Stdio::null()).spawn()?;
         let directory = Self { slapd, address, folder };
-        eventually(WITHIN, "slapd listens", || async {
+        eventually(PATIENCE, "slapd listens", || async {
             anyhow::Ok(TcpStream::connect(&directory.address).await?)
         })
         .await?;
@@ -84,7 +84,7 @@ impl Directory {
 
         fs::remove_file(self.folder.path().join(format!("db/{BASE}/uid={leaving}.ldif")))?;
         let list = format!("GET /nacos/v3/auth/user/list?pageNo=1&pageSize=1&username=LDAP_{leaving}");
-        eventually(WITHIN, "the node has stored the removal", || async {
+        eventually(PATIENCE, "the node has stored the removal", || async {
             let listed = admin.ok(&list).await?;
             ensure!(listed["data"]["pageItems"][0]["ldap_roles"] == json!([]), "{listed}");
             Ok(())

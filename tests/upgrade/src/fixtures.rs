@@ -1,6 +1,6 @@
 //! The files that a release writes: data folders, backups and an export.
 
-use crate::api::{Api, WITHIN};
+use crate::api::Api;
 use crate::approval;
 use crate::audit;
 use crate::baseline;
@@ -11,7 +11,7 @@ use crate::nacos;
 use crate::program::{Program, output};
 use crate::site::Site;
 use anyhow::{Context, ensure};
-use muster_testkit::{Cluster, eventually};
+use muster_testkit::{Cluster, PATIENCE, eventually};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::fs;
@@ -76,7 +76,7 @@ async fn record_encrypted(program: &Program, folder: &Path) -> anyhow::Result<()
     let (mut cluster, _) = fill(program, &flags, folder).await?;
     // A node writes no backup while the folder is missing, so the first one has all data.
     fs::create_dir(&backups)?;
-    eventually(WITHIN, "a scheduled backup", || async {
+    eventually(PATIENCE, "a scheduled backup", || async {
         ensure!(!scheduled_backups(&backups)?.is_empty());
         Ok(())
     })
@@ -103,7 +103,7 @@ async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Res
     let mut cluster = program
         .cluster(1, &with(Some("--set=raft.snapshot_every_entries=10")))
         .await?;
-    cluster.leader(WITHIN).await?;
+    cluster.leader(PATIENCE).await?;
     let mut api = if has_records {
         Api::of(&cluster, 1).first_admin().await?
     } else {
@@ -190,7 +190,7 @@ pub fn cluster_ids(log: &str) -> BTreeSet<String> {
 /// Writes until a snapshot contains everything that was written before.
 async fn write_snapshot(cluster: &Cluster, api: &Api) -> anyhow::Result<()> {
     let written = cluster.status(1).await?["applied_index"].as_u64();
-    eventually(WITHIN, "a snapshot", || async {
+    eventually(PATIENCE, "a snapshot", || async {
         for method in ["POST", "DELETE"] {
             api.ok(&format!("{method} /nacos/v1/ns/service?serviceName=filler"))
                 .await?;
@@ -205,7 +205,7 @@ async fn restart(cluster: &mut Cluster, program: &Program, flags: &[&str]) -> an
     cluster.stop(1).await?;
     program.install(cluster.node_mut(1), flags);
     cluster.restart(1).await?;
-    cluster.leader(WITHIN).await.map(drop)
+    cluster.leader(PATIENCE).await.map(drop)
 }
 
 fn save_backups(program: &Program, api: &Api, folder: &Path) -> anyhow::Result<()> {

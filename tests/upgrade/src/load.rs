@@ -1,8 +1,8 @@
 //! Clients that write all the time, and remember what was acknowledged.
 
-use crate::api::{Api, NO_CHECKS, PASSWORD, WITHIN};
+use crate::api::{Api, NO_CHECKS, PASSWORD};
 use anyhow::{Context, ensure};
-use muster_testkit::eventually;
+use muster_testkit::{PATIENCE, eventually};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -151,7 +151,7 @@ impl Writer {
     /// Sends a request to one node after the other until one acknowledges it. Returns that node.
     async fn write(&self, first: usize, request: &str) -> anyhow::Result<usize> {
         let next = AtomicUsize::new(first);
-        eventually(WITHIN, request, || async {
+        eventually(PATIENCE, request, || async {
             let node = next.fetch_add(1, Ordering::Relaxed);
             let answer = self.nodes[node % self.nodes.len()].send(request).await?;
             // An earlier attempt, whose answer was lost, has done it.
@@ -239,7 +239,7 @@ impl Load {
             let acknowledged = writer.acknowledged.lock().await;
             for api in &writer.nodes {
                 let what = format!("{} has the acknowledged writes of {:?}", api.address, writer.kind);
-                eventually(WITHIN, &what, || async {
+                eventually(PATIENCE, &what, || async {
                     let found = writer.kind.read(api).await?;
                     let (lost, extra) = (only_in(&acknowledged, &found), only_in(&found, &acknowledged));
                     ensure!(

@@ -1,12 +1,12 @@
 //! Upgrades a cluster node by node while it serves, and rolls it back.
 #![allow(clippy::print_stdout, reason = "a program for the terminal")]
 
-use crate::api::{Api, WITHIN};
+use crate::api::Api;
 use crate::load::{Kind, Load};
 use crate::program::Program;
 use anyhow::ensure;
 use muster_sdk::{Instance, Naming};
-use muster_testkit::{Cluster, Hosts, Publisher, Spec, Subscriber, cluster_prepared_at, eventually};
+use muster_testkit::{Cluster, Hosts, PATIENCE, Publisher, Spec, Subscriber, cluster_prepared_at, eventually};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
@@ -125,7 +125,7 @@ async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Progr
 /// leave it as it is. Otherwise it must still run.
 async fn finish(cluster: &mut Cluster, old: &Program, old_level: Option<u64>, new: &Program) -> anyhow::Result<()> {
     new.ask(&Api::of(cluster, 1), &["cluster", "finish-upgrade"])?;
-    let level = eventually(WITHIN, "node 3 has the newest level", || async {
+    let level = eventually(PATIENCE, "node 3 has the newest level", || async {
         let level = &cluster.status(3).await?["feature_level"];
         ensure!(level["known"].is_u64() && level["cluster"] == level["known"], "{level}");
         Ok(level["cluster"].as_u64())
@@ -137,7 +137,7 @@ async fn finish(cluster: &mut Cluster, old: &Program, old_level: Option<u64>, ne
         cluster.stop(3).await?;
         old.install(cluster.node_mut(3), FLAGS);
         cluster.start(3)?;
-        let ended = cluster.node_mut(3).ended(WITHIN).await?;
+        let ended = cluster.node_mut(3).ended(PATIENCE).await?;
         ensure!(!ended.success(), "the old program accepts the data folder");
     }
     replace(cluster, 3, new, FLAGS).await
@@ -151,7 +151,7 @@ async fn replace(cluster: &mut Cluster, id: u64, program: &Program, flags: &[&st
     let logged = cluster.node(id).log().len();
     program.install(cluster.node_mut(id), flags);
     cluster.restart(id).await?;
-    cluster.voters(WITHIN).await?;
+    cluster.voters(PATIENCE).await?;
     // A node that cannot read its files gets the data from the others, which would hide the failure.
     let log = cluster.node(id).log();
     let problem = log[logged..]
@@ -168,7 +168,7 @@ async fn send_snapshot(cluster: &mut Cluster, from: u64, to: u64) -> anyhow::Res
     let before = written(cluster);
     // The first one may have begun before the stop, and the log is purged a moment after the second.
     for count in before + 1..=before + 3 {
-        eventually(WITHIN, &format!("node {from} writes a snapshot"), || async {
+        eventually(PATIENCE, &format!("node {from} writes a snapshot"), || async {
             ensure!(written(cluster) >= count, "it has not");
             Ok(())
         })
@@ -182,8 +182,8 @@ async fn send_snapshot(cluster: &mut Cluster, from: u64, to: u64) -> anyhow::Res
 }
 
 async fn lead(cluster: &Cluster, id: u64) -> anyhow::Result<()> {
-    eventually(WITHIN, &format!("node {id} leads"), || async {
-        let leader = cluster.leader(WITHIN).await?;
+    eventually(PATIENCE, &format!("node {id} leads"), || async {
+        let leader = cluster.leader(PATIENCE).await?;
         if leader != id {
             let transfer = format!("POST /nacos/v3/admin/muster/cluster/transfer-leader?to={id}");
             Api::of(cluster, leader).ok(&transfer).await?;
@@ -245,7 +245,7 @@ impl Clients {
         let rounds = self.load.check().await?;
         for id in NODES {
             let node = cluster.v1(id);
-            eventually(WITHIN, &format!("node {id} lists the living instances"), || async {
+            eventually(PATIENCE, &format!("node {id} lists the living instances"), || async {
                 let (beating, connected) = (node.list("beating").await?, node.list("connected").await?);
                 ensure!(beating.healthy == self.beating.published().collect(), "{beating:?}");
                 ensure!(connected.healthy.len() == 1, "{connected:?}");
@@ -257,7 +257,7 @@ impl Clients {
             cluster.v1(id % 3 + 1).register(&spec).await?.ok()?;
             let has_it =
                 |push: &muster_testkit::Push| push.service.ends_with(&spec.service) && !push.list.all.is_empty();
-            self.subscriber.until(WITHIN, has_it).await?;
+            self.subscriber.until(PATIENCE, has_it).await?;
         }
         Ok(rounds)
     }

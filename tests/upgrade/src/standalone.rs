@@ -3,10 +3,10 @@
 //! The test kit runs only two clusters at a time, to protect their elections. A single node has no peers that could time out, and with a
 //! recorded folder it mostly waits for the Nacos and the site that are gone. So any number of these nodes run at once.
 
-use crate::api::{Api, WITHIN};
+use crate::api::Api;
 use crate::program::Program;
 use anyhow::{Context, ensure};
-use muster_testkit::{Node, Place, Signal, eventually, free_port};
+use muster_testkit::{Node, PATIENCE, Place, Signal, eventually, free_port};
 use std::path::Path;
 use tempfile::TempDir;
 
@@ -56,7 +56,7 @@ impl Standalone {
     pub async fn start(&mut self) -> anyhow::Result<()> {
         self.node.start(&self.node.flags.clone().unwrap_or_default())?;
         let api = self.api();
-        let ended = eventually(WITHIN, "the node is ready", || {
+        let ended = eventually(PATIENCE, "the node is ready", || {
             let (ended, api) = (self.node.exit_status(), &api);
             async move {
                 match ended? {
@@ -80,7 +80,7 @@ impl Standalone {
     /// Fails if it ends with an error, or does not end.
     pub async fn stop(&mut self) -> anyhow::Result<()> {
         self.node.signal(Signal::Term)?;
-        let status = self.node.ended(WITHIN).await?;
+        let status = self.node.ended(PATIENCE).await?;
         ensure!(
             status.success(),
             "the node ended with {status}:\n{}",

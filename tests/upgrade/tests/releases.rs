@@ -1,8 +1,8 @@
 //! The program of this workspace against the recorded interfaces and files of each release.
 
 use anyhow::{Context, ensure};
-use muster_testkit::eventually;
-use muster_upgrade::api::{Api, WITHIN};
+use muster_testkit::{PATIENCE, eventually};
+use muster_upgrade::api::Api;
 use muster_upgrade::content::{self, Content, PARTS};
 use muster_upgrade::contexts::{self, CONTEXTS};
 use muster_upgrade::directory::{self, Directory};
@@ -394,7 +394,7 @@ fn a_node_continues_the_scheduled_backups_of_every_release() -> anyhow::Result<(
         let standalone = open(fixture, &flags, |_| Ok(())).await?;
         standalone.api().ok(WRITE).await?;
         let next = text(&released.with_file_name("000002-"));
-        eventually(WITHIN, "the second backup of the series", || async {
+        eventually(PATIENCE, "the second backup of the series", || async {
             let files = fixtures::scheduled_backups(backups.path())?;
             ensure!(files.iter().any(|file| text(file).starts_with(&next)), "{files:?}");
             Ok(())

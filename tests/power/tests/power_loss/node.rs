@@ -2,10 +2,7 @@
 
 use anyhow::ensure;
 use muster_power::{Disk, Random};
-use muster_testkit::{Cluster, Spec, cluster_prepared, eventually};
-use std::time::Duration;
-
-const SOON: Duration = Duration::from_secs(15);
+use muster_testkit::{Cluster, PATIENCE, Spec, cluster_prepared, eventually};
 
 /// Starts one node whose data is in `folder` of a simulated disk.
 async fn alone(folder: &str) -> (Cluster, Disk) {
@@ -28,7 +25,7 @@ async fn what_a_node_acknowledges_right_after_its_first_start_survives_a_loss_of
     let (mut cluster, disk) = alone("a/data").await;
     for seed in 0..6 {
         let spec = Spec::persistent("kept", "10.0.0.1", seed + 1);
-        eventually(SOON, "a write is acknowledged", || async {
+        eventually(PATIENCE, "a write is acknowledged", || async {
             cluster.v1(1).register(&spec).await?.ok().map(drop)
         })
         .await
@@ -55,7 +52,7 @@ async fn a_node_whose_sync_fails_ends_and_has_acknowledged_nothing_that_is_not_k
     use muster_power::Faults;
     let (mut cluster, disk) = alone("data").await;
     let kept = Spec::persistent("kept", "10.0.0.1", 1);
-    eventually(SOON, "a write is acknowledged", || async {
+    eventually(PATIENCE, "a write is acknowledged", || async {
         cluster.v1(1).register(&kept).await?.ok().map(drop)
     })
     .await
@@ -67,13 +64,13 @@ async fn a_node_whose_sync_fails_ends_and_has_acknowledged_nothing_that_is_not_k
     .unwrap();
     let refused = cluster.v1(1).register(&Spec::persistent("kept", "10.0.0.1", 2)).await;
     assert!(refused.is_err() || refused.unwrap().status != 200);
-    let status = cluster.node_mut(1).ended(SOON).await.unwrap();
+    let status = cluster.node_mut(1).ended(PATIENCE).await.unwrap();
     assert!(!status.success());
     assert!(disk.seen().unwrap().failures > 0);
     disk.lose_power(&mut Random::new(1)).unwrap();
     disk.tell(&Faults::default()).unwrap();
     cluster.restart(1).await.unwrap();
-    let listed = eventually(SOON, "the acknowledged instance is listed", || async {
+    let listed = eventually(PATIENCE, "the acknowledged instance is listed", || async {
         let listed = cluster.v1(1).list("kept").await?.all;
         ensure!(listed.contains(&kept.address()), "{listed:?}");
         Ok(())

@@ -1,11 +1,11 @@
 //! The routes of a running node, and the fields of its answers.
 
 use super::{Interfaces, metrics, requests};
-use crate::api::{Api, NO_CHECKS, WITHIN};
+use crate::api::{Api, NO_CHECKS};
 use crate::program::Program;
 use crate::standalone::Standalone;
 use anyhow::Context;
-use muster_testkit::{Answer, GrpcClient, Subscriber, eventually};
+use muster_testkit::{Answer, GrpcClient, PATIENCE, Subscriber, eventually};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -77,7 +77,7 @@ pub(super) async fn prepare(program: &Program, standalone: &Standalone) -> anyho
     } else {
         standalone.api()
     };
-    eventually(WITHIN, "a service", || {
+    eventually(PATIENCE, "a service", || {
         api.ok("POST /nacos/v1/ns/service?serviceName=ledger")
     })
     .await?;

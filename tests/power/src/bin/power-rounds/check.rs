@@ -4,12 +4,8 @@ use crate::clients::{self, Book, Known, Version};
 use crate::rig::Rig;
 use crate::tally::Tally;
 use anyhow::{Context, bail, ensure};
-use muster_testkit::{eventually, log_lines};
+use muster_testkit::{PATIENCE, eventually, log_lines};
 use std::collections::BTreeMap;
-use std::time::Duration;
-
-/// Time limit for conditions after all nodes are ready.
-const SOON: Duration = Duration::from_secs(60);
 
 /// The listed versions of a node, by client and instance.
 type Lists = Vec<Vec<Version>>;
@@ -52,7 +48,7 @@ impl Votes {
 /// `settled`: all processes have restarted since the last write, so no earlier write can take effect any more. The state that
 /// is found is then the expected one for the next round.
 pub(crate) async fn all_is_there(rig: &Rig, book: &Book, settled: bool, tally: &mut Tally) -> anyhow::Result<()> {
-    let leader = rig.cluster.leader(SOON).await?;
+    let leader = rig.cluster.leader(PATIENCE).await?;
     tally.snapshot(rig.status(leader).await?["snapshot_index"].as_u64().unwrap_or(0));
     let lists = agreed(rig, book).await?;
     for client in book.clients() {
@@ -78,7 +74,7 @@ pub(crate) async fn all_is_there(rig: &Rig, book: &Book, settled: bool, tally: &
 /// Waits until all nodes list the same instances, and returns them.
 async fn agreed(rig: &Rig, book: &Book) -> anyhow::Result<Lists> {
     eventually(
-        SOON,
+        PATIENCE,
         "all nodes list the same and have the same applied index",
         || async {
             let mut first: Option<(u64, Lists)> = None;

@@ -3,15 +3,13 @@
 use anyhow::{Context, ensure};
 use hyper::Method;
 use muster_power::{Disk, Faults, Loss, Random};
-use muster_testkit::{Cluster, Node, Signal, cluster_prepared};
+use muster_testkit::{Cluster, Node, PATIENCE, Signal, cluster_prepared};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::Duration;
 
 /// The member that is added and removed.
 pub(crate) const FOURTH: u64 = 4;
-const ENDED_WITHIN: Duration = Duration::from_secs(20);
 
 /// Each takes up to 30 s.
 const READY_WAITS: u32 = 4;
@@ -77,7 +75,7 @@ impl Rig {
         for id in ids {
             let node = self.cluster.node_mut(*id);
             if node.is_running() {
-                node.ended(ENDED_WITHIN).await?;
+                node.ended(PATIENCE).await?;
             }
         }
         Ok(())

@@ -7,12 +7,11 @@ use crate::rig::{FOURTH, Rig};
 use crate::tally::Tally;
 use anyhow::{Context, ensure};
 use muster_power::Random;
-use muster_testkit::eventually;
+use muster_testkit::{PATIENCE, eventually};
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-const SOON: Duration = Duration::from_secs(60);
 /// Time limit for the planned number of writes.
 const WRITING_MAX: Duration = Duration::from_secs(3);
 /// How long clients continue while some nodes are down, so that the checks cover these writes too.
@@ -44,7 +43,7 @@ impl Life {
             }
         }
         rig.ready(&founders).await?;
-        rig.cluster.voters(SOON).await?;
+        rig.cluster.voters(PATIENCE).await?;
         check::logs(rig, tally)?;
         book.begin_anew();
         let life = Self {
@@ -190,7 +189,7 @@ impl Life {
 
     /// Removes the fourth member, whatever the state of its change.
     async fn end_change(&self, rig: &mut Rig) -> anyhow::Result<()> {
-        eventually(SOON, "the fourth member is removed", || async {
+        eventually(PATIENCE, "the fourth member is removed", || async {
             let status = rig.status(1).await?;
             let members = status["members"].as_array().context("members")?;
             if members
@@ -217,7 +216,7 @@ impl Life {
 
 /// Adds the fourth member and waits for the confirmation.
 async fn added(rig: &Rig) -> anyhow::Result<()> {
-    eventually(SOON, "the fourth member is added", || async {
+    eventually(PATIENCE, "the fourth member is added", || async {
         let leader = rig.status(1).await?["leader"].as_u64().context("no leader")?;
         let answered = rig.change_members(leader, true).await?;
         ensure!(answered == 200, "adding is answered with {answered}");
@@ -229,7 +228,7 @@ async fn added(rig: &Rig) -> anyhow::Result<()> {
 /// Disables health checks. The instances do not exist, so the checks would only write that they are unhealthy.
 async fn no_probes(rig: &Rig) -> anyhow::Result<()> {
     let path = "/nacos/v1/ns/operator/switches";
-    eventually(SOON, "health checks are switched off", || async {
+    eventually(PATIENCE, "health checks are switched off", || async {
         let (http, address) = (rig.cluster.http(), rig.cluster.address(1));
         let answer = http.call(
             hyper::Method::PUT,
