@@ -14,7 +14,8 @@ fn main() {
         }
     }
     let me = std::process::id().to_string();
-    let _ = Command::new("kill").args(["-9", &me]).status();
+    // A minimal system has `kill` only in its shell.
+    let _ = Command::new("sh").args(["-c", "kill -9 $0", &me]).status();
 }
 
 fn play(step: &str) -> io::Result<()> {
