@@ -27,8 +27,8 @@ lint_rust() {
 run_tests() {
   step verify .ci/isolate cargo xtask verify --without-lints
   step cluster .ci/isolate cargo xtask marked gate
-  step tutorial .ci/isolate tests/tutorial/run.py "$muster" docs/guide/tutorial.md docs/guide/configurations.md
-  step readme .ci/isolate tests/tutorial/run.py "$muster" docs/features/udp-pushes.md README.md
+  step tutorial .ci/isolate tests/interfaces/tutorial/run.py "$muster" docs/guide/tutorial.md docs/guide/configurations.md
+  step readme .ci/isolate tests/interfaces/tutorial/run.py "$muster" docs/features/udp-pushes.md README.md
   step releases tests/upgrade/scripts.py "$muster"
   together real_clients oauth_and_dns
 }
@@ -41,8 +41,8 @@ build_tests() {
 check_files() {
   step checkers install_checkers
   step scripts .ci/lint/run.py
-  step alerts promtool test rules deploy/prometheus/rules_test.yaml deploy/prometheus/rules_1m_test.yaml
-  step manifests python3 deploy/check.py
+  step alerts tests/packaging/alerts/run.sh
+  step manifests python3 tests/packaging/manifests.py
   step deny target/ci/xtask deny
   step programs tests/compat/install.sh "${gate_clients[@]}"
 }
@@ -52,8 +52,8 @@ real_clients() {
 }
 
 oauth_and_dns() {
-  step oauth tests/oauth/run.sh "$muster"
-  step dns tests/infra/run.sh "$muster" test_dns
+  step oauth tests/integrations/oauth/run.sh "$muster"
+  step dns tests/integrations/infra/run.sh "$muster" test_dns
 }
 
 part_slow() {
@@ -68,7 +68,7 @@ part_features() {
 part_tools() {
   step languages install_java_and_go
   step programs tests/compat/install.sh yaml nacos-3.1.0 java java2 go2 python-3 eureka-python dubbo
-  step directory tests/ldap/install.sh
+  step directory tests/integrations/ldap/install.sh
   step tools .ci/isolate cargo xtask marked tools
 }
 
@@ -135,7 +135,7 @@ part_clients() {
   # Clients that tell the server the address of their host are answered on loopback, as with `muster dev`.
   step loopback cargo xtask compat node java go --only steps --listen 127.0.0.1
   # The step clients has installed the libraries of these examples.
-  step examples .ci/isolate tests/tutorial/clients.py "$muster"
+  step examples .ci/isolate tests/interfaces/tutorial/clients.py "$muster"
   step moves tests/compat/moves/run.py "$muster"
 }
 
@@ -176,7 +176,7 @@ part_console() {
 part_infra() {
   build
   step languages install_java_and_go
-  step infra tests/infra/run.sh "$muster"
+  step infra tests/integrations/infra/run.sh "$muster"
   step sites tests/compat/sites/run.py "$muster"
   step drains tests/compat/drains/run.py "$muster"
 }
@@ -185,7 +185,7 @@ part_ldap() {
   build
   step languages install_java_and_go
   step browser need chromium:chromium
-  step ldap tests/ldap/run.sh "$muster"
+  step ldap tests/integrations/ldap/run.sh "$muster"
 }
 
 part_migration() {
@@ -238,29 +238,29 @@ part_plain() {
 part_packages() {
   build
   step debian install_debian
-  step packages python3 deploy/check_packages.py "$muster"
+  step packages python3 tests/packaging/packages.py "$muster"
 }
 
 part_kubernetes() {
   build
   step debian install_debian
   step runtime apt_install containerd containernetworking-plugins dnsmasq-base runc
-  step kubernetes python3 deploy/check_kubernetes.py "$muster"
+  step kubernetes python3 tests/packaging/kubernetes.py "$muster"
 }
 
 part_pods() {
   build
   step languages install_java_and_go
-  step pods tests/pods/run.sh "$muster"
+  step pods tests/integrations/pods/run.sh "$muster"
 }
 
 part_windows() {
   step languages install_java_and_go
-  step windows tests/systems/run.sh windows
+  step windows tests/packaging/systems/run.sh windows
 }
 
 part_arm() {
   step languages install_java_and_go
-  step arm tests/systems/run.sh arm
-  step macos tests/systems/run.sh macos
+  step arm tests/packaging/systems/run.sh arm
+  step macos tests/packaging/systems/run.sh macos
 }

@@ -44,7 +44,7 @@ def copy_sources(folder: Path) -> None:
             copy = folder / file.resolve().relative_to(ROOT)
             copy.parent.mkdir(parents=True, exist_ok=True)
             if file.suffix == ".md":
-                # The mark is for tests/tutorial/run.py. With it, MkDocs would not recognize the block of code.
+                # The mark is for tests/interfaces/tutorial/run.py. With it, MkDocs would not recognize the block of code.
                 copy.write_text(re.sub(r"(?m)^```console terminal=\d$", "```console", file.read_text()))
             else:
                 shutil.copyfile(file, copy)

@@ -11,5 +11,5 @@ export default [
   // Clients, tests and tools run in Node.js.
   { ignores: SERVED, languageOptions: { globals: globals.node } },
   // Browser tests also contain functions that run in the page.
-  { files: ['tests/console/**', '**/browser/**'], languageOptions: { globals: globals.browser } },
+  { files: ['tests/interfaces/console/**', '**/browser/**'], languageOptions: { globals: globals.browser } },
 ]

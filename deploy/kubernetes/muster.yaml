@@ -1,7 +1,7 @@
 # muster key new | kubectl create secret generic muster-cluster-key --from-file=cluster.key=/dev/stdin
 # kubectl apply -f deploy/kubernetes/muster.yaml
 #
-# The chart in deploy/helm creates the same objects, and has more options. deploy/check.py compares them, so change both.
+# The chart in deploy/helm creates the same objects, and has more options. tests/packaging/manifests.py compares them, so change both.
 #
 # Starts three nodes, muster-0 to muster-2, each with its own disk. The id of a node is the number of its pod plus 1, so it stays the
 # same when the pod gets another address.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""check_kubernetes.py PROGRAM: installs the Helm chart in a real Kubernetes, upgrades it, uses it from a pod, scales it, and restores a backup.
+"""kubernetes.py PROGRAM: installs the Helm chart in a real Kubernetes, upgrades it, uses it from a pod, scales it, and restores a backup.
 
 Kubernetes runs on this machine, in namespaces that end with the command. This needs root, micromamba, target/tools/debian,
 and the Debian packages buildah, containerd, containernetworking-plugins, dnsmasq-base, python3-yaml and runc. The programs of
@@ -23,8 +23,8 @@ from typing import Any
 
 # Otherwise the import writes to this folder.
 sys.dont_write_bytecode = True
-from check import CHART, expect, node_of, reached_ports, rendered, run
-from check_packages import TARGET, build_image
+from manifests import CHART, expect, node_of, reached_ports, rendered, run
+from packages import TARGET, build_image
 
 TOOLS = TARGET / "tools/kubernetes"
 # Exists when all programs are installed. A download can be interrupted.

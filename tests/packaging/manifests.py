@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the YAML files and the systemd unit in this folder. Needs PyYAML.
+"""Checks the YAML files and the systemd unit in deploy/. Needs PyYAML.
 
 If helm is installed, also checks that the chart creates the objects of kubernetes/muster.yaml. If kubernetes-validate is installed, also
 checks all objects against the schemas of Kubernetes. `pip install kubernetes-validate` installs it with the schemas.
@@ -17,10 +17,11 @@ from typing import Any
 
 import yaml
 
-FOLDER = Path(__file__).resolve().parent
-CHART = FOLDER / "helm/muster"
-MANIFEST = FOLDER / "kubernetes/muster.yaml"
-UNIT = FOLDER / "systemd/muster.service"
+HERE = Path(__file__).resolve().parent
+DEPLOY = HERE.parents[1] / "deploy"
+CHART = DEPLOY / "helm/muster"
+MANIFEST = DEPLOY / "kubernetes/muster.yaml"
+UNIT = DEPLOY / "systemd/muster.service"
 # Uses every option of the chart.
 ALL_OPTIONS = """
 nodes: 5
@@ -249,7 +250,7 @@ def check_probes() -> None:
 
 
 def check_ip_versions() -> None:
-    """Runs the start script with a fake muster. check_kubernetes.py runs it with real nodes."""
+    """Runs the start script with a fake muster. kubernetes.py runs it with real nodes."""
     own = "--set=settings.MUSTER_LISTEN=192.0.2.7:8848"
     for options, addresses, expected in [
         ([], "192.0.2.7", "0.0.0.0:8848"),
@@ -322,13 +323,14 @@ def check_scaling(manifest):
 
 def check_alerts():
     """Fails if no test lets an alert fire."""
-    rules, tests = (yaml.safe_load((FOLDER / "prometheus" / name).read_text()) for name in ["rules.yaml", "rules_test.yaml"])
+    rules = yaml.safe_load((DEPLOY / "prometheus/rules.yaml").read_text())
+    tests = yaml.safe_load((HERE / "alerts/rules_test.yaml").read_text())
     checks = [check for test in tests["tests"] for check in test["alert_rule_test"]]
     fired = {check["alertname"] for check in checks if check.get("exp_alerts")}
     alerts = {rule["alert"] for group in rules["groups"] for rule in group["rules"]}
     if untested := sorted(alerts - fired):
         sys.exit(f"rules_test.yaml does not test {', '.join(untested)}")
-    slowly = (FOLDER / "prometheus" / "rules_1m_test.yaml").read_text()
+    slowly = (HERE / "alerts/rules_1m_test.yaml").read_text()
     if untested := sorted(alert for alert in alerts if f'alertname="{alert}"' not in slowly):
         sys.exit(f"rules_1m_test.yaml does not test {', '.join(untested)}")
 
@@ -342,7 +344,7 @@ def check_unit():
 
 
 def check_compose() -> None:
-    services = yaml.safe_load((FOLDER / "compose.yaml").read_text())["services"].values()
+    services = yaml.safe_load((DEPLOY / "compose.yaml").read_text())["services"].values()
     built = [service["image"] for service in services if "build" in service]
     expect("the images that compose.yaml builds", built, sorted({service["image"] for service in services}))
 
@@ -350,12 +352,12 @@ def check_compose() -> None:
 def main():
     check_compose()
     templates = CHART / "templates"
-    for path in sorted(FOLDER.rglob("*.yaml")):
+    for path in sorted([*DEPLOY.rglob("*.yaml"), *HERE.glob("alerts/*.yaml")]):
         if path.parent != templates:
             list(yaml.load_all(path.read_text(), StrictLoader))
     check_alerts()
     check_scaling(MANIFEST.read_text())
-    manifests = [MANIFEST.read_text(), (FOLDER / "proxies/ingress.yaml").read_text()]
+    manifests = [MANIFEST.read_text(), (DEPLOY / "proxies/ingress.yaml").read_text()]
     if shutil.which("helm"):
         run("helm", "lint", "--strict", CHART)
         expected, created = objects(manifests[0]), objects(run("helm", "template", "muster", CHART))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""check_packages.py PROGRAM: packs a program with package.sh, installs each package as a user does, and starts what was installed.
+"""packages.py PROGRAM: packs a program with package.sh, installs each package as a user does, and starts what was installed.
 Each package must contain the licence notices of the dependencies.
 
 The Debian package and the image need root and a new Debian in target/tools/debian, which `.ci/run --full packages` creates. What cannot be
@@ -15,10 +15,12 @@ from pathlib import Path
 
 # Otherwise the import writes to this folder.
 sys.dont_write_bytecode = True
-from check import FOLDER, run
+from manifests import DEPLOY, run
+
+sys.path.append(str(DEPLOY))
 from notices import NOTICES
 
-TARGET = FOLDER.parent / "target"
+TARGET = DEPLOY.parent / "target"
 DEBIAN = TARGET / "tools/debian"
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 # How long the system with the Debian package may run.
@@ -125,14 +127,14 @@ def build_image(program, folder):
     """Builds the last stage of the Dockerfile. The first one would compile the program again. Returns the
     start of the command that knows the image `muster`, and None or why buildah does not work here."""
     begin = "FROM debian:bookworm-slim\n"
-    _, found, stage = (FOLDER / "Dockerfile").read_text().partition(begin)
+    _, found, stage = (DEPLOY / "Dockerfile").read_text().partition(begin)
     if not found:
         sys.exit(f"the Dockerfile has no line {begin!r}")
     context = folder / "context"
     (context / "out").mkdir(parents=True)
-    shutil.copy(FOLDER.parent / "LICENSE", context)
+    shutil.copy(DEPLOY.parent / "LICENSE", context)
     shutil.copy(program, context / "out/muster")
-    run(FOLDER / "notices.py", context / "out")
+    run(DEPLOY / "notices.py", context / "out")
     run("tar", "--create", "--file", context / "debian.tar", "--directory", DEBIAN, "--exclude", "./dev/*", ".")
     # The first RUN tells whether buildah works on this machine, and apt in its containers. The last one runs as the user of the image,
     # with its settings.
@@ -166,7 +168,7 @@ def main():
         # Without debug information and with little compression, this takes seconds instead of minutes.
         run("strip", "-o", "muster", program)
         os.environ["DPKG_DEB_COMPRESSOR_LEVEL"] = "1"
-        run(FOLDER / "package.sh", Path("muster").resolve(), packages)
+        run(DEPLOY / "package.sh", Path("muster").resolve(), packages)
         run("sh", "-c", "cd packages && sha256sum --check --quiet SHA256SUMS")
         version = run(program, "--version")
         checks = {

@@ -42,9 +42,9 @@ def name_of(script: Path) -> str:
 def contradictions() -> dict[str, set[str]]:
     """Returns the checks that fail on purpose, for the name of each script."""
     found: dict[str, set[str]] = {}
-    for commits, script, check in re.findall(r"<!-- fails: ([\w,]+)/(\S+) (.+?) -->", CONTRADICTIONS.read_text()):
-        for commit in commits.split(","):
-            found.setdefault(f"{commit}/{script}", set()).add(check)
+    for versions, script, check in re.findall(r"<!-- fails: ([\w,.-]+)/(\S+) (.+?) -->", CONTRADICTIONS.read_text()):
+        for version in versions.split(","):
+            found.setdefault(f"{version}/{script}", set()).add(check)
     return found
 
 
@@ -102,15 +102,15 @@ def main() -> None:
     parser.add_argument("program", type=lambda text: Path(text).resolve(strict=True))
     parser.add_argument("only", nargs="?", default="", help="only the scripts whose names contain this text, such as today/")
     own = parser.add_mutually_exclusive_group()
-    own.add_argument("--release", metavar="COMMIT", help="the program is this release, and must pass all checks of its own scripts")
-    own.add_argument("--record", metavar="COMMIT", help="the same, but a release without scripts gets today's if it passes them")
+    own.add_argument("--release", metavar="VERSION", help="the program is this release, and must pass all checks of its own scripts")
+    own.add_argument("--record", metavar="VERSION", help="the same, but a release without scripts gets today's if it passes them")
     arguments = parser.parse_args()
 
     def selected(*folders: Path) -> list[Path]:
         return [script for folder in folders for script in sorted(folder.glob("*.sh")) if arguments.only in name_of(script)]
 
-    if commit := arguments.release or arguments.record:
-        folder = RELEASES / commit / "scripts"
+    if version := arguments.release or arguments.record:
+        folder = RELEASES / version / "scripts"
         is_new = arguments.record and not folder.exists()
         has_passed = passes(sorted(TODAY.glob("*.sh")) if is_new else selected(folder), arguments.program, {})
         if is_new and has_passed:

@@ -1,4 +1,4 @@
-# With these values, the chart creates the same objects as deploy/kubernetes/muster.yaml. deploy/check.py compares them, so change both.
+# With these values, the chart creates the same objects as deploy/kubernetes/muster.yaml. tests/packaging/manifests.py compares them, so change both.
 #
 # muster key new | kubectl create secret generic muster-cluster-key --from-file=cluster.key=/dev/stdin
 # helm install muster deploy/helm/muster

@@ -12,7 +12,7 @@ from typing import Any
 from testkit import LONG_LEASE, Case, call, node_arguments
 
 HERE = Path(__file__).resolve().parent
-INSTALLED = HERE / "../compat/.cache"
+INSTALLED = HERE / "../../compat/.cache"
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{HERE}/.cache/classes:{INSTALLED}/java2/3/lib/*"]
 MUSTER = os.environ["MUSTER"]
 PASSWORD = "a-password"

@@ -14,19 +14,19 @@ shift
 cd "$(dirname "$0")"
 [ $# -gt 0 ] || set -- test_dns test_nginx test_prometheus test_one_port test_moves test_go_moves
 ./install.sh
-clients=$PWD/../compat/.cache
+clients=$PWD/../../compat/.cache
 # With the versions that the compatibility tests pin.
 build_go() {
-  (cd ../compat/go2 && GOPATH="$clients/go" GOFLAGS="-mod=readonly -modcacherw" GOTOOLCHAIN=local \
-    go build -o "../../infra/.cache/go-$1" "../../infra/clients/$1.go")
+  (cd ../../compat/go2 && GOPATH="$clients/go" GOFLAGS="-mod=readonly -modcacherw" GOTOOLCHAIN=local \
+    go build -o "../../integrations/infra/.cache/go-$1" "../../integrations/infra/clients/$1.go")
 }
 if [[ $* == *test_go_moves* ]]; then build_go roamer; fi
 if [[ $* == *test_one_port* || $* == *test_moves* ]]; then
-  ../compat/install.sh java2 go2 python-3
+  ../../compat/install.sh java2 go2 python-3
   javac --release 11 -cp "$clients/java2/3/lib/*" -d .cache/classes clients/*.java
   build_go client
 fi
 root=$PWD/.cache/root/usr
 LD_LIBRARY_PATH=$(echo "$root"/lib/*-linux-*)
-export MUSTER PYTHONPATH=$PWD/../testkit LD_LIBRARY_PATH PATH=$root/bin:$root/sbin:$PATH:/usr/sbin
+export MUSTER PYTHONPATH=$PWD/../../testkit LD_LIBRARY_PATH PATH=$root/bin:$root/sbin:$PATH:/usr/sbin
 exec python3 -B -m unittest --verbose "$@"

@@ -17,7 +17,7 @@ class Nginx(Rig):
         """Starts a node, and nginx at `port + 1`. Its first two servers are that node."""
         self.node()
         self.ready()
-        text = (HERE / "../../deploy/proxies/nginx.conf").read_text().replace("10.0.0.3:8848", third)
+        text = (HERE / "../../../deploy/proxies/nginx.conf").read_text().replace("10.0.0.3:8848", third)
         text = re.sub(r"10\.0\.0\.\d:8848", self.address, text).replace("443 ssl", f"127.0.0.1:{self.port + 1}")
         text = re.sub(r"ssl_certificate.*", "", text)
         self.start_nginx(text)

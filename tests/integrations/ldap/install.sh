@@ -20,9 +20,9 @@ if [ "$(cat .cache/stamp 2> /dev/null)" != "${packages[*]}" ]; then
   echo "${packages[*]}" > .cache/stamp
 fi
 
-if ! cmp -s ../console/package-lock.json .cache/package-lock.json || [ ! -d .cache/node_modules ]; then
-  cp ../console/package.json ../console/package-lock.json .cache/
+if ! cmp -s ../../interfaces/console/package-lock.json .cache/package-lock.json || [ ! -d .cache/node_modules ]; then
+  cp ../../interfaces/console/package.json ../../interfaces/console/package-lock.json .cache/
   (cd .cache && npm ci --ignore-scripts --no-bin-links --no-audit --no-fund)
 fi
-../compat/install.sh java2
-javac --release 11 -cp "../compat/.cache/java2/3/lib/*" -d .cache/classes ../infra/clients/Client.java Listener.java
+../../compat/install.sh java2
+javac --release 11 -cp "../../compat/.cache/java2/3/lib/*" -d .cache/classes ../infra/clients/Client.java Listener.java

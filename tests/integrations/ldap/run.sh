@@ -13,11 +13,11 @@ if [ "${1:-}" != --inside ]; then
   cd "$(dirname "$0")"
   ./install.sh
   export MUSTER
-  exec ../../.ci/isolate unshare --mount ./run.sh --inside "$@"
+  exec ../../../.ci/isolate unshare --mount ./run.sh --inside "$@"
 fi
 shift
 [ $# -gt 0 ] || set -- test_openldap test_approval test_389 test_samba
 # The programs look for their modules in /usr. Only this mount namespace sees them there.
 mount -t overlay overlay -o "lowerdir=$PWD/.cache/root/usr:/usr" /usr
-export PYTHONPATH=$PWD/../testkit PATH=$PATH:/usr/sbin
+export PYTHONPATH=$PWD/../../testkit PATH=$PATH:/usr/sbin
 exec python3 -B -m unittest --verbose "$@"

@@ -99,7 +99,7 @@ class Slapd(Rig):
         return (self.folder / "slapd.log").read_text(errors="replace").count(f'BIND dn="{dn}" method=')
 
     def java(self, program: str, *login: str) -> subprocess.Popen[bytes]:
-        classes = f"{HERE}/.cache/classes:{HERE}/../compat/.cache/java2/3/lib/*"
+        classes = f"{HERE}/.cache/classes:{HERE}/../../compat/.cache/java2/3/lib/*"
         # On a busy machine, the first connection takes longer than the client's default of 3 s, and the program would end.
         options = ("-XX:TieredStopAtLevel=1", "-Dnacos.remote.client.grpc.server.check.timeout=60000", f"-Duser.home={self.folder}")
         return self.start("java", "java", *options, "-cp", classes, program, f"serverAddr={self.address}", *login)

@@ -6,7 +6,7 @@ set -euo pipefail
 muster=$(realpath "${1:?run.sh MUSTER}")
 spring=${2-}
 cd "$(dirname "$0")"
-. ../testkit/confine.sh
+. ../../testkit/confine.sh
 cache=$PWD/.cache
 mkdir -p "$cache"
 
@@ -40,7 +40,7 @@ coproc identity_provider { exec node "$cache/issuer.mjs"; }
 read -r ISSUER <&"${identity_provider[0]}"
 export ISSUER
 # Each node uses its port, and those 1000 and 1001 above it. Port + 30 is for Spring's authorization server.
-port=$(python3 -B ../testkit/free_ports.py 0 10 20 1000 1010 1020 1001 1011 1021 30 40 1040 1041)
+port=$(python3 -B ../../testkit/free_ports.py 0 10 20 1000 1010 1020 1001 1011 1021 30 40 1040 1041)
 export SPRING_ISSUER=http://127.0.0.1:$((port + 30))
 issuers="{url=\"$ISSUER\",roles=[\"client_id=orders -> reader\"]}"
 if [ -n "$spring" ]; then

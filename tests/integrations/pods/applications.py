@@ -13,7 +13,7 @@ from pathlib import Path
 from testkit import Case, call, eventually
 
 HERE = Path(__file__).resolve().parent
-CACHE = HERE.parent / "compat/.cache"
+CACHE = HERE.parents[1] / "compat/.cache"
 JAVA = ["java", "-Xmx128m", "-Xss512k", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Duser.home=.", "-Djdk.net.hosts.file=hosts"]
 STARTS_WITHIN_SECONDS = 300
 PORTS = itertools.count(7000)

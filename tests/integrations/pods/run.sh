@@ -5,11 +5,11 @@ set -euo pipefail
 MUSTER=$(realpath "$1")
 shift
 cd "$(dirname "$0")"
-root=$(realpath ../..)
+root=$(realpath ../../..)
 [ $# -gt 0 ] || set -- test_watch test_deployment test_hook
-python3 "$root/deploy/check_kubernetes.py" --install
+python3 "$root/tests/packaging/kubernetes.py" --install
 if [[ $* == *test_deployment* || $* == *test_hook* ]]; then
-  ../compat/install.sh spring eureka-spring dubbo
+  ../../compat/install.sh spring eureka-spring dubbo
 fi
 export MUSTER PATH=$root/target/tools/kubernetes/bin:$PATH:/usr/sbin PYTHONPATH=$root/tests/testkit PYTHONDONTWRITEBYTECODE=1
 # The addresses of the pods are on loopback, and there is no other route.

@@ -12,7 +12,7 @@ from applications import DUBBO, EUREKA, SPRING, Caller, Provider, Stack, compile
 from testkit import Case, kill, node_arguments
 
 MUSTER = os.environ["MUSTER"]
-MANUAL = Path(__file__).resolve().parents[2] / "docs/operations/drains.md"
+MANUAL = Path(__file__).resolve().parents[3] / "docs/operations/drains.md"
 NODE_IPS = ["127.0.1.1", "127.0.1.2", "127.0.1.3"]
 NODES = [f"{ip}:8848" for ip in NODE_IPS]
 # For the calls that are under way when the hook ends.

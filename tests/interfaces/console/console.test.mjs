@@ -2,7 +2,7 @@
 // `cargo xtask console` installs what it needs, and runs it. To see all pages:
 // SCREENSHOTS=/tmp/pages cargo xtask console --test-name-pattern=screenshots
 // To measure pages with 10,000 services, with the program that `cargo xtask bench` has built:
-// FIGURES=1 MUSTER=$PWD/target/release/muster tests/console/run.sh --test-name-pattern=figures
+// FIGURES=1 MUSTER=$PWD/target/release/muster tests/interfaces/console/run.sh --test-name-pattern=figures
 import { spawn } from 'node:child_process'
 import { createSocket } from 'node:dgram'
 import { once } from 'node:events'

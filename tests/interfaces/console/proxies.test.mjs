@@ -15,7 +15,7 @@ import { freePort, LONG, until } from './rig.mjs'
 
 const { MUSTER, MUSTER_EGRESS__ALLOWED, CHROMIUM, PATH } = process.env
 const { chromium } = createRequire(new URL('.cache/package.json', import.meta.url))('playwright-core')
-const TOOLS = fileURLToPath(new URL('../infra/.cache/root/usr', import.meta.url))
+const TOOLS = fileURLToPath(new URL('../../integrations/infra/.cache/root/usr', import.meta.url))
 const LIBRARIES = existsSync(`${TOOLS}/lib`) ? readdirSync(`${TOOLS}/lib`).map(name => `${TOOLS}/lib/${name}`) : []
 const HOST = 'registry.acme.test'
 // The proxies call the node from here, and the browser calls them from ::1. A node believes only a local proxy that its client is local.
@@ -52,7 +52,7 @@ const haproxy = (text, used) => port => {
   return ['haproxy', '-db', '-f', written(`global\n maxconn 100\n${bound.replace('\ndefaults', `\ndefaults\n source ${PROXY}`)}`, port)]
 }
 
-const example = name => readFileSync(new URL(`../../deploy/proxies/${name}`, import.meta.url), 'utf8')
+const example = name => readFileSync(new URL(`../../../deploy/proxies/${name}`, import.meta.url), 'utf8')
 const short = (path, lines) => nginx(`server { listen 80; location ${path}/ { proxy_pass http://10.0.0.1:8848/; ${lines} } }`)
 const BELOW = 'option forwardfor\n http-request replace-path /registry/(.*) /\\1\n http-request set-header Host muster'
 const SETUPS = {

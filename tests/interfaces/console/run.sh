@@ -4,7 +4,7 @@
 # pictures of all pages. With $FIGURES, pages with 10,000 services are measured.
 set -euo pipefail
 cd "$(dirname "$0")"
-. ../testkit/confine.sh
+. ../../testkit/confine.sh
 
 for tool in node npm; do
   command -v "$tool" > /dev/null || { echo "run.sh: $tool is not installed" >&2; exit 1; }
@@ -23,6 +23,6 @@ if [ "$(cat .cache/stamp 2> /dev/null)" != "$now" ]; then
   echo "$now" > .cache/stamp
 fi
 # nginx and HAProxy.
-../infra/install.sh
+../../integrations/infra/install.sh
 # The limit is for all tests together. Each one has its own.
 exec node --test --test-timeout=1500000 --test-reporter=spec "$@" console.test.mjs proxies.test.mjs

@@ -30,7 +30,7 @@ ask -A Nacos-Java-Client:v1.4.6 "$base/v1/ns/instance/list?serviceName=orders&ud
 
 # Left out, each with its reason:
 leave_out=(
-  # answered 501 on purpose, which the check for server errors does not know; tests/api has a test of each
+  # answered 501 on purpose, which the check for server errors does not know; tests/interfaces/api has a test of each
   --exclude-by '/x-not-offered == true'
   # adds members that do not exist, with which the node has no majority any more; a removal of the last one is refused
   --exclude-operation-id admin_member_add

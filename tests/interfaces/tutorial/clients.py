@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the programs of "Read and watch a configuration" in docs/reference/client-examples.md with the real clients, and checks what they print.
 
-Usage: .ci/isolate tests/tutorial/clients.py PROGRAM [Examples.test_LANGUAGE ...]
+Usage: .ci/isolate tests/interfaces/tutorial/clients.py PROGRAM [Examples.test_LANGUAGE ...]
 
 `tests/compat/install.sh java2 go2 python-3 node` installs the clients. The examples need the ports of `muster dev`, and Python's client
 needs an address other than loopback. The network namespace of `.ci/isolate` has both.
@@ -16,10 +16,10 @@ import sys
 import unittest
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "testkit"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit"))
 from testkit import WAIT_SECONDS, Case
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 PAGE = ROOT / "docs/reference/client-examples.md"
 CLIENTS = ROOT / "tests/compat/.cache"
 TASK = "Read and watch a configuration"

@@ -19,10 +19,10 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "testkit"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit"))
 from testkit import CONFINED
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 WAIT_SECONDS = 60
 SHORT_COMMANDS = "4"
 

@@ -1,5 +1,5 @@
 # Each alert fires, and keeps firing, at Prometheus's default scrape interval of one minute. rules_test.yaml uses 15 s.
-rule_files: [rules.yaml]
+rule_files: [../../../deploy/prometheus/rules.yaml]
 # Not 1m, so that the evaluations come at every distance from the last scrape. At 24m55s, that is 55 s ago.
 evaluation_interval: 65s
 

@@ -1,5 +1,5 @@
-# Tests of the alert rules: promtool test rules deploy/prometheus/rules_test.yaml
-rule_files: [rules.yaml]
+# Tests of the alert rules: promtool test rules tests/packaging/alerts/rules_test.yaml
+rule_files: [../../../deploy/prometheus/rules.yaml]
 evaluation_interval: 15s
 
 tests:

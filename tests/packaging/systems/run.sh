@@ -5,7 +5,7 @@
 #   arm      builds the archive for Linux on ARM64, and runs its program in qemu
 #   macos    only checks the Rust code with the compiler, because the C code of ring and the linker need Apple's SDK
 set -euo pipefail
-cd "$(dirname "$0")/../.."
+cd "$(dirname "$0")/../../.."
 [ $# -gt 0 ] || set -- windows arm macos
 folder=$PWD/target/systems
 
@@ -38,5 +38,5 @@ for system in "$@"; do
   tests/compat/install.sh node java2
   # Node's client asks for pushes at the address of its machine, and nodes may push only to loopback. This namespace has no other address.
   SYSTEM=$system ARCHIVE=$(echo "$folder/$system"/muster-*) WINEPREFIX=$folder/wine PYTHONPATH=$PWD/tests/testkit \
-    unshare --net sh -c 'ip link set lo up && exec python3 -B tests/systems/test_system.py --verbose'
+    unshare --net sh -c 'ip link set lo up && exec python3 -B tests/packaging/systems/test_system.py --verbose'
 done

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from testkit import CONFINED, WAIT_SECONDS, Case, call, kill, node_arguments
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 IS_WINDOWS = os.environ["SYSTEM"] == "windows"
 # An emulated program is slow.
 PATIENT = ["--set=raft.heartbeat_ms=250", "--set=raft.election_min_ms=1250", "--set=raft.election_max_ms=2500"]
@@ -28,7 +28,7 @@ def setUpModule():
         unittest.addModuleCleanup(subprocess.run, ["wineserver", "--kill"], check=False)
         library = Path(os.environ["WINEPREFIX"], "drive_c/windows/system32/bcryptprimitives.dll")
         if not library.exists():
-            source = ROOT / "tests/systems/bcryptprimitives.c"
+            source = ROOT / "tests/packaging/systems/bcryptprimitives.c"
             subprocess.run(["x86_64-w64-mingw32-gcc", "-Wall", "-Werror", "-shared", "-o", library, source], check=True)
         PROGRAM.extend(["wine", *folder.glob("*/muster.exe")])
     else:

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/helpers/lib.sh"
 
 mkdir "$HOME/data-8848"
-tar -xzf "$RELEASES/953a5942/data.tar.gz" -C "$HOME/data-8848"
+tar -xzf "$RELEASES/0.4.0/data.tar.gz" -C "$HOME/data-8848"
 node 8848 --id 1 --members 1@127.0.0.1:8848
 level() {
   muster cluster status -o json | jq .feature_level.cluster

@@ -121,16 +121,16 @@ fn entries() -> String {
     entries.join("\n")
 }
 
-/// Returns the folder into which `tests/ldap/install.sh` unpacks the packages that the machine lacks.
+/// Returns the folder into which `tests/integrations/ldap/install.sh` unpacks the packages that the machine lacks.
 fn unpacked() -> PathBuf {
-    workspace().join("tests/ldap/.cache/root")
+    workspace().join("tests/integrations/ldap/.cache/root")
 }
 
 /// Finds a file of Debian's package `slapd`.
 fn installed(file: &str) -> anyhow::Result<PathBuf> {
     let places = [unpacked().join(file), Path::new("/").join(file)];
     let found = places.into_iter().find(|place| place.exists());
-    found.with_context(|| format!("/{file} is missing: run tests/ldap/install.sh"))
+    found.with_context(|| format!("/{file} is missing: run tests/integrations/ldap/install.sh"))
 }
 
 fn slapd(folder: &Path) -> anyhow::Result<Command> {

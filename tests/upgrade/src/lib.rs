@@ -51,12 +51,12 @@ pub fn releases() -> anyhow::Result<Vec<PathBuf>> {
     Ok(folders)
 }
 
-/// Writes the folder of the release `commit`, with its program and the folder of its source code.
+/// Writes the folder of the release `version`, with its program and the folder of its source code.
 ///
 /// # Errors
 /// Fails if the program does, or if the files cannot be written.
-pub async fn record(commit: &str, program: &Program, source: &Path) -> anyhow::Result<()> {
-    let folder = workspace().join("tests/upgrade/releases").join(commit);
+pub async fn record(version: &str, program: &Program, source: &Path) -> anyhow::Result<()> {
+    let folder = workspace().join("tests/upgrade/releases").join(version);
     fs::create_dir_all(&folder)?;
     fixtures::record(program, &folder).await?;
     interfaces::record(program, source, &folder).await?;

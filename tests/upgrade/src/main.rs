@@ -16,9 +16,9 @@ enum Command {
     Sdk { source: PathBuf, folder: PathBuf },
     /// Record the interfaces and the files of a release
     Record {
-        commit: String,
+        version: String,
         program: PathBuf,
-        /// The folder with the source code of the commit
+        /// The folder with the source code of the release
         source: PathBuf,
     },
 }
@@ -30,9 +30,9 @@ async fn main() -> anyhow::Result<()> {
         Command::Statuses { program, folder } => statuses::record(&Program::released(&program)?, &folder).await,
         Command::Sdk { source, folder } => interfaces::record_sdk(&source, &folder),
         Command::Record {
-            commit,
+            version,
             program,
             source,
-        } => muster_upgrade::record(&commit, &Program::released(&program)?, &source).await,
+        } => muster_upgrade::record(&version, &Program::released(&program)?, &source).await,
     }
 }

@@ -48,7 +48,7 @@ impl Program {
         self.help.contains(&format!("\n  {name} "))
     }
 
-    /// Whether the program has the key-value table with users, configurations and namespaces. Only 46b4f80 has none.
+    /// Whether the program has the key-value table with users, configurations and namespaces. Only 0.1.0-first has none.
     pub fn has_records(&self) -> bool {
         self.has_command("user")
     }

@@ -43,7 +43,7 @@ fn listed(file: &str) -> anyhow::Result<BTreeSet<String>> {
 }
 
 /// Where the two releases contradict each other, the later one counts.
-const CHANGED_BY_DDCB051D: &[&str] = &[
+const CHANGED_BY_THE_SECOND_RELEASE: &[&str] = &[
     // A login needs the name of a user.
     "answer POST /nacos/v1/auth/login?: ",
     "answer POST /nacos/v1/auth/users/login?: ",
@@ -58,8 +58,12 @@ const CHANGED_BY_DDCB051D: &[&str] = &[
 
 fn check_kept(release: &Path, kinds: &[&str], current: &Interfaces) -> anyhow::Result<()> {
     let mut gone = Interfaces::read(release)?.gone(kinds, current);
-    if release.ends_with("46b4f80") {
-        gone.retain(|part| !CHANGED_BY_DDCB051D.iter().any(|changed| part.starts_with(changed)));
+    if release.ends_with("0.1.0-first") {
+        gone.retain(|part| {
+            !CHANGED_BY_THE_SECOND_RELEASE
+                .iter()
+                .any(|changed| part.starts_with(changed))
+        });
     }
     ensure!(
         gone.is_empty(),
@@ -231,7 +235,7 @@ fn the_data_folder_of_every_release_opens_with_all_its_content() -> anyhow::Resu
 
 #[test]
 fn the_first_encrypted_format_opens_and_folders_keep_their_content_when_their_key_changes() -> anyhow::Result<()> {
-    let [first, release] = ["encrypted", "releases/0eb7c47b"].map(|name| workspace().join("tests/upgrade").join(name));
+    let [first, release] = ["encrypted", "releases/0.2.0"].map(|name| workspace().join("tests/upgrade").join(name));
     let key = fs::read_to_string(release.join(BACKUP_KEY))?;
     // The data folder, the folder with its content, and the file of keys. The way back decrypts every file.
     let mut cases = vec![
@@ -259,7 +263,7 @@ fn the_first_encrypted_format_opens_and_folders_keep_their_content_when_their_ke
 }
 
 #[test]
-#[ignore = "tools: needs slapd, which tests/ldap/install.sh unpacks"]
+#[ignore = "tools: needs slapd, which tests/integrations/ldap/install.sh unpacks"]
 fn the_people_of_every_release_log_in_through_ldap_as_the_same_users() -> anyhow::Result<()> {
     // Cluster ids and LDAP have come with the same release.
     check_each(&fixtures_with(CLUSTER_ID)?, async |fixture| {

@@ -5,7 +5,7 @@
 //! service. Answers that the commands read belong in `muster_admin_model`. A new file also needs a line in
 //! `lib.rs` and in `endpoints.rs`. Then:
 //!
-//! 1. Add a test to `tests/api/src/admin.rs`. With `let rig = Rig::open().await`, `rig.register("svc", "10.0.0.1:80", Kind::Ephemeral)`
+//! 1. Add a test to `tests/interfaces/api/src/admin.rs`. With `let rig = Rig::open().await`, `rig.register("svc", "10.0.0.1:80", Kind::Ephemeral)`
 //!    and `rig.bed` prepare instances, and `rig.call("GET", "/v3/admin/muster/…").await.json()` is the answer.
 //! 2. Run `RECORD=1 cargo test -p muster-api-tests`. It adds to `recorded.txt` what callers with and without permissions get.
 //! 3. Run `cargo xtask docs`, which writes the references.

@@ -86,7 +86,7 @@ pub(crate) fn build_with_server(profile: &str, program: &str) -> anyhow::Result<
     Ok(command)
 }
 
-/// Returns the arguments of `cargo test` for `tests/cluster`. They reuse the libraries of [`build`].
+/// Returns the arguments of `cargo test` for `tests/guarantees/cluster`. They reuse the libraries of [`build`].
 pub(crate) fn cluster_tests(is_release: bool) -> &'static str {
     if is_release {
         "--release --package muster-cluster --no-default-features --test cluster"

@@ -1,6 +1,6 @@
 //! `cargo xtask fuzz`: coverage-guided fuzzing.
 //!
-//! The program in `tests/fuzz/` contains all targets and libFuzzer. `tests/fuzz/instrument` makes rustc add libFuzzer's counters to our own
+//! The program in `tests/guarantees/fuzz/` contains all targets and libFuzzer. `tests/guarantees/fuzz/instrument` makes rustc add libFuzzer's counters to our own
 //! crates. This needs a C++ compiler and no other tool. `--jobs` targets run at a time, each on its corpus. Inputs that reach
 //! new code are kept below `target/fuzz`. `--minimize` packs the ones that matter into the repository.
 
@@ -41,7 +41,7 @@ struct Arguments {
     /// Targets that run at the same time
     #[arg(long, default_value_t = 2)]
     jobs: usize,
-    /// Replace tests/fuzz/corpus by the fewest inputs that reach the same code; keeps the inputs called found-…
+    /// Replace tests/guarantees/fuzz/corpus by the fewest inputs that reach the same code; keeps the inputs called found-…
     #[arg(long)]
     minimize: bool,
     /// Only add the one file to the corpus of the target, as found-NAME
@@ -157,7 +157,10 @@ impl Fuzzer {
             .args(["build", "--locked", "--package", "muster-fuzz", "--bin", "muster-fuzz"])
             .args(["--features", "engine", "--profile", "fuzz", "--target-dir"])
             .arg(&folder)
-            .env("RUSTC_WORKSPACE_WRAPPER", root().join("tests/fuzz/instrument"))
+            .env(
+                "RUSTC_WORKSPACE_WRAPPER",
+                root().join("tests/guarantees/fuzz/instrument"),
+            )
             .status()
             .context("cargo build")?;
         ensure!(status.success(), "the targets do not build; a C++ compiler is needed");

@@ -6,7 +6,6 @@
 
 mod api_pages;
 mod cargo;
-mod console;
 mod deny;
 mod dist;
 mod docs;
@@ -19,7 +18,6 @@ mod marks;
 mod metrics_page;
 mod modules;
 mod mutate;
-mod oauth;
 mod overload;
 mod power;
 mod proof;
@@ -53,8 +51,11 @@ Single checks:
                             with --check it fails if a reference is out of date
   proto [--check]           writes or checks the Rust code of the messages in proto/
 
+Any suite:
+  SUITE [ARGS]              runs the suite with this name in tests/, such as api, ldap or kubernetes; tests/README.md lists all
+
 Tests with real processes:
-  cluster [--release] [ARGS]  runs the tests in tests/cluster; passes ARGS to them; --release leaves out `strangers`
+  cluster [--release] [ARGS]  runs the tests in tests/guarantees/cluster; passes ARGS to them; --release leaves out `strangers`
   marked PART [--release]   runs the tests that are marked for a part of CI, such as gate or slow; see tests/README.md
   compat [NAME]             runs real clients of Nacos, Eureka and Zipkin against three nodes
   oauth [spring]            uses the OAuth2 endpoints with Authlib and oauth4webapi, and with Spring Security
@@ -64,7 +65,7 @@ Tests with real processes:
   histories                 checks the answers that clients get while nodes fail
   power                     simulates power failures of a whole cluster
   overload                  overloads nodes and checks that they keep working
-  upgrade [COMMIT ...]      upgrades a cluster of each release node by node while it serves, and rolls it back
+  upgrade [VERSION ...]     upgrades a cluster of each release node by node while it serves, and rolls it back
 
 Other tests:
   sim                       simulates a whole cluster in one thread, from one seed
@@ -76,7 +77,8 @@ Other tests:
   proof --short             two minutes of histories and power failures
 
 Release:
-  upgrade --record COMMIT   records the interfaces, files and scripts of a release in tests/upgrade/releases
+  upgrade VERSION --record COMMIT
+                            records the interfaces, files and scripts of a release in tests/upgrade/releases
   upgrade --record-sdk      records only the items of the SDK again, for all releases
   dist [--static]           builds the program for production, and packs it in target/dist-packages; with --static it runs
                             on every Linux, and the build needs musl-gcc and the musl target of rustup. It also builds for
@@ -119,23 +121,23 @@ fn run(arguments: &[String]) -> anyhow::Result<()> {
         "dist" => dist::run(rest),
         "cluster" => run_all(cluster(rest), false),
         "marked" => marks::run(rest),
-        "compat" | "openapi" => suites::run(command, rest),
-        "console" => console::run(rest),
-        "mutate" => mutate::run(rest),
-        "oauth" => oauth::run(rest),
+        "mutate" | "mutations" => mutate::run(rest),
         "sim" => sim::run(rest),
-        "histories" => histories::run(rest),
+        "histories" | "nemesis" => histories::run(rest),
         "power" => power::run(rest),
         "proof" => proof::run(rest),
         "fuzz" => fuzz::run(rest),
         "upgrade" => upgrade::run(rest),
         "overload" => overload::run(rest),
-        "bench" => bench(rest),
+        "bench" | "benches" => bench(rest),
         "help" | "--help" | "-h" => {
             println!("{USAGE}");
             Ok(())
         }
-        other => bail!("no command {other:?}\n{USAGE}"),
+        other => match suites::Suite::named(other) {
+            Some(suite) => suite.run(rest),
+            None => bail!("no command {other:?}\n{USAGE}"),
+        },
     }
 }
 
@@ -184,7 +186,7 @@ fn fix() -> Vec<Step> {
     ]
 }
 
-/// Suites in `tests/cluster` with thousands of clients or instances, or with two clusters.
+/// Suites in `tests/guarantees/cluster` with thousands of clients or instances, or with two clusters.
 const BUSY: [&str; 4] = ["balance::three_minutes", "crowds::", "convergence::", "sites::"];
 
 /// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time. The tests in

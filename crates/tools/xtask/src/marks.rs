@@ -13,7 +13,7 @@ use std::path::PathBuf;
 
 const GATE: &str = "gate";
 const GATE_MARK: &str = "// In the gate.";
-const CLUSTER_TESTS: &str = "tests/cluster/tests";
+const CLUSTER_TESTS: &str = "tests/guarantees/cluster/tests";
 
 /// The test executables that one call of cargo runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

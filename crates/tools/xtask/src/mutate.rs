@@ -1,6 +1,6 @@
 //! `cargo xtask mutate [NAME ...]`: breaks one rule at a time in a copy of the workspace and checks that a test fails.
 //!
-//! Each file in `tests/mutations` is a [`Mutation`]: a source file, the text to replace, the new text, and the test that must
+//! Each file in `tests/guarantees/mutations` is a [`Mutation`]: a source file, the text to replace, the new text, and the test that must
 //! fail. The mutation is caught if the code still compiles and this test fails. `--check` only checks that every mutation fits
 //! the code and has its test. With `--sim` the simulation must fail within a hundred seeds. It cannot find mutations
 //! of code that it does not run, such as the HTTP and gRPC servers.
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Instant;
 
-const FOLDER: &str = "tests/mutations";
+const FOLDER: &str = "tests/guarantees/mutations";
 const INSTEAD: &str = "--- instead of";
 const SAYS: &str = "--- says";
 const OPTIONS: [&str; 2] = ["--check", "--sim"];

@@ -1,6 +1,6 @@
 //! `cargo xtask overload`: puts more load on nodes than they can serve.
 //!
-//! Builds the server and the scenes of `tests/overload`, optimised unless `--debug` is given, and runs them. All other
+//! Builds the server and the scenes of `tests/guarantees/overload`, optimised unless `--debug` is given, and runs them. All other
 //! arguments are passed on; `--help` lists them. `MUSTER_BIN` names a server that is built already.
 
 use crate::cargo::build_with_server;

@@ -1,6 +1,6 @@
 //! `cargo xtask power`: simulates power failures of clusters of real processes.
 //!
-//! Builds the program `power-rounds` of `tests/power`, runs it for several clusters at the same time, and adds up their counts.
+//! Builds the program `power-rounds` of `tests/guarantees/power`, runs it for several clusters at the same time, and adds up their counts.
 
 use crate::cargo::build;
 use anyhow::{Context, bail, ensure};

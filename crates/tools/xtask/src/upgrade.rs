@@ -12,50 +12,59 @@ use std::process::Command;
 #[derive(Parser, Debug)]
 #[command(name = "cargo xtask upgrade", no_binary_name = true)]
 struct Arguments {
-    /// The released commits [default: all in tests/upgrade/releases]
-    commits: Vec<String>,
+    /// The released versions [default: all in tests/upgrade/releases]
+    versions: Vec<String>,
     /// The folder with the program of each commit, as COMMIT/muster. Missing ones are built [default: target/releases]
     #[arg(long, value_name = "DIR")]
     programs: Option<PathBuf>,
-    /// Records the interfaces, the files and the scripts of these commits instead
-    #[arg(long, requires = "commits")]
-    record: bool,
-    /// Records only the items of the SDK again, from the source code of these commits
+    /// Records the interfaces, the files and the scripts of this commit instead, as the one version
+    #[arg(long, value_name = "COMMIT", requires = "versions")]
+    record: Option<String>,
+    /// Records only the items of the SDK again, from the source code of these versions
     #[arg(long, conflicts_with = "record")]
     record_sdk: bool,
 }
 
 /// # Errors
-/// Names the commits for which it has failed.
+/// Names the versions for which it has failed.
 pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     let mut arguments = Arguments::parse_from(arguments);
-    if arguments.commits.is_empty() {
+    if arguments.versions.is_empty() {
         for entry in fs::read_dir(recorded())? {
             arguments
-                .commits
+                .versions
                 .push(entry?.file_name().to_string_lossy().into_owned());
         }
-        arguments.commits.sort();
+        arguments.versions.sort();
     }
+    let records = arguments.record.is_some();
+    ensure!(!records || arguments.versions.len() == 1, "--record takes one version");
     let programs = std::path::absolute(arguments.programs.unwrap_or_else(cache))?;
     let built = build("dev", &["releases", "muster"])?;
     let mut failed = Vec::new();
-    for commit in &arguments.commits {
-        println!("==> {commit}");
+    for version in &arguments.versions {
+        println!("==> {version}");
+        let commit_file = recorded().join(version).join("commit");
+        let commit = match &arguments.record {
+            Some(commit) => commit.clone(),
+            None => fs::read_to_string(&commit_file).with_context(|| format!("no release is called {version}"))?,
+        };
+        let commit = commit.trim();
         let program = programs.join(commit).join("muster");
         if !program.exists() && !arguments.record_sdk {
             build_release(commit, &program)?;
         }
-        if !arguments.record_sdk && !scripts_pass(commit, &program, arguments.record)? {
-            failed.push(commit.as_str());
+        if !arguments.record_sdk && !scripts_pass(version, &program, records)? {
+            failed.push(version.as_str());
             continue;
         }
         let mut releases = isolated(&built.join("releases"));
         releases.env("MUSTER_BIN", built.join("muster"));
-        if arguments.record {
-            releases.args(["record", commit]).arg(program).arg(export(commit)?);
+        if records {
+            fs::write(&commit_file, format!("{commit}\n"))?;
+            releases.args(["record", version]).arg(program).arg(export(commit)?);
         } else if arguments.record_sdk {
-            releases.arg("sdk").arg(export(commit)?).arg(recorded().join(commit));
+            releases.arg("sdk").arg(export(commit)?).arg(recorded().join(version));
         } else {
             releases.arg("upgrade").arg(program);
         }
@@ -64,7 +73,7 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
             .context("network namespaces need Linux, root and `unshare`")?
             .success()
         {
-            failed.push(commit.as_str());
+            failed.push(version.as_str());
         }
     }
     ensure!(failed.is_empty(), "failed for {}", failed.join(", "));
@@ -72,10 +81,10 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
 }
 
 /// Runs the scripts of a release with its own program. With `records`, a release without scripts gets today's.
-fn scripts_pass(commit: &str, program: &Path, records: bool) -> anyhow::Result<bool> {
+fn scripts_pass(version: &str, program: &Path, records: bool) -> anyhow::Result<bool> {
     let mut scripts = command("python3");
     scripts.arg(root().join("tests/upgrade/scripts.py")).arg(program);
-    scripts.args([if records { "--record" } else { "--release" }, commit]);
+    scripts.args([if records { "--record" } else { "--release" }, version]);
     Ok(scripts.status().context("the scripts need Python 3")?.success())
 }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 const SERVICE: &str = "orders";
 const DRAIN_WAIT: Duration = Duration::from_secs(1);
-const COMPAT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../compat");
+const COMPAT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../compat");
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "tools: needs Java and a Nacos server, see the first lines of this file"]

@@ -14,7 +14,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-#[path = "../../../crates/server/tests/node/papers.rs"]
+#[path = "../../../../crates/server/tests/node/papers.rs"]
 mod papers;
 
 const SERVICE: &str = "orders";

@@ -284,7 +284,7 @@ async fn bytes_of_a_change(services: usize) -> usize {
 #[ignore = "tools: needs tests/compat/install.sh"]
 async fn real_clients_never_get_an_empty_list_during_a_failover() {
     let sites = Sites::start().await;
-    let mut script = tokio::process::Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../compat/sites/run.py"));
+    let mut script = tokio::process::Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../compat/sites/run.py"));
     script.arg(muster_testkit::muster().unwrap()).args([
         "--east",
         &sites.east.addresses().join(","),

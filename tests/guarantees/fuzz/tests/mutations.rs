@@ -24,7 +24,7 @@ fn number(name: &str) -> Option<u64> {
 }
 
 fn findings() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/fuzz/findings")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/fuzz/findings")
 }
 
 /// Returns how many inputs were tried, and the file with the input that broke a rule, if any.

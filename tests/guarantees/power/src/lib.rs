@@ -1,6 +1,6 @@
 //! Simulates power failures of real, unmodified processes.
 //!
-//! [`Disk::environment`] loads a library into a process (`tests/power/shim`) that records which data has been synced. After the
+//! [`Disk::environment`] loads a library into a process (`tests/guarantees/power/shim`) that records which data has been synced. After the
 //! process was killed, [`Disk::lose_power`] replaces its files with the synced data, and adds a part of the other data, chosen
 //! by a seed.
 //!

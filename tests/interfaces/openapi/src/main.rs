@@ -1,6 +1,6 @@
 //! `cargo xtask openapi`: compares the HTTP API with the OpenAPI document that a node serves.
 //!
-//! Starts one node on empty data and free ports. `tests/openapi/run.sh` calls every operation of `/nacos/openapi.json` with its
+//! Starts one node on empty data and free ports. `tests/interfaces/openapi/run.sh` calls every operation of `/nacos/openapi.json` with its
 //! examples and with generated values. It fails on statuses, content types and bodies that the document does not describe.
 #![allow(clippy::print_stdout, reason = "a program for the terminal")]
 

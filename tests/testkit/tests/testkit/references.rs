@@ -21,7 +21,7 @@ fn every_guarantee_has_a_command_and_its_filter_selects_tests() {
     let root = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../..");
     let page = fs::read_to_string(root.join("docs/reference/guarantees.md")).unwrap();
     let mut tests = String::new();
-    sources(&root.join("tests/cluster/tests"), &mut tests);
+    sources(&root.join("tests/guarantees/cluster/tests"), &mut tests);
     let guarantees: Vec<_> = page.split("\n## G").skip(1).collect();
     assert!(guarantees.len() >= 13);
     for guarantee in guarantees {

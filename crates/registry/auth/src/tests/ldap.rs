@@ -1,4 +1,4 @@
-//! The users of people, with a directory that does not answer. `tests/ldap` has the logins at real directories.
+//! The users of people, with a directory that does not answer. `tests/integrations/ldap` has the logins at real directories.
 
 use super::*;
 use crate::LdapConfig;

@@ -1,4 +1,4 @@
-//! The rule, and its effect on the lists of a node. tests/pods has the tests with a real API server.
+//! The rule, and its effect on the lists of a node. tests/integrations/pods has the tests with a real API server.
 
 mod kubeconfig;
 mod lists;

@@ -1,7 +1,7 @@
-//! The inputs in `tests/fuzz/corpus`. The repository has one file for each target, and libFuzzer needs one file for each input.
+//! The inputs in `tests/guarantees/fuzz/corpus`. The repository has one file for each target, and libFuzzer needs one file for each input.
 
 #[allow(unreachable_pub, reason = "the module is public in the crate that owns it")]
-#[path = "../../../../../tests/fuzz/src/corpus.rs"]
+#[path = "../../../../../tests/guarantees/fuzz/src/corpus.rs"]
 mod corpus;
 
 use anyhow::{Context, ensure};
@@ -25,7 +25,7 @@ impl Stored {
     /// `root` is the folder of the workspace.
     pub(super) fn of(root: &Path, target: &str) -> Self {
         Self {
-            file: root.join(format!("tests/fuzz/corpus/{target}.hex")),
+            file: root.join(format!("tests/guarantees/fuzz/corpus/{target}.hex")),
             unpacked: root.join("target/fuzz/stored").join(target),
         }
     }
@@ -86,7 +86,7 @@ mod tests {
     impl Workspace {
         fn with(test: &str, text: &str) -> Self {
             let root = std::env::temp_dir().join(format!("muster-xtask-{test}-{}", std::process::id()));
-            fs::create_dir_all(root.join("tests/fuzz/corpus")).unwrap();
+            fs::create_dir_all(root.join("tests/guarantees/fuzz/corpus")).unwrap();
             let stored = Stored::of(&root, "udp");
             fs::write(&stored.file, text).unwrap();
             Self(root, stored)

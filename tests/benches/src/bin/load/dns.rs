@@ -26,8 +26,8 @@ pub(crate) struct Dns {
     seconds: u64,
     #[arg(long, default_value_t = 500, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     changes: u32,
-    /// The folder into which tests/infra/install.sh has unpacked dnsperf, unless the machine has it
-    #[arg(long, value_name = "DIR", default_value = "tests/infra/.cache/root/usr")]
+    /// The folder into which tests/integrations/infra/install.sh has unpacked dnsperf, unless the machine has it
+    #[arg(long, value_name = "DIR", default_value = "tests/integrations/infra/.cache/root/usr")]
     tools: PathBuf,
 }
 
@@ -80,7 +80,7 @@ impl Dns {
             ])
             .arg(queries)
             .output()
-            .context("cannot run dnsperf; tests/infra/install.sh installs it")?;
+            .context("cannot run dnsperf; tests/integrations/infra/install.sh installs it")?;
         let report = String::from_utf8_lossy(&output.stdout);
         let figure = |name| {
             report
