@@ -1,6 +1,7 @@
 //! A small HTTP client.
 
 use crate::login;
+use crate::wait::answer_within;
 use anyhow::{Context, ensure};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
@@ -152,7 +153,7 @@ impl Http {
             let body = String::from_utf8_lossy(&body).into_owned();
             anyhow::Ok(Answer { status, body })
         };
-        let answer = tokio::time::timeout(TIMEOUT, exchange).await;
+        let answer = answer_within(TIMEOUT, exchange).await;
         answer
             .with_context(|| format!("{method} {uri}: no answer"))?
             .with_context(|| format!("{method} {uri}"))

@@ -52,6 +52,15 @@ impl Waiting {
     }
 }
 
+/// As [`Waiting::within`], for requests. Most are answered at once, and those do not pay for asking the kernel about the load.
+pub(crate) async fn answer_within<T>(deadline: Duration, request: impl Future<Output = T>) -> Option<T> {
+    let mut request = Box::pin(request);
+    match timeout(PAUSE, &mut request).await {
+        Ok(answer) => Some(answer),
+        Err(_) => Waiting::start().within(deadline, request).await,
+    }
+}
+
 /// Returns how long processes of this machine have waited for a CPU, in all. Zero if the kernel does not tell.
 fn stalled() -> Duration {
     let pressure = std::fs::read_to_string("/proc/pressure/cpu").unwrap_or_default();
