@@ -138,6 +138,7 @@ fn output_with(command: &mut Command, input: Stdio) -> anyhow::Result<String> {
     );
     let ended = command.stdin(input).output().context(line.clone())?;
     let error = String::from_utf8_lossy(&ended.stderr);
-    ensure!(ended.status.success(), "{line}: {}: {error}", ended.status);
+    let printed = String::from_utf8_lossy(&ended.stdout);
+    ensure!(ended.status.success(), "{line}: {}: {printed}{error}", ended.status);
     Ok(String::from_utf8(ended.stdout)?)
 }

@@ -43,7 +43,9 @@ pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfa
     // After a request of an Eureka client, `instance drain` would wait 32 s for its next one.
     for line in requests::COMMANDS {
         let arguments: Vec<&str> = line.split(' ').chain(["--output", "json"]).collect();
-        if let Ok(output) = program.ask(&api, &arguments) {
+        // Older releases lack some commands. If this program's output counts as gone, the error tells why.
+        let asked = program.ask(&api, &arguments);
+        if let Ok(output) = asked.inspect_err(|error| eprintln!("{error:#}")) {
             let values = serde_json::Deserializer::from_str(&output).into_iter();
             all.add(
                 format!("output muster {line}"),
