@@ -1,11 +1,11 @@
 //! A real LDAP directory, so that a release stores the users of people who have logged in.
 
-use crate::api::{Api, PASSWORD, WITHIN};
+use crate::api::{Api, PASSWORD};
 use crate::content::PARTS;
 use crate::program::output;
 use crate::workspace;
 use anyhow::{Context, ensure};
-use muster_testkit::{eventually, free_port};
+use muster_testkit::{PATIENCE, eventually, free_port};
 use serde_json::json;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -53,7 +53,7 @@ impl Directory {
         command.args(["-f", "slapd.conf", "-d", "0", "-h", &format!("ldap://{address}")]);
         let slapd = command.stdin(Stdio::null()).spawn()?;
         let directory = Self { slapd, address, folder };
-        eventually(WITHIN, "slapd listens", || async {
+        eventually(PATIENCE, "slapd listens", || async {
             anyhow::Ok(TcpStream::connect(&directory.address).await?)
         })
         .await?;
@@ -84,7 +84,7 @@ impl Directory {
 
         fs::remove_file(self.folder.path().join(format!("db/{BASE}/uid={leaving}.ldif")))?;
         let list = format!("GET /nacos/v3/auth/user/list?pageNo=1&pageSize=1&username=LDAP_{leaving}");
-        eventually(WITHIN, "the node has stored the removal", || async {
+        eventually(PATIENCE, "the node has stored the removal", || async {
             let listed = admin.ok(&list).await?;
             ensure!(listed["data"]["pageItems"][0]["ldap_roles"] == json!([]), "{listed}");
             Ok(())
@@ -121,16 +121,16 @@ fn entries() -> String {
     entries.join("\n")
 }
 
-/// Returns the folder into which `tests/ldap/install.sh` unpacks the packages that the machine lacks.
+/// Returns the folder into which `tests/integrations/ldap/install.sh` unpacks the packages that the machine lacks.
 fn unpacked() -> PathBuf {
-    workspace().join("tests/ldap/.cache/root")
+    workspace().join("tests/integrations/ldap/.cache/root")
 }
 
 /// Finds a file of Debian's package `slapd`.
 fn installed(file: &str) -> anyhow::Result<PathBuf> {
     let places = [unpacked().join(file), Path::new("/").join(file)];
     let found = places.into_iter().find(|place| place.exists());
-    found.with_context(|| format!("/{file} is missing: run tests/ldap/install.sh"))
+    found.with_context(|| format!("/{file} is missing: run tests/integrations/ldap/install.sh"))
 }
 
 fn slapd(folder: &Path) -> anyhow::Result<Command> {

@@ -1,11 +1,11 @@
 //! The routes of a running node, and the fields of its answers.
 
 use super::{Interfaces, metrics, requests};
-use crate::api::{Api, NO_CHECKS, WITHIN};
+use crate::api::{Api, NO_CHECKS};
 use crate::program::Program;
 use crate::standalone::Standalone;
 use anyhow::Context;
-use muster_testkit::{Answer, GrpcClient, Subscriber, eventually};
+use muster_testkit::{Answer, GrpcClient, PATIENCE, Subscriber, eventually};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -43,7 +43,9 @@ pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfa
     // After a request of an Eureka client, `instance drain` would wait 32 s for its next one.
     for line in requests::COMMANDS {
         let arguments: Vec<&str> = line.split(' ').chain(["--output", "json"]).collect();
-        if let Ok(output) = program.ask(&api, &arguments) {
+        // Older releases lack some commands. If this program's output counts as gone, the error tells why.
+        let asked = program.ask(&api, &arguments);
+        if let Ok(output) = asked.inspect_err(|error| eprintln!("{error:#}")) {
             let values = serde_json::Deserializer::from_str(&output).into_iter();
             all.add(
                 format!("output muster {line}"),
@@ -77,7 +79,7 @@ pub(super) async fn prepare(program: &Program, standalone: &Standalone) -> anyho
     } else {
         standalone.api()
     };
-    eventually(WITHIN, "a service", || {
+    eventually(PATIENCE, "a service", || {
         api.ok("POST /nacos/v1/ns/service?serviceName=ledger")
     })
     .await?;
