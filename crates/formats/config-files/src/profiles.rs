@@ -149,6 +149,15 @@ impl Profiles {
         }
     }
 
+    /// Returns `prod:mock` for `dev:mock`, because [`Profiles::translate`] renames that document in some files.
+    pub fn for_renamed_document(&self, pattern: &KeyPattern) -> Option<KeyPattern> {
+        let (before, key) = pattern.text.split_once(':')?;
+        let file = before
+            .strip_suffix(&self.from)
+            .filter(|file| file.is_empty() || file.ends_with('/'))?;
+        Some(format!("{file}{}:{key}", self.to).into())
+    }
+
     /// Patterns match the names of the target. This lets `--leave pay-dev.yml/url` work too.
     pub fn translate_pattern(&self, pattern: &mut KeyPattern) {
         let before_brackets = pattern.text.split('[').next().unwrap_or_default();

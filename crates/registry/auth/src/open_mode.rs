@@ -3,7 +3,7 @@
 //! Nobody is refused there, so credentials are usually not read. But protections of configurations hold in every mode, and they have to
 //! tell authors, reviewers and exempt programs apart.
 
-use muster_model::{Caller, Permission, Permissions};
+use muster_model::{Caller, Permission, Permissions, Principal, TokenScope};
 use std::sync::{Arc, LazyLock};
 
 /// All that can be granted. It makes nobody an administrator, who could override a protection.
@@ -18,8 +18,13 @@ pub(crate) fn with_all_permissions(caller: Arc<Caller>) -> Arc<Caller> {
     if caller.permissions.is_admin() {
         return caller;
     }
+    let principal = match &caller.principal {
+        // A token that was issued for reading must not write with the roles of its owner.
+        Principal::Bearer(bearer) if !TokenScope::parse(&bearer.scope).write => Principal::Anonymous,
+        other => other.clone(),
+    };
     Arc::new(Caller {
-        principal: caller.principal.clone(),
+        principal,
         permissions: Arc::clone(&EVERYTHING),
     })
 }

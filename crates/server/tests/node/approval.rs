@@ -197,7 +197,7 @@ async fn a_rollback_fails_while_clients_keep_the_content_and_names_the_step_that
     };
     for (audience, options, code, shows_difference) in [
         ("--percent 100", " --wait", 1, false),
-        ("--percent 100", "", 1, false),
+        ("--percent 100", "", 0, false),
         ("--beta 127.0.0.1", " --wait", 1, true),
         ("--beta 10.0.0.1", " --wait", 0, true),
         ("--percent 10", "", 0, true),

@@ -8,6 +8,8 @@ use crate::saved::SavedState;
 
 /// The start of the keys of proposals, of their parts and of their ends.
 pub(crate) const PROPOSAL_RECORDS: &str = "config-proposal";
+/// The ends of approvals are always restored, as the approved gray versions are.
+pub(crate) const REVOCATIONS: &str = "config-proposal-revoked/";
 
 impl SavedState {
     /// Whether its proposals can be restored into `cluster`. A cluster forgets ended proposals only when it gets a new one. So if it has a

@@ -2,7 +2,7 @@
 
 use crate::config_guard::{PROPOSALS, PROTECTIONS};
 use crate::saved::ACCOUNTS;
-use crate::saved_approvals::PROPOSAL_RECORDS;
+use crate::saved_approvals::{PROPOSAL_RECORDS, REVOCATIONS};
 use crate::saved_configs::SavedVersion;
 use crate::state::ReplicatedState;
 use crate::{KeyValue, KeyValues, PersistentService, SavedState};
@@ -80,7 +80,7 @@ impl SavedState {
 
         let mut missing = KeyValues::default();
         for (key, record) in own.starting_with("") {
-            if withheld.iter().any(|prefix| key.starts_with(*prefix)) {
+            if withheld.iter().any(|prefix| key.starts_with(*prefix)) && !key.starts_with(REVOCATIONS) {
                 continue;
             }
             // The result must still have all proposals of `other`, or its restore would leave out the missing ones.

@@ -1,8 +1,8 @@
 //! The routes of the pages in this folder, with their permissions. A form that only proposes needs no permission to write.
 
 use super::{
-    acts, compare, decisions, editor, environments, list, listening, one, proposal, proposals, propose_again, protect, transfer,
-    undo_proposal,
+    acts, compare, decisions, editor, environments, list, listening, one, proposal, proposals, propose_again, protect,
+    transfer, undo_proposal,
 };
 use crate::request::state::Console;
 use muster_http::budget::Work::{Edit, Inspection};

@@ -6,7 +6,7 @@ use super::error::{KeyError, Side};
 use super::listing::{Key, KeyFormat, Listing, Path};
 use super::names::Twins;
 use super::remarks::{Remark, about_copy, longer_list, other_spelling};
-use super::side_effects::{InEffect, SideEffect, chooses_what_loads, origins};
+use super::side_effects::{InEffect, SideEffect, chooses_what_loads, is_import, origins, short_label};
 use crate::difference::Secrets;
 use crate::hosts::Hosts;
 use crate::secrets::MASK;
@@ -113,7 +113,7 @@ impl KeyComparison {
             .rows
             .iter()
             .filter(|row| row.state != KeyState::Equal && is_held(row));
-        let held: HashMap<_, _> = held.map(|row| (row.origin, row.name.clone())).collect();
+        let held: HashMap<_, _> = held.map(|row| (row.origin, short_label(&row.name))).collect();
         for row in self
             .rows
             .iter_mut()
@@ -233,6 +233,7 @@ fn rows(source: &Listing, target: Option<&Listing>) -> Vec<KeyRow> {
         match target.and_then(|it| Some((it, it.key(&key.path)?))) {
             Some((target, present)) => row = paired_row(row, key, target, present),
             None if target.is_some_and(|it| is_placeholder(key, source, it)) => continue,
+            None if target.is_none() && is_import(key) => {}
             None if chooses_what_loads(key) => row.side_effect = Some(SideEffect::Loads),
             None => row.side_effect = side_effect(key),
         }

@@ -31,11 +31,14 @@ impl KeyPattern {
             .any(|key| names(key, row) || reaches_a_value(key, row))
     }
 
-    /// Whether it lacks only the start of this key, as `mock-enable` does for `security.mock-enable`.
+    /// Whether it lacks only the start of this key, as `mock-enable` does for `security.mock-enable`, or spells a twin of it.
     fn is_end_of(&self, file: &str, row: &KeyRow) -> bool {
         self.keys_in(file, row).any(|key| {
             let has_last_words = dashed(&row.name).ends_with(&format!("-{}", dashed(key)));
-            has_last_words || reaches_a_value(&format!("*.{key}"), row)
+            let end = format!(".{}", canonical(key));
+            let has_last_parts =
+                |suffix: &String| format!(".{}", canonical(&format!("{}{suffix}", row.path.id))).ends_with(&end);
+            has_last_words || names(&format!("*.{key}"), row) || row.suffixes.iter().any(has_last_parts)
         })
     }
 

@@ -37,6 +37,16 @@ pub(super) fn chooses_what_loads(key: &Key) -> bool {
     LOADING.iter().any(|start| key.path.id.starts_with(start))
 }
 
+/// The first file of a new service imports shared files as a matter of course, and has no value that this could change.
+pub(super) fn is_import(key: &Key) -> bool {
+    key.path.id.starts_with("spring.config.import")
+}
+
+/// Thousands of new keys can name the same other key, so its name must be short.
+pub(super) fn short_label(label: &str) -> String {
+    label.chars().take(200).collect()
+}
+
 /// The values that a text gives to applications.
 pub(super) struct InEffect<'a> {
     listing: &'a Listing,
@@ -72,6 +82,9 @@ impl<'a> InEffect<'a> {
 
     /// For a key that is added to a file whose values win over this text, which is named `id`.
     pub(super) fn effect_from_above(&self, new: &Key, id: &str) -> Option<SideEffect> {
+        if is_import(new) {
+            return Some(SideEffect::Loads);
+        }
         self.effect(new, &format!("{id}/"), |_| false)
     }
 
@@ -86,12 +99,12 @@ impl<'a> InEffect<'a> {
             let is_for_production = !other.path.profile.is_empty() && !other.is_for_tests();
             is_for_production && other.values != new.values && document(other) < document(new)
         });
-        loser.map(|key| SideEffect::Overrides(key.label()))
+        loser.map(|key| SideEffect::Overrides(short_label(&key.label())))
     }
 
     /// `hides` says whether a present key wins over every value of the new one.
     fn effect(&self, new: &Key, file: &str, hides: impl Fn(&Key) -> bool) -> Option<SideEffect> {
-        let label = |key: &Key| format!("{file}{}", key.label());
+        let label = |key: &Key| format!("{file}{}", short_label(&key.label()));
         let namesakes = self.namesakes.get(&canonical(&new.name)).map_or(&[][..], Vec::as_slice);
         for present in namesakes {
             // Of several entries, an earlier one can count under another spelling.

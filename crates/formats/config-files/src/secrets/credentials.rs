@@ -43,6 +43,12 @@ fn secret_argument(line: &str, start: usize) -> Option<Range<usize>> {
     let value = rest.trim_start().strip_prefix(',')?.trim_start();
     let is_hidden = is_secret(name) || name.eq_ignore_ascii_case("cookie");
     let is_placeholder = || {
+        let value = value
+            .split(" #")
+            .next()
+            .unwrap_or_default()
+            .trim_end()
+            .trim_end_matches(['"', '\'']);
         let variable = value.trim_start_matches("Bearer ").strip_prefix("${");
         variable.is_some_and(|it| it.trim_start_matches(is_in_name) == "}")
     };

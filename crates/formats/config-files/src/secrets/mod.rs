@@ -366,6 +366,8 @@ mod tests {
             "apiKeyV3: §\nprivate-key-content: §\nkey-base64: §\nAPI_KEY_2=§\napi-key-eu: §\nprivate-key-path: /a\n_genkey_0: /a",
             "db:\n#  password: §\n  pool: 20\n# tokens:\n#   ann: §\n  url: a\nmq: # pwd: §\n  size: 1",
             "passwords:\n# pwd: §\n  ann: §",
+            "routing-key-v2: orders\ncacheKeyData: a\npwd: §",
+            "filters:\n- \"AddRequestHeader=Authorization, Bearer ${JWT}\"\npwd: §",
             "{\n// pwd: §\n  \"pool\": 20\n}",
             "max-tokens: 100 # each\nallow-credentials: true # pwd: §",
         ] {

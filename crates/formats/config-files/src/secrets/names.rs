@@ -50,7 +50,19 @@ fn without_qualifier(name: &str) -> Option<&str> {
     let word = QUALIFIERS.split(' ').find(|word| ends_with_word(name, word));
     let rest = name[..name.len() - word.map_or(0, str::len)].trim_end_matches(['-', '_']);
     // Spring Cloud Gateway numbers the arguments of a route as `_genkey_0`.
-    (rest.len() < name.len() && !rest.ends_with("_genkey")).then_some(rest)
+    let is_lookup = rest.ends_with("_genkey") || is_lookup_key(rest);
+    (rest.len() < name.len() && !is_lookup).then_some(rest)
+}
+
+/// Such a key finds something, and opens nothing.
+fn is_lookup_key(name: &str) -> bool {
+    let kind = name.strip_suffix("key").or(name.strip_suffix("Key"));
+    kind.is_some_and(|kind| {
+        ends_with_one_of(
+            kind.trim_end_matches(['-', '_']),
+            "routing cache sharding partition lock",
+        )
+    })
 }
 
 fn is_kind_of_key(name: &str) -> bool {

@@ -56,7 +56,14 @@ fn combined(key: &ConfigKey, later: &LaterChange, proposed: &Entry) -> (ConfigDr
 }
 
 /// Returns the new change with its conflict, or `None` if there is nothing left to change.
-fn rebased(table: &KeyValues, base: &Base<'_>, old: &Change<'_>) -> Option<(ConfigChange, Option<LaterChange>)> {
+///
+/// `after_deletion` says that the proposal deletes the main content. A gray version then stays only if it is published again.
+fn rebased(
+    table: &KeyValues,
+    base: &Base<'_>,
+    old: &Change<'_>,
+    after_deletion: bool,
+) -> Option<(ConfigChange, Option<LaterChange>)> {
     let current = Current::read(table, old.key);
     let gray = old.stored.gray.as_ref().map(|gray| &*gray.name);
     let name = gray.unwrap_or(MAIN);
@@ -89,7 +96,9 @@ fn rebased(table: &KeyValues, base: &Base<'_>, old: &Change<'_>) -> Option<(Conf
     if let Some(gray) = &old.stored.gray {
         new = new.of_gray(gray.clone());
     }
-    (act_of(table, &new) != Act::Nothing).then(|| (new.stored, (!is_clean).then_some(later)))
+    let has_effect =
+        act_of(table, &new) != Act::Nothing || (after_deletion && draft.is_some() && current.version(None).is_some());
+    has_effect.then(|| (new.stored, (!is_clean).then_some(later)))
 }
 
 impl Store {
@@ -105,8 +114,9 @@ impl Store {
             let name = key.to_string();
             let base = Base::read(&table, &proposal.record.bases, &name);
             let own = changes.iter().filter(|(other, _)| *other == key);
+            let deletes = own.clone().any(|(_, old)| old.gray.is_none() && old.put.is_none());
             let (stored, conflicts): (Vec<_>, Vec<_>) = own
-                .filter_map(|(_, old)| rebased(&table, &base, &Change::proposed(key, old.clone())))
+                .filter_map(|(_, old)| rebased(&table, &base, &Change::proposed(key, old.clone()), deletes))
                 .unzip();
             let with_keys: Vec<_> = stored.iter().map(|change| (key, change.clone())).collect();
             RebasedFile {

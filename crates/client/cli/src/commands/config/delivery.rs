@@ -57,16 +57,18 @@ pub(super) struct Remainder {
 }
 
 impl Remainder {
-    /// Fails if a client is known to keep the content, and otherwise warns. `listening` is known only after a wait.
-    fn check(&self, listening: &[GrayOverride]) -> anyhow::Result<()> {
+    /// Fails if a wait has shown that clients keep the content, and otherwise warns. `listening` is `None` without a wait: a script that
+    /// ends the gray release in its next line must get there.
+    fn check(&self, listening: Option<&[GrayOverride]>) -> anyhow::Result<()> {
         let grays: Vec<_> = self.grays.iter().map(described).collect();
         let message = format!(
             "the clients of {} keep what is rolled back; `{}` takes it from them, and needs no reviewer",
             grays.join(" and "),
             self.command
         );
-        let has_listeners = listening.iter().any(|it| it.total > 0 && self.grays.contains(&it.gray));
-        if (self.reaches_nobody || has_listeners) && !self.is_accepted {
+        let has_listeners = |it: &GrayOverride| it.total > 0 && self.grays.contains(&it.gray);
+        let is_kept = listening.is_some_and(|all| self.reaches_nobody || all.iter().any(has_listeners));
+        if is_kept && !self.is_accepted {
             bail!("it is written, but {message}");
         }
         note(message);
@@ -157,7 +159,7 @@ pub(super) async fn finish(
     if !waiting.wait {
         if let Some(remainder) = &outcome.remainder {
             output.show(&outcome, |_, _| Ok(()))?;
-            return remainder.check(&[]);
+            return remainder.check(None);
         }
         note_overrides(target, gray, &outcome.overridden_by).await;
         return output.show(&outcome, |_, _| Ok(()));
@@ -196,7 +198,7 @@ pub(super) async fn finish(
     }
     note_unreachable(delivery);
     if let Some(remainder) = &outcome.remainder {
-        remainder.check(&found.overrides)?;
+        remainder.check(Some(&found.overrides))?;
     }
     ensure!(
         !is_replaced,

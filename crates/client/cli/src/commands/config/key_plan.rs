@@ -180,10 +180,14 @@ impl<'a> Planner<'a> {
     fn decide_keys(&mut self, key: &ConfigKey, comparison: &mut KeyComparison, plan: &mut FilePlan) -> Decision {
         let file = &key.to_string();
         comparison.hold_back(|row| self.rules.leave.iter().any(|it| it.touches(file, row)));
-        if let Some(base) = base_file(key, self.profiles.as_ref())
-            && let Some(main) = self.targets[&base].main()
-        {
-            comparison.respect_base(base.id.as_str(), &main.draft.content);
+        if let Some(base) = base_file(key, self.profiles.as_ref()) {
+            match &self.targets[&base] {
+                Stored::Present(main) => comparison.respect_base(base.id.as_str(), &main.draft.content),
+                Stored::Denied => plan
+                    .cautions
+                    .push(format!("new keys can override {}, which you may not read", base.id)),
+                Stored::Absent => {}
+            }
         }
         let mut unnamed_secrets = Vec::new();
         let mut side_effects = Vec::new();

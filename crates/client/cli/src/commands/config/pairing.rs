@@ -27,14 +27,25 @@ pub(super) fn rename_items(bundle: &mut Bundle, options: &mut ImportArgs, in_pla
     let key_of = |item: &Item| item.key(&NamespaceId::public());
     let targets = profiles.pair(&bundle.items.iter().map(key_of).collect(), in_place)?;
     bundle.items.retain(|item| targets.contains_key(&key_of(item)));
+    let mut has_renamed_document = false;
     for item in &mut bundle.items {
         let source = key_of(item);
+        let before = item.draft.content.clone();
         profiles.translate(&source, &mut item.draft);
+        has_renamed_document |= item.draft.content != before;
         item.id = targets[&source].id.clone();
     }
     let keys = &mut options.keys;
     for pattern in keys.take.iter_mut().chain(&mut keys.leave).chain(&mut keys.remove) {
         profiles.translate_pattern(pattern);
+    }
+    if has_renamed_document {
+        let renamed: Vec<_> = keys
+            .leave
+            .iter()
+            .filter_map(|it| profiles.for_renamed_document(it))
+            .collect();
+        keys.leave.extend(renamed);
     }
     Ok(())
 }
