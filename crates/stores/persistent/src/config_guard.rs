@@ -12,6 +12,8 @@ use std::sync::Arc;
 pub const PROTECTIONS: &str = "config-protection/";
 /// The start of the keys of proposals.
 pub const PROPOSALS: &str = "config-proposal/";
+/// The start of the keys that end the approvals of gray versions.
+pub const REVOCATIONS: &str = "config-proposal-revoked/";
 
 impl KeyValues {
     /// Grows when a protection is added or changed. A removal may leave it as it is, and makes no allowed write a forbidden one.

@@ -58,7 +58,7 @@ mod window;
 #[cfg(test)]
 mod tests;
 
-pub use config_guard::{PROPOSALS, PROTECTIONS};
+pub use config_guard::{PROPOSALS, PROTECTIONS, REVOCATIONS};
 pub use configs::{GRAYS_MAX, StoredConfig, config_name};
 pub use conflicts::Conflicts;
 pub use errors::{Lagged, Rejection, WriteError};

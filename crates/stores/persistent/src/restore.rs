@@ -12,7 +12,7 @@ use crate::conflicts::Conflicts;
 use crate::key_values::{Condition, KeyValue, KeyValues, Transaction, Write};
 use crate::proto::{ConfigChange, ConfigCopy, ConfigWrite, config_change::Expect};
 use crate::saved::SavedState;
-use crate::saved_approvals::{PROPOSAL_RECORDS, REVOCATIONS};
+use crate::saved_approvals::is_of_proposal;
 use crate::saved_configs::{SavedVersion, copies};
 use crate::{Persistent, PersistentService, Rejection, WriteError, unfinished};
 use futures_util::future::join_all;
@@ -125,13 +125,7 @@ impl Restore<'_> {
             let level = long_work(|| self.level());
             self.persistent.require(level, self.deadline).await?;
             let with_proposals = self.saved.has_all_proposals_of(&cluster.0.key_values);
-            let is_wanted = |key: &str| {
-                if key.starts_with(PROPOSAL_RECORDS) {
-                    with_proposals || key.starts_with(REVOCATIONS)
-                } else {
-                    !key.starts_with(PROTECTIONS)
-                }
-            };
+            let is_wanted = |key: &str| !key.starts_with(PROTECTIONS) && (with_proposals || !is_of_proposal(key));
             let mut transactions = long_work(|| self.transactions(&cluster.0.key_values, is_wanted));
             let only_missing = self.policy == RestorePolicy::Skip;
             let stamp = self.saved.0.stamp.millis();

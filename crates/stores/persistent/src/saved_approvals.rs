@@ -1,15 +1,24 @@
 //! What a restore does with protections and proposals.
 //!
-//! The invariant: it opens no proposal that the cluster has ended, and changes no protection unnoticed.
+//! The invariant: it opens no proposal that the cluster has ended, renews no approval, and changes no protection unnoticed.
 
-use crate::config_guard::{PROPOSALS, PROTECTIONS};
+use crate::config_guard::{PROPOSALS, PROTECTIONS, REVOCATIONS};
+use crate::configs::StoredConfig;
 use crate::key_values::KeyValues;
+use crate::proto::ConfigRecord;
 use crate::saved::SavedState;
+use crate::saved_configs::RESTORED_NOTE;
 
-/// The start of the keys of proposals, of their parts and of their ends.
-pub(crate) const PROPOSAL_RECORDS: &str = "config-proposal";
-/// The ends of approvals are always restored, as the approved gray versions are.
-pub(crate) const REVOCATIONS: &str = "config-proposal-revoked/";
+/// Whether a record is a proposal, one of its parts, or its end. A revocation is none of these: it belongs to an approved gray version,
+/// which a restore copies also when it leaves out the proposals.
+pub(crate) fn is_of_proposal(key: &str) -> bool {
+    key.starts_with("config-proposal") && !key.starts_with(REVOCATIONS)
+}
+
+/// Returns the versions of a configuration that clients get.
+fn current_versions(table: &KeyValues, name: &str) -> impl Iterator<Item = StoredConfig> {
+    table.gray_configs(name).into_iter().chain(table.config(name))
+}
 
 impl SavedState {
     /// Whether its proposals can be restored into `cluster`. A cluster forgets ended proposals only when it gets a new one. So if it has a
@@ -20,12 +29,34 @@ impl SavedState {
             .all(|(key, _)| self.0.key_values.get(key).is_some())
     }
 
-    /// If an unfinished restore of this state has brought the protection `pattern` to `cluster`, returns the time at which it began.
-    pub fn restore_that_brought(&self, pattern: &str, cluster: &KeyValues) -> Option<u64> {
-        let (revision, begun_ms) = cluster.restore_beginning(self.0.stamp.millis(), false)?;
+    /// Whether writing the configuration `name` past the protection `pattern` only completes an unfinished restore of this state: that
+    /// restore has brought the protection, and nobody else has changed the configuration since it began.
+    pub fn completes_restore(&self, cluster: &KeyValues, pattern: &str, name: &str) -> bool {
+        let Some(begun) = cluster.restore_beginning(self.0.stamp.millis(), false) else {
+            return false;
+        };
         let key = format!("{PROTECTIONS}{pattern}");
-        let (saved, held) = (self.0.key_values.get(&key)?, cluster.get(&key)?);
-        (held.value == saved.value && held.revision > revision).then_some(begun_ms)
+        let both = self.0.key_values.get(&key).zip(cluster.get(&key));
+        let has_brought_protection =
+            both.is_some_and(|(saved, held)| held.value == saved.value && held.revision > begun);
+
+        // Each write leaves a current version or a removal with its revision. The other rows have that of the write that replaced them.
+        let removals = cluster.config_history(name).into_iter().filter(|it| it.record.removed);
+        let mut written_since = current_versions(cluster, name)
+            .chain(removals)
+            .filter(|it| it.revision > begun);
+        has_brought_protection && written_since.all(|it| self.has_restored(name, &it.record))
+    }
+
+    /// Whether a restore of this state has published or copied `record`. A copy can have another number.
+    fn has_restored(&self, name: &str, record: &ConfigRecord) -> bool {
+        let is_published = !record.removed && record.annotation.as_ref().is_some_and(|it| it.note == RESTORED_NOTE);
+        let table = &self.0.key_values;
+        let mut own = current_versions(table, name).chain(table.config_history(name));
+        own.any(|StoredConfig { record: saved, .. }| {
+            let is_same = saved.md5 == record.md5 && saved.gray == record.gray && saved.removed == record.removed;
+            is_same && (is_published || saved.modified_ms == record.modified_ms)
+        })
     }
 
     /// Returns the pattern of a protection that `cluster` has with other roles.

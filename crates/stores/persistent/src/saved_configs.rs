@@ -7,6 +7,9 @@ use crate::saved::SavedState;
 use prost::Message;
 use std::collections::BTreeMap;
 
+/// The note of the versions that a restore publishes.
+pub(crate) const RESTORED_NOTE: &str = "restored from a snapshot";
+
 /// A main content, a gray version, or a row of the history.
 pub(crate) struct SavedVersion<'a> {
     pub(crate) name: &'a str,
@@ -55,7 +58,7 @@ impl<'a> SavedVersion<'a> {
         };
         let base = record.annotation.and_then(|it| it.base).unwrap_or(unknown);
         let annotation = Some(ConfigAnnotation {
-            note: "restored from a snapshot".to_owned(),
+            note: RESTORED_NOTE.to_owned(),
             base: record.gray.is_some().then_some(base),
             ..ConfigAnnotation::default()
         });

@@ -2,7 +2,7 @@
 
 use crate::config_guard::{PROPOSALS, PROTECTIONS};
 use crate::saved::ACCOUNTS;
-use crate::saved_approvals::{PROPOSAL_RECORDS, REVOCATIONS};
+use crate::saved_approvals::is_of_proposal;
 use crate::saved_configs::SavedVersion;
 use crate::state::ReplicatedState;
 use crate::{KeyValue, KeyValues, PersistentService, SavedState};
@@ -72,15 +72,13 @@ impl SavedState {
 
     fn records_missing_in(&self, other: &Self) -> KeyValues {
         let (own, held) = (&self.0.key_values, &other.0.key_values);
-        let mut withheld = vec![ACCOUNTS, PROTECTIONS];
-        if !self.has_all_proposals_of(held) {
-            withheld.push(PROPOSAL_RECORDS);
-        }
+        let with_proposals = self.has_all_proposals_of(held);
         let lacks_proposal = !other.has_all_proposals_of(own);
 
         let mut missing = KeyValues::default();
         for (key, record) in own.starting_with("") {
-            if withheld.iter().any(|prefix| key.starts_with(*prefix)) && !key.starts_with(REVOCATIONS) {
+            let controls_access = key.starts_with(ACCOUNTS) || key.starts_with(PROTECTIONS);
+            if controls_access || (is_of_proposal(key) && !with_proposals) {
                 continue;
             }
             // The result must still have all proposals of `other`, or its restore would leave out the missing ones.

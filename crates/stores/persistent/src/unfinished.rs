@@ -48,10 +48,9 @@ pub(crate) fn end(last_change_ms: u64, only_missing: bool) -> Transaction {
 }
 
 impl KeyValues {
-    /// Returns the revision and the time at which an unfinished restore began.
-    pub(crate) fn restore_beginning(&self, last_change_ms: u64, only_missing: bool) -> Option<(u64, u64)> {
-        let held = self.get(&key(last_change_ms, only_missing))?;
-        Some((held.revision, str::from_utf8(&held.value).ok()?.parse().ok()?))
+    /// Returns the revision at which an unfinished restore began.
+    pub(crate) fn restore_beginning(&self, last_change_ms: u64, only_missing: bool) -> Option<u64> {
+        Some(self.get(&key(last_change_ms, only_missing))?.revision)
     }
 
     pub fn unfinished_restores(&self) -> Vec<UnfinishedRestore> {

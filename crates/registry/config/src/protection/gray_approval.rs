@@ -14,10 +14,9 @@
 
 use crate::content::digest::digest;
 use crate::{Entry, Operation, Review, Version};
-use muster_persistent::{KeyValues, Write};
+use muster_persistent::{KeyValues, REVOCATIONS, Write};
 
-/// Ends with the version of the format.
-const REVOKED: &str = "config-proposal-revoked/1/";
+const FORMAT: u32 = 1;
 
 /// Returns the review of `gray`, unless that is an approval that has ended. `name` is that of the configuration.
 pub(crate) fn lasting_review(
@@ -53,7 +52,7 @@ pub(crate) fn revocations(table: &KeyValues, name: &str, is_chosen: impl Fn(&Ent
 /// records cannot pile up.
 pub(crate) fn needless_revocations(table: &KeyValues) -> Vec<Write> {
     let mut removals = Vec::new();
-    for (key, stored) in table.starting_with(REVOKED) {
+    for (key, stored) in table.starting_with(&format!("{REVOCATIONS}{FORMAT}/")) {
         let key = key.to_string();
         let possible = revocations(table, &String::from_utf8_lossy(&stored.value), |_| true);
         if possible.iter().all(|write| write.key != key) {
@@ -70,7 +69,7 @@ fn revocation_key(name: &str, gray: &Entry) -> Option<String> {
     };
     // The names together can be longer than a key.
     let hash = digest(&format!("{name}/{}", gray.gray.as_ref()?.name));
-    Some(format!("{REVOKED}{proposal}/{hash:032x}"))
+    Some(format!("{REVOCATIONS}{FORMAT}/{proposal}/{hash:032x}"))
 }
 
 /// A deletion ends all gray versions. Only `rollback --delete` publishes them again in the same write, whose mark is for the deletion.

@@ -614,6 +614,44 @@ async fn an_interrupted_restore_leaves_nothing_unprotected_and_can_be_repeated()
     assert_eq!(states, BTreeSet::from([(false, false), (true, false), (true, true)]));
 }
 
+#[tokio::test]
+async fn a_repeated_restore_neither_revives_nor_widens_a_gray_version_that_a_writer_has_stopped() {
+    let source = Rig::team("old").await;
+    let (app, a) = (source.by("app"), key("a"));
+    for percent in [50, 10] {
+        // The end in the history is part of the backup, and no change since the restore.
+        source.store.end_gray(&app, &a, ROLLOUT).await.unwrap();
+        let rollout = Gray::rollout(percent);
+        source
+            .store
+            .publish_gray(&app, &a, &rollout, &draft("bad"), Expect::Any)
+            .await
+            .unwrap();
+    }
+    source.protect("*").await;
+    let saved = source.bed.persistent.saved();
+    let has_rollout = |rig: &Rig| rig.store.read_current(&a).version(Some(ROLLOUT)).is_some();
+
+    for ends in [true, false] {
+        let mut rig = interrupted_restore(&saved, 1).await;
+        for writes in 2..8 {
+            if !has_rollout(&rig) {
+                rig = interrupted_restore(&saved, writes).await;
+            }
+        }
+        let table = rig.bed.persistent.table();
+        assert!(has_rollout(&rig) && saved.completes_restore(&table, "*:*:config/*", &a.to_string()));
+        match ends {
+            true => assert!(rig.store.end_gray(&rig.by("app"), &a, ROLLOUT).await.unwrap()),
+            false => rig.app_shares(0).await.unwrap(),
+        }
+        let repeated = rig
+            .store
+            .prepare_restore(&operator(&rig), &saved, RestorePolicy::Overwrite);
+        assert!(matches!(refusal(repeated), Refusal::ProtectedFromRestore { .. }));
+    }
+}
+
 fn operator(rig: &Rig) -> muster_access::Context {
     muster_access::Context {
         caller: rig.by("root").caller,

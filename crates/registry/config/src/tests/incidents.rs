@@ -3,6 +3,8 @@
 use super::{Rig, draft, key};
 use crate::{ApprovalError, Entry, Error, Expect, Gray, ROLLOUT, RollbackTarget, Rule, Store, WriteMode, WriteOptions};
 use muster_access::Context;
+use muster_consensus::Level;
+use muster_persistent::{REVOCATIONS, RestorePolicy};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -214,7 +216,7 @@ async fn check_approval(events: Vec<(Event, Option<bool>)>) {
             is_approved,
             "after {event:?}"
         );
-        assert!(rig.bed.persistent.count("config-proposal-revoked/") <= 1);
+        assert!(rig.bed.persistent.count(REVOCATIONS) <= 1);
     }
     assert_eq!(is_allowed(rig.app_promotes().await), is_approved);
 }
@@ -271,4 +273,40 @@ async fn the_approval_of_a_deletion_is_none_of_the_gray_version_that_survives_it
         .await;
     rig.approve("bob", &id, None).await.unwrap();
     assert!(!is_allowed(rig.app_shares(100).await));
+}
+
+#[tokio::test]
+async fn an_approval_stays_ended_after_a_restore_that_leaves_out_the_proposals() {
+    for is_rejected in [false, true] {
+        let source = with_approved_rollout().await;
+        if is_rejected {
+            happen(&source, Event::PromotionRejected).await;
+        }
+        for policy in [RestorePolicy::Skip, RestorePolicy::Overwrite] {
+            let target = Rig::team_at(Level::NEWEST);
+            target.propose("ann", "b", "unknown to the backup").await.unwrap();
+            let mut saved = source.bed.persistent.saved();
+            if policy == RestorePolicy::Skip {
+                saved = saved.missing_in(&target.bed.persistent.saved());
+            }
+            let context = target.bed.context();
+            target.restore(&context, &saved, policy).await.unwrap();
+            target.protect("*").await;
+            assert_eq!(target.bed.persistent.count(muster_persistent::PROPOSALS), 1);
+            assert_eq!(is_allowed(target.app_promotes().await), !is_rejected, "{policy:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_rejection_and_an_emergency_end_an_approval_during_an_upgrade_and_do_not_finish_it() {
+    for event in [Event::PromotionRejected, Event::EmergencyStop] {
+        let rig = Rig::team_at(Level::SIXTH);
+        rig.set_as("app", "a", GOOD).await.unwrap();
+        rig.protect("*").await;
+        rig.review(BAD, Some(10)).await;
+        happen(&rig, event).await;
+        assert!(!is_allowed(rig.app_promotes().await), "{event:?}");
+        assert_eq!(rig.bed.persistent.certain_level(), Level::SIXTH);
+    }
 }

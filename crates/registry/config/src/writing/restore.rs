@@ -1,24 +1,11 @@
 //! Checks the configurations of a saved state before it is restored.
 
-use crate::reading::history::versions;
 use crate::writing::commit::author_of;
-use crate::{ApprovalError, Error, Privilege, Protection, Review, Store};
+use crate::{ApprovalError, Error, Privilege, Review, Store};
 use muster_access::Context;
-use muster_persistent::{ConfigChange, ConfigWrite, GRAYS_MAX, KeyValues, RestorePolicy, SavedState};
+use muster_persistent::{ConfigChange, ConfigWrite, GRAYS_MAX, RestorePolicy, SavedState};
 use muster_runtime::long_work;
 use prost::Message;
-
-/// Whether writing `name` only completes an interrupted restore: that restore has brought the protection, and no write has passed the
-/// protection since.
-fn completes_restore(table: &KeyValues, saved: &SavedState, protection: &Protection, name: &str) -> bool {
-    let Some(begun_ms) = saved.restore_that_brought(&protection.pattern.to_string(), table) else {
-        return false;
-    };
-    let history = versions(table, name);
-    !history
-        .iter()
-        .any(|it| it.entry.review.is_some() && it.entry.modified_ms >= begun_ms)
-}
 
 impl Store {
     /// Checks that the store has room for the configurations of `saved`. Returns the signature of the versions that a restore
@@ -57,7 +44,7 @@ impl Store {
             let covering = protections.of(name);
             covering
                 .iter()
-                .all(|it| may_complete && completes_restore(&table, saved, it, name))
+                .all(|it| may_complete && saved.completes_restore(&table, &it.pattern.to_string(), name))
         };
         let Some(name) = names.find(|name| !is_free(name)) else {
             return Ok(None);
