@@ -76,7 +76,9 @@ fn rebased(
     };
 
     let (draft, keeps_content) = if old.stored.put.is_some() {
-        let (draft, keeps_content) = combined(old.key, &later, &result_of(table, old)?);
+        // There is no result if the stored version is the proposed one.
+        let proposed = result_of(table, old).or_else(|| replaced.cloned())?;
+        let (draft, keeps_content) = combined(old.key, &later, &proposed);
         (Some(draft), keeps_content)
     } else {
         // A deletion also removes the gray versions.
@@ -96,8 +98,8 @@ fn rebased(
     if let Some(gray) = &old.stored.gray {
         new = new.of_gray(gray.clone());
     }
-    let has_effect =
-        act_of(table, &new) != Act::Nothing || (after_deletion && draft.is_some() && current.version(None).is_some());
+    let survives_deletion = after_deletion && draft.is_some();
+    let has_effect = survives_deletion || act_of(table, &new) != Act::Nothing;
     has_effect.then(|| (new.stored, (!is_clean).then_some(later)))
 }
 

@@ -185,3 +185,30 @@ async fn a_file_that_was_deleted_changed_before_its_deletion_or_created_meanwhil
     rig.set_as("dashboard", "c", "theirs").await.unwrap();
     assert_eq!(conflicts(), 3);
 }
+
+#[tokio::test]
+async fn a_deletion_that_is_proposed_again_keeps_the_gray_version_that_it_has_kept() {
+    let rig = Rig::team("first").await;
+    let (app, ann, a) = (rig.by("app"), rig.by("ann"), key("a"));
+    rig.store.remove(&app, &a).await.unwrap();
+    rig.protect("*").await;
+    rig.review("gray", Some(10)).await;
+    rig.review("main", None).await;
+    let proposer = rig.in_mode(WriteMode::Propose);
+    proposer
+        .rollback(&ann, &a, RollbackTarget::LastChange, Expect::Any, None)
+        .await
+        .unwrap();
+    let rejected = proposer.submit(&ann).await.unwrap().unwrap();
+    rig.store.reject(&rig.by("bob"), &rejected, "").await.unwrap();
+
+    // The second time, the main content is gone already.
+    for _ in 0..2 {
+        let files = rig.store.rebase(&ann, &rejected).unwrap();
+        let proposer = rig.in_mode(WriteMode::Propose);
+        proposer.write_rebased(&ann, &[&files[0]]).await.unwrap();
+        let again = proposer.submit(&ann).await.unwrap().unwrap();
+        rig.approve("bob", &again, None).await.unwrap();
+        assert_eq!(served(&rig, "a"), "gray");
+    }
+}
