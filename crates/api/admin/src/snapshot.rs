@@ -13,7 +13,7 @@ use hyper::StatusCode;
 use muster_admin_model::answers::{self, Restored};
 use muster_config::{WriteMode, WriteOptions};
 use muster_http::code::Code;
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Answer, BodyKind, Endpoint};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, Answer, BodyKind, Endpoint, Verb};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -61,6 +61,7 @@ pub(crate) fn routes() -> Routes<Admin> {
                 )
                 .fails_with(&[504]),
         )
+        .meet_protections(|it| it.verb == Verb::Post)
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -16,6 +16,8 @@ use tracing::field::display;
 pub(crate) struct Call<'a> {
     pub(crate) naming: &'a Naming,
     pub(crate) configs: &'a muster_config::Store,
+    /// `None` where requests are handled without access control.
+    pub(crate) auth: Option<&'a muster_auth::Auth>,
     pub(crate) connection: &'a Arc<Connection>,
     pub(crate) fuzzy_watches: &'a FuzzyWatches,
     pub(crate) config_listeners: &'a ConfigListeners,

@@ -124,6 +124,7 @@ impl GrpcService {
         let call = Call {
             naming: &self.naming,
             configs: &self.configs,
+            auth: None,
             connection: self.connection(),
             fuzzy_watches: &self.registry.fuzzy_watches,
             config_listeners: &self.registry.config_listeners,

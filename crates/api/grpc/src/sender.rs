@@ -1,8 +1,10 @@
 //! Authenticates the sender of a request.
 
+use crate::call::Call;
 use crate::connection::Connection;
 use muster_auth::{Auth, Credentials, LoginError};
-use muster_model::{Access, Caller};
+use muster_model::{Access, Caller, ConfigKey};
+use muster_naming::Context;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Instant;
@@ -28,6 +30,19 @@ pub(crate) async fn caller(
         connection.note_ended_login(login);
     }
     identified
+}
+
+/// Returns the context in which the sender writes `key`. In the mode `open`, its login is checked only if `key` is protected.
+pub(crate) async fn writer(call: &Call<'_>, key: &ConfigKey) -> Context {
+    let mut context = call.context.clone();
+    if let Some(auth) = call.auth
+        && auth.hides_logins_from_protections()
+        && call.configs.needs_proposal(&context, key)
+    {
+        let identifying = auth.caller_at_protection(credentials(call.headers), context.source, context.deadline);
+        context.caller = Box::pin(identifying).await;
+    }
+    context
 }
 
 /// Finds the credentials in `metadata.headers`, where Nacos's clients send them.

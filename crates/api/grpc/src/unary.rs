@@ -252,6 +252,7 @@ async fn call_handler(
     let call = Call {
         naming: &backend.naming,
         configs: &backend.configs,
+        auth: Some(&backend.auth),
         connection,
         fuzzy_watches: &registry.fuzzy_watches,
         config_listeners: &registry.config_listeners,

@@ -1,9 +1,12 @@
 //! A request as the handlers for Nacos's and Eureka's clients see it. It borrows everything, so that a beat copies nothing.
 
+use crate::api::Login;
 use crate::cut_off::Dispensable;
+use crate::endpoint::Endpoint;
 use crate::failure::Failure;
 use crate::proxied::{Way, shows_proxy};
 use crate::reply::Reply;
+use crate::sender::credentials;
 use crate::stage::Stage;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -33,6 +36,8 @@ pub struct CheckedRequest<'a> {
     /// Counts the memory of the request.
     pub bytes: &'a RequestBytes,
     pub context: Context,
+    pub(crate) endpoint: &'a Endpoint,
+    pub(crate) login: Login,
 }
 
 /// A checked request, and the state of its API.
@@ -84,6 +89,18 @@ impl CheckedRequest<'_> {
 
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).and_then(|value| value.to_str().ok())
+    }
+
+    /// Returns the context of a request that meets a protection in the mode `open`, where its login has not been read.
+    pub async fn context_at_protection(&self) -> Context {
+        let credentials = credentials(self.login, self.endpoint, self.headers, &self.form);
+        let Context { source, deadline, .. } = self.context;
+        // Boxed, because it is rare and large.
+        let caller = Box::pin(self.auth.caller_at_protection(credentials, source, deadline)).await;
+        Context {
+            caller,
+            ..self.context.clone()
+        }
     }
 
     /// Reads an instance from the form. If the form does not say whether it is ephemeral, a switch decides.

@@ -141,6 +141,8 @@ pub struct Endpoint<H = HandlerKind> {
     pub takes_spans: bool,
     /// It is public, but tells more to a caller with a login.
     pub reads_login: bool,
+    /// See [`Routes::meet_protections`](crate::routes::Routes::meet_protections).
+    pub(crate) meets_protections: bool,
     /// See [`Endpoint::shortcut`].
     pub is_shortcut: bool,
 }
@@ -172,6 +174,7 @@ impl<H> Endpoint<H> {
             is_unlimited: false,
             takes_spans: false,
             reads_login: false,
+            meets_protections: false,
             is_shortcut: false,
         }
     }
@@ -338,6 +341,7 @@ impl<H> Endpoint<H> {
             is_unlimited: self.is_unlimited,
             takes_spans: self.takes_spans,
             reads_login: self.reads_login,
+            meets_protections: self.meets_protections,
             is_shortcut: self.is_shortcut,
         };
         (endpoint, self.handler)

@@ -338,7 +338,7 @@ impl Guard {
         if route.api.needs_serving && !endpoint.while_closed {
             self.check_serving(naming, conduct, endpoint)?;
         }
-        let checked = CheckedRequest {
+        let mut checked = CheckedRequest {
             server: stage,
             naming,
             auth,
@@ -350,7 +350,12 @@ impl Guard {
             peer: request.peer,
             bytes: request.bytes,
             context,
+            endpoint,
+            login: route.api.login,
         };
+        if endpoint.meets_protections && auth.hides_logins_from_protections() {
+            checked.context = checked.context_at_protection().await;
+        }
         match (route.target(), next) {
             (Target::Borrowing(handler), _) => call_borrowing(&**handler, endpoint, &checked, span).await,
             // Boxed, so that the other calls need no room for it.

@@ -132,6 +132,15 @@ impl<S: Send + Sync + 'static> Routes<S> {
         self
     }
 
+    /// Marks the chosen endpoints as those whose answers depend on the roles that protections name. While a protection exists, they get
+    /// their sender also in the mode `open`. Endpoints for applications ask for it themselves, and only for a protected configuration.
+    pub fn meet_protections(mut self, is_chosen: fn(&Endpoint) -> bool) -> Self {
+        for (endpoint, _) in &mut self.routes {
+            endpoint.meets_protections = is_chosen(endpoint);
+        }
+        self
+    }
+
     /// Wraps all handlers of axum in a tower layer, which `layer` makes from the state. It runs after the permission check.
     pub fn layer<L>(mut self, layer: impl Fn(&Arc<S>) -> L + 'static) -> Self
     where

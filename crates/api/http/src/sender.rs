@@ -183,7 +183,12 @@ fn note_client(auth: &Auth, sender: &Sender<'_>, credentials: Credentials<'_>, c
 }
 
 /// Finds the credentials that `login` accepts, except those of `Authorization: Basic`.
-fn credentials<'r>(login: Login, endpoint: &Endpoint, headers: &'r HeaderMap, form: &'r Form<'_>) -> Credentials<'r> {
+pub(crate) fn credentials<'r>(
+    login: Login,
+    endpoint: &Endpoint,
+    headers: &'r HeaderMap,
+    form: &'r Form<'_>,
+) -> Credentials<'r> {
     if let Some(token) = bearer(headers) {
         return Credentials::Token(token);
     }

@@ -9,7 +9,6 @@ use crate::hashing::HashPool;
 use crate::issuers::{Issuer, IssuerConfig, may_have_new_key};
 use crate::keyring::Keyring;
 use crate::ldap::{Ldap, LdapConfig};
-use crate::open_mode::with_all_permissions;
 use crate::password::random;
 use crate::provider::Provider;
 use crate::records::{UserRecord, concerns_rights};
@@ -261,11 +260,7 @@ impl Auth {
             Credentials::None | Credentials::Token(_) => None,
         };
         match self.mode() {
-            Mode::Open if self.ignores(credentials) => Ok(self.unrestricted()),
-            Mode::Open => {
-                let identified = self.identify(credentials, source, deadline).await;
-                Ok(identified.map_or_else(|_| self.unrestricted(), with_all_permissions))
-            }
+            Mode::Open => Ok(self.unrestricted()),
             Mode::Enforced => {
                 let identified = self.identify(credentials, source, deadline).await;
                 identified.inspect_err(|error| {
@@ -337,12 +332,6 @@ impl Auth {
 
     pub(crate) fn anonymous(&self) -> Arc<Caller> {
         Arc::clone(&self.inner.anonymous)
-    }
-
-    /// Whether nothing depends on who has sent these credentials: see `open_mode`.
-    pub(crate) fn ignores(&self, credentials: Credentials<'_>) -> bool {
-        let has_protections = || self.inner.accounts.persistent.count(muster_persistent::PROTECTIONS) > 0;
-        self.mode() == Mode::Open && (matches!(credentials, Credentials::None) || !has_protections())
     }
 
     pub(crate) fn unrestricted(&self) -> Arc<Caller> {

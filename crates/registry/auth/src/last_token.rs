@@ -1,7 +1,6 @@
 //! Remembers the last token of a connection, so that it is not hashed and looked up for each request.
 
 use crate::auth::Auth;
-use crate::open_mode::with_all_permissions;
 use crate::token_cache::VerifiedToken;
 use crate::{Credentials, Mode};
 use muster_model::Caller;
@@ -18,11 +17,8 @@ impl Auth {
     /// Returns the sender of a request, if that is known without waiting. Otherwise [`Auth::caller`] has to find out.
     pub fn known_caller(&self, last: &LastToken, credentials: Credentials<'_>) -> Option<Arc<Caller>> {
         match credentials {
-            _ if self.ignores(credentials) => Some(self.unrestricted()),
+            _ if self.mode() == Mode::Open => Some(self.unrestricted()),
             Credentials::None => Some(self.anonymous()),
-            Credentials::Token(token) if self.mode() == Mode::Open => {
-                self.sender_of(last, token).map(with_all_permissions)
-            }
             Credentials::Token(token) => self.sender_of(last, token),
             Credentials::Password { .. } => None,
         }

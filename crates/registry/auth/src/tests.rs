@@ -69,6 +69,15 @@ impl Member {
         member
     }
 
+    /// A member in the mode `open` that shares the replicated state of this one.
+    fn in_mode_open(&self) -> Self {
+        let config = Config {
+            mode: Mode::Open,
+            ..Config::default()
+        };
+        Self::on(self.persistent.clone(), config, self.clock.clone())
+    }
+
     fn request(&self, caller: impl Into<Arc<Caller>>) -> Request {
         Request {
             caller: caller.into(),
@@ -749,6 +758,32 @@ async fn clients_with_any_password_start_while_access_control_is_off() {
             .unwrap();
         assert_eq!(caller.permissions.is_admin(), mode == Mode::Open);
         assert!(member.identify(NO_TOKEN).await.is_err());
+    }
+}
+
+#[tokio::test]
+async fn in_the_mode_open_only_a_call_that_meets_a_protection_checks_its_login() {
+    let enforcing = Member::with_admin(Config::default()).await;
+    enforcing.user("ann").await;
+    let member = enforcing.in_mode_open();
+    let (auth, deadline) = (&member.auth, member.deadline());
+    assert!(!auth.hides_logins_from_protections());
+    let key = format!("{}*:*:config/*", muster_persistent::PROTECTIONS);
+    let protection = muster_persistent::Transaction::put_if(key, None, "{}".into());
+    member.persistent.transact(protection, deadline).await.unwrap();
+    assert!(auth.hides_logins_from_protections() && !enforcing.auth.hides_logins_from_protections());
+
+    let login = |password| Credentials::Password { user: "ann", password };
+    for (credentials, user) in [
+        (login("pw"), Some("ann")),
+        (login("wrong"), None),
+        (Credentials::None, None),
+    ] {
+        let at_once = auth.known_caller(&crate::LastToken::default(), credentials).unwrap();
+        assert_eq!(at_once.principal, Principal::Anonymous);
+        let caller = auth.caller_at_protection(credentials, source(), deadline).await;
+        assert_eq!(caller.principal.user(), user);
+        assert!(may_write(&caller));
     }
 }
 

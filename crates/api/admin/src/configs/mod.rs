@@ -8,7 +8,7 @@ mod writes;
 
 use crate::state::Admin;
 use muster_http::budget::Work;
-use muster_http::endpoint::{AUTHENTICATED, BodyKind, Endpoint, READ, WRITE};
+use muster_http::endpoint::{AUTHENTICATED, BodyKind, Endpoint, READ, Verb, WRITE};
 use muster_http::routes::Routes;
 use std::time::Duration;
 
@@ -16,11 +16,15 @@ use std::time::Duration;
 const BODY_BYTES: usize = 16 << 20;
 const IMPORT_WAIT: Duration = Duration::from_secs(60);
 
+/// Tells whether its caller needs a proposal.
+const VERDICT: &str = "/v3/admin/muster/config/verdict";
+
 pub(crate) fn routes() -> Routes<Admin> {
     direct_routes()
         .merge(proposing_routes())
         .merge(proposals::routes())
         .merge(protections::routes())
+        .meet_protections(|it| it.verb != Verb::Get || it.path == VERDICT)
 }
 
 fn direct_routes() -> Routes<Admin> {
@@ -102,7 +106,7 @@ fn direct_routes() -> Routes<Admin> {
                 .fails_with(&[404, 409, 504]),
         )
         .route(
-            Endpoint::get("/v3/admin/muster/config/verdict", READ, writes::verdict)
+            Endpoint::get(VERDICT, READ, writes::verdict)
                 .named(
                     "admin_config_verdict",
                     "Says whether an undo or a promotion needs a proposal",

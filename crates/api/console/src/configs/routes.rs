@@ -16,7 +16,9 @@ const UPLOAD_BYTES_MAX: usize = 16 << 20;
 const IMPORT_WAIT: Duration = Duration::from_secs(60);
 
 pub(crate) fn routes() -> Routes<Console> {
-    config_routes().merge(proposal_routes()).merge(protection_routes())
+    let all = config_routes().merge(proposal_routes()).merge(protection_routes());
+    // The pages offer what their visitor may do.
+    all.meet_protections(|_| true)
 }
 
 fn config_routes() -> Routes<Console> {

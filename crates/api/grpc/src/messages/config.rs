@@ -2,6 +2,7 @@
 
 use super::failure::{BAD_REQUEST, CONFLICT, Failure, HandlerResult, NOT_FOUND};
 use crate::call::Call;
+use crate::sender::writer;
 use muster_config::{Client, Error, Expect, Gray};
 use muster_wire::grpc::{
     CONFIG_NOT_FOUND, ConfigListenRequest, ConfigPublishRequest, ConfigRequest, QueriedConfig, config_listen_response,
@@ -44,7 +45,8 @@ pub(super) fn query(call: &Call<'_>) -> HandlerResult {
 /// `ConfigPublishRequest`.
 pub(super) async fn publish(call: &Call<'_>) -> HandlerResult {
     let request = ConfigPublishRequest::decode(call.json)?;
-    let (store, context, key, draft) = (call.configs, &call.context, &request.key, &request.draft);
+    let (store, key, draft) = (call.configs, &request.key, &request.draft);
+    let context = &writer(call, key).await;
     let expect = request.replaces.map_or(Expect::Any, Expect::Md5);
     match Gray::beta_or_tag(request.beta.as_deref(), request.tag.as_deref())? {
         Some(gray) => store.publish_gray(context, key, &gray, draft, expect).await?,
@@ -56,9 +58,10 @@ pub(super) async fn publish(call: &Call<'_>) -> HandlerResult {
 /// `ConfigRemoveRequest`.
 pub(super) async fn remove(call: &Call<'_>) -> HandlerResult {
     let ConfigRequest { key, tag } = ConfigRequest::decode(call.json)?;
+    let context = writer(call, &key).await;
     match tag.as_deref().map(Gray::tag).transpose()? {
-        Some(gray) => call.configs.end_gray(&call.context, &key, &gray.name).await.map(drop)?,
-        None => call.configs.remove(&call.context, &key).await?,
+        Some(gray) => call.configs.end_gray(&context, &key, &gray.name).await.map(drop)?,
+        None => call.configs.remove(&context, &key).await?,
     }
     Ok(config_written_response())
 }

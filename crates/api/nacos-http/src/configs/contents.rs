@@ -3,6 +3,7 @@
 use super::parameters::{NAMESPACE_NAMES, client, draft, expect, given, ids, named_namespace};
 use super::version::Version::{self, V1, V2, V3};
 use super::version::not_found;
+use super::writer::writer;
 use crate::result;
 use crate::state::Call;
 use hyper::StatusCode;
@@ -170,10 +171,8 @@ pub(super) fn v1_catalog(call: &Call<'_>) -> Result<Reply, Failure> {
 
 pub(super) async fn publish(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
     let (key, draft) = (version.past_key(call)?, draft(&call.form, false)?);
-    call.api
-        .configs
-        .publish(&call.context, &key, &draft, expect(call))
-        .await?;
+    let context = writer(call, &[&key]).await;
+    call.api.configs.publish(&context, &key, &draft, expect(call)).await?;
     Ok(version.answer(&true))
 }
 
@@ -189,12 +188,15 @@ pub(super) async fn describe(call: &Call<'_>) -> Result<Reply, Failure> {
         ..ConfigDraft::default()
     };
     let expect = Expect::Revision(entry.revision);
-    call.api.configs.publish(&call.context, &key, &draft, expect).await?;
+    let context = writer(call, &[&key]).await;
+    call.api.configs.publish(&context, &key, &draft, expect).await?;
     Ok(result::success(&true))
 }
 
 pub(super) async fn remove(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
-    call.api.configs.remove(&call.context, &version.past_key(call)?).await?;
+    let key = version.past_key(call)?;
+    let context = writer(call, &[&key]).await;
+    call.api.configs.remove(&context, &key).await?;
     Ok(version.answer(&true))
 }
 
@@ -209,6 +211,7 @@ pub(super) async fn remove_several(call: &Call<'_>, version: Version) -> Result<
     call.naming.read_barrier(&call.context).await?;
     let find = || store.keys_of(&call.context, namespace.as_ref(), &ids);
     let keys = call.server.budget.inspect(&call.context, find).await?;
-    store.remove_all(&call.context, &keys).await?;
+    let context = writer(call, &Vec::from_iter(&keys)).await;
+    store.remove_all(&context, &keys).await?;
     Ok(version.wrapped(&true))
 }

@@ -2,6 +2,7 @@
 
 use super::parameters::{draft, expect, given};
 use super::version::{Version, merged, not_found};
+use super::writer::writer;
 use crate::state::Call;
 use hyper::StatusCode;
 use muster_config::{BETA, Gray, Rule};
@@ -81,19 +82,19 @@ fn has_several_terms(expression: &str) -> bool {
 
 pub(super) async fn publish(call: &Call<'_>, version: Version, gray: Gray) -> Result<Reply, Failure> {
     let (key, draft) = (version.past_key(call)?, draft(&call.form, true)?);
+    let context = writer(call, &[&key]).await;
     call.api
         .configs
-        .publish_gray(&call.context, &key, &gray, &draft, expect(call))
+        .publish_gray(&context, &key, &gray, &draft, expect(call))
         .await?;
     Ok(version.answer(&true))
 }
 
 /// Ends a gray version. It need not exist.
 pub(super) async fn end(call: &Call<'_>, version: Version, name: &str) -> Result<Reply, Failure> {
-    call.api
-        .configs
-        .end_gray(&call.context, &version.past_key(call)?, name.trim())
-        .await?;
+    let key = version.past_key(call)?;
+    let context = writer(call, &[&key]).await;
+    call.api.configs.end_gray(&context, &key, name.trim()).await?;
     Ok(match name {
         BETA => version.wrapped(&true),
         _ => version.answer(&true),

@@ -12,5 +12,6 @@ mod search;
 mod selectors;
 mod transfer;
 mod version;
+mod writer;
 
 pub(crate) use endpoints::apis;

@@ -2,6 +2,7 @@
 
 use super::parameters::{NAMESPACE_NAMES, ids, named_namespace, number, search};
 use super::version::Version;
+use super::writer::writer;
 use crate::state::Call;
 use hyper::header::{CONTENT_DISPOSITION, HeaderValue};
 use muster_config::{Effect, Plan, Policy};
@@ -217,7 +218,8 @@ fn copies(
 
 /// Publishes the items by the policy of the request, and returns Nacos's counts. They treat an equal configuration as any that exists.
 async fn write(call: &Call<'_>, mut items: Items) -> Result<Value, Failure> {
-    let (store, context) = (&call.api.configs, &call.context);
+    let keys: Vec<_> = items.iter().map(|(key, _)| key).collect();
+    let (store, context) = (&call.api.configs, &writer(call, &keys).await);
     let author = call.form.optional("src_user").or_else(|| call.form.optional("srcUser"));
     items
         .iter_mut()

@@ -454,3 +454,19 @@ async fn bad_clients_are_refused_by_name_and_only_administrators_change_them() {
     assert_eq!(auth.delete_client(&anybody, "shop").await, Err(denied.clone()));
     assert_eq!(auth.clients(&anybody), Err(denied));
 }
+
+#[tokio::test]
+async fn in_the_mode_open_a_token_for_reading_brings_no_roles_to_a_protection() {
+    let (member, secret) = Member::with_client(&writer()).await;
+    let open = member.in_mode_open();
+    for (scope, roles) in [("write", &["ann"][..]), ("read", &[])] {
+        let token = member.issue(&secret, Some(scope), &[]).await.unwrap();
+        let credentials = Credentials::Token(&token);
+        let caller = open
+            .auth
+            .caller_at_protection(credentials, source(), open.deadline())
+            .await;
+        assert_eq!(open.auth.current_roles(&caller.principal), roles, "{scope}");
+        assert!(may_write(&caller) && !caller.permissions.is_admin(), "{scope}");
+    }
+}

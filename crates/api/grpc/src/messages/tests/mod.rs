@@ -74,6 +74,7 @@ impl Rig {
         let call = Call {
             naming: &self.bed.naming,
             configs: &self.configs,
+            auth: None,
             connection,
             fuzzy_watches: &self.fuzzy_watches,
             config_listeners: &self.config_listeners,
