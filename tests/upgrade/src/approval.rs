@@ -7,6 +7,8 @@ use serde_json::Value;
 
 const ADMIN: &str = "/nacos/v3/admin/muster";
 pub(crate) const PROPOSALS_READ: &str = "GET /nacos/v3/admin/muster/proposals?ended=true";
+/// The note of a rejected promotion, which has ended the approval of the rollout.
+const PROMOTION: &str = "promotion";
 
 /// Protects the group `SAFE` in the namespace `part`, and writes to it in each way that is allowed.
 pub(crate) async fn write(program: &Program, admin: &Api, part: &str) -> anyhow::Result<()> {
@@ -51,6 +53,15 @@ pub(crate) async fn write(program: &Program, admin: &Api, part: &str) -> anyhow:
             api.ok(&format!("POST {ADMIN}/proposal/{action}proposal={proposal}"))
                 .await?;
         }
+    }
+    if program.has_level_7() {
+        config(
+            admin,
+            &format!("promote gray --group SAFE --propose --note {part}-{PROMOTION}"),
+        )?;
+        let proposal = proposal_id(admin, part, PROMOTION).await?;
+        lead.ok(&format!("POST {ADMIN}/proposal/reject?proposal={proposal}"))
+            .await?;
     }
     config(
         admin,
@@ -99,7 +110,8 @@ pub(crate) async fn reads(api: &Api) -> anyhow::Result<Vec<String>> {
     Ok(ids.map(|id| format!("GET {ADMIN}/proposal?proposal={id}")).collect())
 }
 
-/// Checks that the protection of `part` refuses a write, and that its reviewer can publish the open proposal.
+/// Checks that the protection of `part` refuses a write, that a rollout grows unless its promotion was rejected, and that the reviewer can
+/// publish the open proposal.
 ///
 /// # Errors
 /// Names the step that has gone otherwise.
@@ -110,6 +122,16 @@ pub async fn check(mut api: Api, part: &str) -> anyhow::Result<()> {
     let config = format!("/nacos/v1/cs/configs?tenant={part}&group=SAFE&dataId=waiting");
     let refused = api.send(&format!("POST {config}&content=unreviewed")).await?;
     ensure!(refused.status == 400, "an unreviewed write gets {}", refused.body);
+    let note = format!("{part}-{PROMOTION}");
+    let is_rejected = proposals(&api).await?.iter().any(|it| it["note"] == note);
+    let rollout = format!("{ADMIN}/config/rollout?namespaceId={part}&groupName=SAFE&dataId=gray");
+    let grown = api.send(&format!("PUT {rollout}&percent=20")).await?;
+    let is_right = if is_rejected {
+        grown.body.contains("is protected")
+    } else {
+        grown.status == 200
+    };
+    ensure!(is_right, "a larger share gets {}", grown.body);
     let proposal = proposal_id(&api, part, "open").await?;
     api.ok(&format!("POST {ADMIN}/proposal/approve?proposal={proposal}"))
         .await?;

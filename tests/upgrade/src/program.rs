@@ -73,6 +73,11 @@ impl Program {
         self.run(&["config", "protections", "--help"]).is_ok()
     }
 
+    /// Whether the program has rotations of passwords, and ends the approval of a gray version at a rejection.
+    pub fn has_level_7(&self) -> bool {
+        self.run(&["user", "logins", "--help"]).is_ok()
+    }
+
     /// Runs a command as a user with the folder `home`, who types [`PASSWORD`] if it asks. Returns its output.
     ///
     /// # Errors
