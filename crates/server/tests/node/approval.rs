@@ -179,10 +179,43 @@ async fn in_the_mode_open_reviewers_and_exempt_programs_keep_their_roles() {
         );
         client.configs().watch("a.properties").await.unwrap();
     }
+
+    let checked_passwords = || {
+        let metrics = node.ask("GET", "/metrics", "");
+        let lines = metrics
+            .lines()
+            .filter(|line| line.starts_with("muster_auth_passwords_total"));
+        lines.map(str::to_owned).collect::<Vec<_>>()
+    };
+    let (config, login) = (
+        "/nacos/v1/cs/configs?dataId=a.properties",
+        "username=robot&password=secret",
+    );
+    for (method, target, is_checked) in [
+        ("GET", format!("{config}&group=DEFAULT_GROUP"), false),
+        (
+            "POST",
+            "/nacos/v1/ns/instance?serviceName=s&ip=10.0.0.1&port=80".to_owned(),
+            false,
+        ),
+        ("POST", format!("{config}&group=dubbo&content=unprotected"), false),
+        ("POST", format!("{config}&group=DEFAULT_GROUP&content=protected"), true),
+        (
+            "POST",
+            format!("{config}&group=DEFAULT_GROUP&content=gray&tag=blue"),
+            true,
+        ),
+        ("DELETE", format!("{config}&group=DEFAULT_GROUP"), true),
+    ] {
+        let before = checked_passwords();
+        let answer = node.ask(method, &format!("{target}&{login}"), "");
+        assert!(answer.contains(" 200 "), "{method} {target}: {answer}");
+        assert_eq!(checked_passwords() != before, is_checked, "{method} {target}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rollback_fails_while_clients_keep_the_content_and_names_the_step_that_is_left() {
+async fn a_rollback_fails_if_all_clients_keep_the_content_and_names_the_step_that_is_left() {
     let node = node();
     let [_, ann, bob] = &team(&node);
     let client = Naming::builder()
@@ -219,6 +252,9 @@ async fn a_rollback_fails_while_clients_keep_the_content_and_names_the_step_that
     says(ann, "config rollout a.properties 100", 0, "");
     let said = says(ann, "config rollback a.properties", 0, "-a=bad");
     assert!(said.contains("rollout (10 %) keep their content"), "{said}");
+    assert!(!said.contains("was a rollback"), "{said}");
+    let doubt = "brings back what that has taken away; to end rollout (10 %) instead, run `muster config end";
+    says(ann, "config rollback a.properties --end-gray --dry-run", 0, doubt);
     says(ann, "config rollout a.properties 100", 0, "");
     says(ann, "config promote a.properties", 0, "");
     says(ann, "config rollback a.properties --end-gray --wait", 0, "-a=bad");

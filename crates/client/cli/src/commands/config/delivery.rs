@@ -57,22 +57,27 @@ pub(super) struct Remainder {
 }
 
 impl Remainder {
-    /// Fails if a wait has shown that clients keep the content, and otherwise warns. `listening` is `None` without a wait: a script that
-    /// ends the gray release in its next line must get there.
-    fn check(&self, listening: Option<&[GrayOverride]>) -> anyhow::Result<()> {
+    /// Fails if a wait has shown that no client gets the rollback, and otherwise warns: the undo of a promotion is meant to bring the gray
+    /// release back, and a script that ends it in its next line must get there. `waited` is `None` without a wait.
+    fn check(&self, waited: Option<&VersionDelivery>) -> anyhow::Result<()> {
         let grays: Vec<_> = self.grays.iter().map(described).collect();
         let message = format!(
             "the clients of {} keep what is rolled back; `{}` takes it from them, and needs no reviewer",
             grays.join(" and "),
             self.command
         );
-        let has_listeners = |it: &GrayOverride| it.total > 0 && self.grays.contains(&it.gray);
-        let is_kept = listening.is_some_and(|all| self.reaches_nobody || all.iter().any(has_listeners));
-        if is_kept && !self.is_accepted {
+        let is_in_vain = waited.is_some_and(|found| self.reaches_nobody || self.has_all_listeners(found));
+        if is_in_vain && !self.is_accepted {
             bail!("it is written, but {message}");
         }
         note(message);
         Ok(())
+    }
+
+    fn has_all_listeners(&self, found: &VersionDelivery) -> bool {
+        let own = found.overrides.iter().filter(|it| self.grays.contains(&it.gray));
+        let keeping: u64 = own.map(|it| it.total).sum();
+        keeping > 0 && keeping == found.delivery.total
     }
 }
 
@@ -198,7 +203,7 @@ pub(super) async fn finish(
     }
     note_unreachable(delivery);
     if let Some(remainder) = &outcome.remainder {
-        remainder.check(Some(&found.overrides))?;
+        remainder.check(Some(&found))?;
     }
     ensure!(
         !is_replaced,
@@ -353,4 +358,41 @@ pub(super) async fn status(target: &Target<'_>, output: &mut Output) -> anyhow::
         table.row(vec![it.address, it.app, it.agent, member, or_dash(it.gray), has_it]);
     }
     output.table(&table)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wait_for_the_undo_of_a_promotion_fails_only_if_no_client_gets_it() {
+        let gray: GrayRelease =
+            serde_json::from_value(json!({ "name": "rollout", "rule": "share", "expression": "10" })).unwrap();
+        for (keeping, listening, reaches_nobody, succeeds) in [
+            (1, 10, false, true),
+            (0, 0, false, true),
+            (10, 10, false, false),
+            (0, 0, true, false),
+        ] {
+            let delivery = json!({ "total": listening, "current": listening, "clients": [], "unreachable": {} });
+            let mut found: VersionDelivery = serde_json::from_value(delivery).unwrap();
+            found
+                .overrides
+                .push(GrayOverride::new(gray.clone(), keeping, Vec::new()));
+            let mut remainder = Remainder {
+                grays: vec![gray.clone()],
+                reaches_nobody,
+                is_accepted: false,
+                command: String::new(),
+            };
+            assert_eq!(
+                remainder.check(Some(&found)).is_ok(),
+                succeeds,
+                "{keeping} of {listening}"
+            );
+            assert!(remainder.check(None).is_ok());
+            remainder.is_accepted = true;
+            assert!(remainder.check(Some(&found)).is_ok());
+        }
+    }
 }

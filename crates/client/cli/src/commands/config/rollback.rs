@@ -8,7 +8,7 @@ use crate::Format;
 use crate::connection::{Connection, Rank};
 use crate::names::shell_word;
 use crate::old_server::refuse_old_server;
-use crate::output::{Output, note};
+use crate::output::{Output, ask_or_warn, note};
 use anyhow::{anyhow, ensure};
 use muster_config_files::{HistoryRow, Retraction, RollbackError, RollbackStep, RollbackTarget, plan_rollback};
 use muster_sdk::configs::{
@@ -384,7 +384,27 @@ fn goal_of(arguments: &RollbackArgs, history: &ConfigHistory) -> Result<Rollback
 
 async fn is_last_change_rollback(target: &Target<'_>) -> anyhow::Result<bool> {
     let history = target.client.annotated_config_history(&target.key).await?;
-    Ok(history.writes.first().is_some_and(|it| it.rolled_back_to.is_some()))
+    let Some(newest) = history.writes.first().map(|it| row_of(&it.write)) else {
+        return Ok(false);
+    };
+    let mut last_change = history
+        .writes
+        .iter()
+        .take_while(|it| row_of(&it.write).is_written_with(&newest));
+    Ok(last_change.any(|it| it.rolled_back_to.is_some()))
+}
+
+/// In an incident, a second rollback is more often meant to finish the first than to undo it.
+fn doubt_of_second_rollback(target: &Target<'_>, plan: &Plan, cluster_option: &str) -> String {
+    let doubt = "the last change was a rollback, so this brings back what that has taken away";
+    match plan.served.grays.iter().find_map(|it| it.gray.as_ref()) {
+        Some(gray) => format!(
+            "{doubt}; to end {} instead, run `{}{cluster_option}`",
+            described(gray),
+            end_command(&target.key, gray)
+        ),
+        None => format!("{doubt}; to go further back, name a version"),
+    }
 }
 
 /// Names the gray version whose promotion has made the main content.
@@ -456,6 +476,14 @@ pub(super) async fn run(
     let (sentences, diff) = plan.show(&arguments, output)?;
     let mut waiting = arguments.waiting;
     let writer = client.config_writer(&options);
+    let cluster_option = cluster_option(connection);
+    if arguments.version.is_none() && is_last_change_rollback(target).await? {
+        let doubt = doubt_of_second_rollback(target, &plan, &cluster_option);
+        match arguments.dry_run || options.propose {
+            true => note(doubt),
+            false => ask_or_warn(doubt)?,
+        }
+    }
     if arguments.dry_run {
         note_verdict(
             key,
@@ -494,7 +522,6 @@ pub(super) async fn run(
         (None, _) => format!("undid the last change of {key}"),
     };
     let mut outcome = Outcome::new(written.changed, sentence, diff).with_plan(sentences);
-    let cluster_option = cluster_option(connection);
     plan.note_smaller_share(target, &cluster_option);
     let remainder = plan.remainder(target, &cluster_option, waiting.keep_gray);
     let is_about_one = number.is_some() || plan.steps.len() == 1 || remainder.is_some();
