@@ -254,7 +254,19 @@ async fn a_rollback_fails_if_all_clients_keep_the_content_and_names_the_step_tha
     assert!(said.contains("rollout (10 %) keep their content"), "{said}");
     assert!(!said.contains("was a rollback"), "{said}");
     let doubt = "brings back what that has taken away; to end rollout (10 %) instead, run `muster config end";
-    says(ann, "config rollback a.properties --end-gray --dry-run", 0, doubt);
+    says(ann, "config rollback a.properties --dry-run", 0, doubt);
+    for is_rolled_back in [true, false] {
+        if !is_rolled_back {
+            says(ann, "config rollout a.properties 100", 0, "");
+        }
+        let said = says(ann, "config rollback a.properties --end-gray --wait", 0, "-a=bad");
+        assert!(
+            said.contains("ended the gray releases") && !said.contains("was a rollback"),
+            "{said}"
+        );
+        says(ann, "config end a.properties", 1, "no gray version");
+        release("--percent 10");
+    }
     says(ann, "config rollout a.properties 100", 0, "");
     says(ann, "config promote a.properties", 0, "");
     says(ann, "config rollback a.properties --end-gray --wait", 0, "-a=bad");

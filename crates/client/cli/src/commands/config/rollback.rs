@@ -32,6 +32,10 @@ impl Step {
         }
     }
 
+    fn keeps_its_version(&self) -> bool {
+        matches!((&self.from, &self.to), (Some(from), Some(to)) if from.version == to.version)
+    }
+
     /// Whether another rule can take clients from the gray version, and whether it can add some.
     fn moves_clients(&self) -> (bool, bool) {
         let [old, new] = [&self.from, &self.to].map(|side| side.as_ref().and_then(|it| it.gray.as_ref()));
@@ -212,6 +216,9 @@ impl Plan {
         let release = |side: &Option<ConfigVersion>| side.as_ref().and_then(|it| it.gray.as_ref()).map(described);
         let [now, then] = self.sides(step).map(name);
         match (release(&step.from), release(&step.to)) {
+            _ if step.gray.is_none() && step.keeps_its_version() => {
+                format!("the clients of the main content keep {now}")
+            }
             _ if step.gray.is_none() && self.reaches_nobody() => {
                 format!("the main content becomes {then} instead of {now}, but no client gets it")
             }
@@ -362,6 +369,33 @@ fn undoes_only_main(arguments: &RollbackArgs, history: &ConfigHistory) -> bool {
             && with_ends(RollbackTarget::LastChange) == with_ends(RollbackTarget::PreviousMain)
 }
 
+/// Returns the number of the main content, if `--end-gray` has to give that to all clients. It has if the last change has only moved
+/// clients into or out of a gray release: those who stay in the release would not get the undo.
+fn main_in_place_of_undo(arguments: &RollbackArgs, history: &ConfigHistory) -> Option<u64> {
+    if arguments.version.is_some() || !arguments.writing.end_gray || arguments.waiting.keep_gray || arguments.delete {
+        return None;
+    }
+    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
+    let steps = plan_rollback(&rows, RollbackTarget::LastChange, false).ok()?;
+    let [
+        RollbackStep {
+            gray: Some(_),
+            from,
+            to,
+        },
+    ] = &steps[..]
+    else {
+        return None;
+    };
+    let md5_of = |number: u64| {
+        let write = history.writes.iter().find(|it| it.written.version == number)?;
+        Some(&write.written.md5)
+    };
+    let has_same_content = md5_of((*from)?)? == md5_of((*to)?)?;
+    let main = rows.iter().find(|row| row.is_current && row.gray.is_none())?;
+    has_same_content.then_some(main.number)
+}
+
 /// Returns a goal that means the same at the servers of all releases: the last change, or the number of a version.
 fn goal_of(arguments: &RollbackArgs, history: &ConfigHistory) -> Result<RollbackTarget, RollbackError> {
     let rows: Vec<_> = history.writes.iter().map(row_of).collect();
@@ -441,7 +475,11 @@ pub(super) async fn run(
     let served = client.config(key, true).await?;
     let history = client.config_history(key).await?;
     ensure!(history.is_kept, NO_HISTORY);
-    let goal = goal_of(&arguments, &history).map_err(|error| anyhow!("{key} {error}"))?;
+    let kept_main = main_in_place_of_undo(&arguments, &history);
+    let goal = match kept_main {
+        Some(number) => RollbackTarget::Version(number),
+        None => goal_of(&arguments, &history).map_err(|error| anyhow!("{key} {error}"))?,
+    };
     let mut number = match goal {
         RollbackTarget::Version(number) | RollbackTarget::VersionToAll(number) => Some(number),
         _ => None,
@@ -477,7 +515,7 @@ pub(super) async fn run(
     let mut waiting = arguments.waiting;
     let writer = client.config_writer(&options);
     let cluster_option = cluster_option(connection);
-    if arguments.version.is_none() && is_last_change_rollback(target).await? {
+    if arguments.version.is_none() && kept_main.is_none() && is_last_change_rollback(target).await? {
         let doubt = doubt_of_second_rollback(target, &plan, &cluster_option);
         match arguments.dry_run || options.propose {
             true => note(doubt),
@@ -517,6 +555,7 @@ pub(super) async fn run(
     plan.warn_of_new_bases(target).await?;
     let published = plan.steps.iter().find(|step| step.to.is_some());
     let sentence = match (published.and_then(|step| step.to.as_ref()), written.changed) {
+        _ if kept_main.is_some() => format!("ended the gray releases of {key}"),
         (Some(to), true) => format!("published version {} of {key} again", to.version),
         (Some(to), false) => format!("{key} is equal to version {} already", to.version),
         (None, _) => format!("undid the last change of {key}"),
