@@ -123,6 +123,7 @@ class Team {
     await this.bob.locator('[name=percent]').fill(percent)
     await press(this.bob, verb)
     await sees(this.bob.locator('#standing'), this.say('Approved', '已批准'))
+    assert.equal(await this.bob.getByText(this.say('runs as a gray release', '正在对')).count(), percent ? 1 : 0)
   }
 
   async release(id, content, percent) {
@@ -221,7 +222,7 @@ const WEEK = {
     await follow(ann, say('Propose again', '重新提交'))
     await press(ann, say('Propose', '提交审批'))
     await sees(ann, say('Choose for each conflict', '请为每个有冲突的配置'))
-    await ann.getByLabel(say('Propose it as shown', '按以上内容提交')).check()
+    await ann.getByLabel(say('Propose it as shown', '按以下内容提交')).check()
     await team.inspect(ann, 'again')
     await team.approve(await team.propose(ann))
     for (const id of ['orders.yaml', 'pay.yaml']) assert.equal(await team.served(id), yaml(50, 9))

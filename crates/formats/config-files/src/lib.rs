@@ -39,7 +39,7 @@ pub use keys::{
     Exemption, FileComparison, KeyAction, KeyComparison, KeyError, KeyFormat, KeyPattern, KeyProblem, KeyRow, KeyRules,
     KeyState, Remark, Side, SideEffect, is_dubbo_group,
 };
-pub use merge::{MergeError, merge, merge_preferring_theirs, merge_value};
+pub use merge::{MergeError, merge, merge_keeping_additions, merge_preferring_theirs, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;
 pub use muster_text::tables::Dialect;
 pub use pasted_mask::{PastedMask, check_masks, has_mask};

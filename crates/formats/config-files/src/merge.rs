@@ -29,10 +29,19 @@ pub fn merge_preferring_theirs(base: &str, ours: &str, theirs: &str) -> Result<S
     merge_with(base, ours, theirs, OnConflict::TakeTheirs)
 }
 
+/// As [`merge_preferring_theirs`], but where both have only added lines of the same depth, the lines of `theirs` follow those of `ours`.
+///
+/// # Errors
+/// [`MergeError::TooLong`].
+pub fn merge_keeping_additions(base: &str, ours: &str, theirs: &str) -> Result<String, MergeError> {
+    merge_with(base, ours, theirs, OnConflict::KeepAdditions)
+}
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum OnConflict {
     Fail,
     TakeTheirs,
+    KeepAdditions,
 }
 
 fn merge_with(base: &str, ours: &str, theirs: &str, on_conflict: OnConflict) -> Result<String, MergeError> {
@@ -61,7 +70,7 @@ fn lines_of<'m>(
     region: &MergeRegion,
     on_conflict: OnConflict,
 ) -> Option<Vec<&'m str>> {
-    let takes_theirs = on_conflict == OnConflict::TakeTheirs;
+    let takes_theirs = on_conflict != OnConflict::Fail;
     let base = region.base_range().filter_map(|index| found.base_line(index));
     let ours = region.ours_range().filter_map(|index| found.ours_line(index));
     let theirs = region.theirs_range().filter_map(|index| found.theirs_line(index));
@@ -69,6 +78,13 @@ fn lines_of<'m>(
     match region.resolution() {
         MergeResolution::Unchanged | MergeResolution::Ours | MergeResolution::Both => Some(ours.collect()),
         MergeResolution::Theirs => Some(theirs.collect()),
+        // At another depth, the lines of `theirs` could become part of the last section of `ours`.
+        _ if on_conflict == OnConflict::KeepAdditions
+            && length == 0
+            && depth(ours.clone()) == depth(theirs.clone()) =>
+        {
+            Some(ours.chain(theirs).collect())
+        }
         // The library sees a conflict in changes of neighbouring lines. In a configuration, these are separate settings.
         _ if region.ours_range().len() == length && region.theirs_range().len() == length => {
             let lines = base.zip(ours).zip(theirs);
@@ -78,6 +94,12 @@ fn lines_of<'m>(
         }
         _ => takes_theirs.then(|| theirs.collect()),
     }
+}
+
+/// Returns the indentation of the first line that is neither empty nor a comment.
+fn depth<'l>(mut lines: impl Iterator<Item = &'l str>) -> Option<usize> {
+    let first = lines.find(|line| !line.trim().is_empty() && !line.trim_start().starts_with('#'))?;
+    Some(first.len() - first.trim_start().len())
 }
 
 /// Returns the value that has changed. `None` if both have changed, and differ.

@@ -10,7 +10,7 @@ use crate::html::format::{age, link, or_dash};
 use crate::request::visit::Visit;
 use maud::{Markup, html};
 use muster_config::{
-    ApprovalError, Caution, Decision, Error, FileUndo, Gray, Proposal, ProposalState, ProposedChange, UndoEffect,
+    ApprovalError, Caution, Decision, Entry, Error, FileUndo, Gray, Proposal, ProposalState, ProposedChange, UndoEffect,
 };
 use muster_config_files::mask;
 use muster_http::extract::Params;
@@ -66,7 +66,11 @@ pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Re
         p.note #standing role="status" { (state_badge(texts, &proposal)) " · " (standing(texts, &proposal, now_ms)) }
         @if let Some(reason) = decisions::obstacle(&call, texts, &proposal) { p.dim { (reason) } }
         @if let Some(undo) = &undo { (undone(texts, &changes, undo)) }
-        @for change in &changes { section { (file_heading(&change.key)) (long_work(|| render_change(texts, change, reveal.as_ref()))) } }
+        @for change in &changes { section {
+            (file_heading(&change.key))
+            (running_rollout(texts, change, undo.as_deref().unwrap_or_default()))
+            (long_work(|| render_change(texts, change, reveal.as_ref())))
+        } }
     };
     Ok(page(frame.around(&title, &content)))
 }
@@ -103,6 +107,19 @@ fn undone(texts: Texts, changes: &[ProposedChange], undo: &[FileUndo]) -> Markup
     let only_ends_grays = changes.iter().all(|it| it.gray.is_some() && it.after.is_none());
     let count = undo.iter().filter(|file| file.effect == UndoEffect::AsBefore).count();
     html! { @if count > 0 && !only_ends_grays { p.note.warn role="status" { (texts.proposal_undone(count, undo.len())) } } }
+}
+
+/// Says so while a proposed main content, which was approved with a share, has reached only some clients.
+fn running_rollout(texts: Texts, change: &ProposedChange, undo: &[FileUndo]) -> Markup {
+    let steps = undo
+        .iter()
+        .filter(|file| file.key == change.key)
+        .flat_map(FileUndo::steps);
+    let mut running = steps.filter_map(|step| step.from.as_ref());
+    let is_main_content = |entry: &&Entry| change.gray.is_none() && change.after.as_ref() == Some(&entry.draft());
+    // The step of the main content comes first, and has no rule.
+    let gray = running.find(is_main_content).and_then(|entry| entry.gray.as_ref());
+    html! { @if let Some(gray) = gray { p.note.warn role="status" { (texts.runs_as_gray(&audience(texts, &gray.rule))) } } }
 }
 
 fn standing(texts: Texts, proposal: &Proposal, now_ms: u64) -> Markup {

@@ -105,17 +105,16 @@ impl AgainPage {
             @if file.changes.is_empty() { p.dim { (texts.has_change_already()) } }
             @if let Some(later) = &file.conflict {
                 p.note.warn { (texts.proposal_conflicts()) }
+                // Above the differences, because the buttons stay at the bottom of the window and would cover it.
+                div.choices role="radiogroup" aria-label=(file.key.id) { @for (value, label) in choices { label {
+                    input type="radio" name=(choice_field(file)) value=(value) checked[is_included(call, file) == Some(value)];
+                    (label)
+                } } }
                 h3 { (texts.changed_since_proposal()) }
                 (difference(texts, &draft_of(later.from.as_ref()), &draft_of(later.to.as_ref()), reveal.as_ref()))
                 h3 { (texts.your_proposal()) }
             }
             @for change in &file.changes { (long_work(|| render_change(texts, change, reveal.as_ref()))) }
-            @if file.conflict.is_some() {
-                div.choices role="radiogroup" aria-label=(file.key.id) { @for (value, label) in choices { label {
-                    input type="radio" name=(choice_field(file)) value=(value) checked[is_included(call, file) == Some(value)];
-                    (label)
-                } } }
-            }
         } }
     }
 

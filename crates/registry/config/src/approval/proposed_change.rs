@@ -4,8 +4,9 @@ use crate::approval::caution::{Caution, first_masked_change};
 use crate::content::entry::draft_of;
 use crate::protection::gray_approval::lasting_review;
 use crate::reading::history::versions;
+use crate::writing::promotion::effective_format;
 use crate::{Entry, Gray, Review, Version};
-use muster_config_files::{check_masks, check_syntax, format_of, lines_with_test_addresses};
+use muster_config_files::{check_masks, check_syntax, lines_with_test_addresses};
 use muster_model::{ConfigDraft, ConfigKey};
 use muster_persistent::{ConfigChange, KeyValues, ProposalBase, VersionMark};
 
@@ -146,9 +147,7 @@ fn cautions_of(change: &ProposedChange, staying: &[&Gray]) -> Vec<Caution> {
         return cautions;
     };
 
-    // Clients that publish without a type get `text`, and applications go by the extension.
-    let format = after.format.as_deref().filter(|format| *format != "text");
-    let format = format.unwrap_or_else(|| format_of(change.key.id.as_str()));
+    let format = effective_format(&change.key, after.format.as_deref());
     if let Err(error) = check_syntax(format, &after.content) {
         cautions.push(Caution::SyntaxError { line: error.line });
     }

@@ -8,10 +8,10 @@ use crate::approval::proposed_change::{Base, MAIN};
 use crate::content::change::Change;
 use crate::protection::write_facts::{act_of, result_of};
 use crate::protection::write_rule::Act;
-use crate::writing::promotion::merged;
+use crate::writing::promotion::{effective_format, has_mistake_of_merge, merged};
 use crate::{Current, Entry, Error, Expect, MergeObstacle, ProposedChange, Store};
 use muster_access::Context;
-use muster_config_files::merge_preferring_theirs;
+use muster_config_files::{merge_keeping_additions, merge_preferring_theirs};
 use muster_model::{AuditAction, ConfigDraft, ConfigKey};
 use muster_persistent::{ConfigChange, KeyValues};
 use muster_runtime::long_work;
@@ -22,7 +22,7 @@ pub struct RebasedFile {
     pub key: ConfigKey,
     /// As a reviewer would see them. Empty if the configuration has them already.
     pub changes: Vec<ProposedChange>,
-    /// If there is one, `changes` replace at least a part of it.
+    /// If there is one, `changes` can replace it, in part or in full.
     pub conflict: Option<LaterChange>,
     /// The number of the newest version. Each write makes it grow.
     pub newest: u64,
@@ -37,7 +37,16 @@ pub struct LaterChange {
     pub to: Option<Entry>,
 }
 
-/// Returns the new version, and whether it keeps all of `later`.
+/// Resolves a conflict for the proposal. Lines that both have added stay, unless that breaks the syntax or repeats a key.
+fn resolved(format: &str, base: &str, later: &str, proposed: &str) -> Option<String> {
+    let with_both = merge_keeping_additions(base, later, proposed).ok()?;
+    if !has_mistake_of_merge(format, &with_both, [later, proposed]) {
+        return Some(with_both);
+    }
+    merge_preferring_theirs(base, later, proposed).ok()
+}
+
+/// Returns the new version, and whether it is certain to keep all of `later`.
 fn combined(key: &ConfigKey, later: &LaterChange, proposed: &Entry) -> (ConfigDraft, bool) {
     let (Some(from), Some(to)) = (&later.from, &later.to) else {
         return (proposed.draft(), later.from.is_none() && later.to.is_none());
@@ -46,7 +55,8 @@ fn combined(key: &ConfigKey, later: &LaterChange, proposed: &Entry) -> (ConfigDr
         Ok(draft) => (draft, true),
         Err(MergeObstacle::Conflict(_)) => {
             let mut draft = proposed.draft();
-            if let Ok(content) = merge_preferring_theirs(&from.content, &to.content, &proposed.content) {
+            let format = effective_format(key, draft.format.as_deref());
+            if let Some(content) = resolved(format, &from.content, &to.content, &proposed.content) {
                 draft.content = content;
             }
             (draft, false)

@@ -212,3 +212,21 @@ async fn a_deletion_that_is_proposed_again_keeps_the_gray_version_that_it_has_ke
         assert_eq!(served(&rig, "a"), "gray");
     }
 }
+
+#[tokio::test]
+async fn proposing_again_keeps_what_both_have_appended_unless_that_changes_its_meaning() {
+    for (later, proposed, expected) in [
+        ("\nfix: 1\n", "job:\n  size: 4\n", "\nfix: 1\njob:\n  size: 4\n"),
+        ("job: 1\n", "job: 2\n", "job: 2\n"),
+        ("fix:\n  a: 1\n", "  size: 4\n", "  size: 4\n"),
+    ] {
+        let (rig, file) = (Rig::team("unused").await, "a.yaml");
+        let appended = |lines: &str| format!("db:\n  url: a\n{lines}");
+        rig.set_as("app", file, &appended("")).await.unwrap();
+        let id = rig.propose("ann", file, &appended(proposed)).await.unwrap();
+        rig.set_as("app", file, &appended(later)).await.unwrap();
+        let files = rig.store.rebase(&rig.by("ann"), &id).unwrap();
+        assert!(files[0].conflict.is_some());
+        assert_eq!(files[0].changes[0].after.as_ref().unwrap().content, appended(expected));
+    }
+}

@@ -128,9 +128,7 @@ pub(crate) fn merged(
             return Err(MergeObstacle::Encrypted);
         }
         None => {
-            // Clients that publish without a type get `text`, and applications go by the extension.
-            let format = format.as_deref().filter(|format| *format != "text");
-            let format = format.unwrap_or(format_of(key.id.as_str()));
+            let format = effective_format(key, format.as_deref());
             let base = base.map_or("", |base| &base.content);
             (merged_lines(format, base, &main.content, &gray.content)?, String::new())
         }
@@ -155,13 +153,25 @@ fn merged_lines(format: &str, base: &str, main: &str, gray: &str) -> Result<Stri
         MergeError::Conflict(line) => MergeObstacle::Conflict(line),
         MergeError::TooLong => MergeObstacle::TooLong,
     })?;
-    let is_valid = |content: &str| check_syntax(format, content).is_ok();
-    let is_broken = !is_valid(&content) && is_valid(main) && is_valid(gray);
-    let repeated = |content: &str| repeated_keys(format, content);
-    match is_broken || repeated(&content) > repeated(main).max(repeated(gray)) {
+    match has_mistake_of_merge(format, &content, [main, gray]) {
         true => Err(MergeObstacle::InvalidResult),
         false => Ok(content),
     }
+}
+
+/// Whether `merged` has a syntax error or a repeated key that neither of its `sides` has.
+pub(crate) fn has_mistake_of_merge(format: &str, merged: &str, sides: [&str; 2]) -> bool {
+    let is_valid = |content: &str| check_syntax(format, content).is_ok();
+    let is_broken = !is_valid(merged) && sides.into_iter().all(is_valid);
+    let repeated = |content: &str| repeated_keys(format, content);
+    is_broken || repeated(merged) > repeated(sides[0]).max(repeated(sides[1]))
+}
+
+/// Clients that publish without a type get `text`, and applications go by the extension.
+pub(crate) fn effective_format<'f>(key: &ConfigKey, format: Option<&'f str>) -> &'f str {
+    format
+        .filter(|format| *format != "text")
+        .unwrap_or(format_of(key.id.as_str()))
 }
 
 impl Store {
