@@ -118,6 +118,7 @@ sentences! {
     proposes_masked_change(line: usize) "A mask hides a part of the change, first in line {line}. Show the secrets to review it." "部分变更被掩码遮盖，最早在第 {line} 行。请显示敏感值后再审核。"
     proposal_overridden_by(name: &str) "The clients of the gray release {name} do not get this change." "灰度 {name} 的客户端不会收到此变更。"
     proposes_priority(from: i32, to: i32) "The priority changes from {from} to {to}." "优先级由 {from} 变为 {to}。"
+    rejected_before(who: &str) "{who} has rejected the same content before." "{who} 此前已驳回过相同的内容。"
     approved_by(who: &str) "approved by {who}" "由 {who} 批准"
     draft_published_by(who: &str) "draft, published by {who}" "草稿，由 {who} 发布"
 }

@@ -178,6 +178,9 @@ fn render_caution(texts: Texts, caution: &Caution) -> Markup {
         Caution::TestAddress { line } => html! { p.note.warn { (texts.test_address_in_line(*line)) } },
         Caution::OverriddenBy { gray } => html! { p.note.warn { (texts.proposal_overridden_by(gray)) } },
         Caution::PriorityChanges { from, to } => html! { p.note.warn { (texts.proposes_priority(*from, *to)) } },
+        Caution::RejectedBefore { proposal, by } => html! { p.note.warn {
+            (texts.rejected_before(by)) " " a href=(link_to_proposal(proposal)) { (texts.show_proposal()) }
+        } },
         Caution::FreePromotion => html! { p.note.warn { (texts.approved_gray_is_free()) } },
     }
 }

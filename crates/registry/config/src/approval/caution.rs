@@ -28,6 +28,11 @@ pub enum Caution {
         to: i32,
     },
     FreePromotion,
+    /// A pipeline proposes its change again in each run, also after a rejection.
+    RejectedBefore {
+        proposal: String,
+        by: String,
+    },
 }
 
 impl fmt::Display for Caution {
@@ -45,6 +50,9 @@ impl fmt::Display for Caution {
             Self::OverriddenBy { gray } => write!(f, "the clients of the gray version {gray} do not get this change"),
             Self::PriorityChanges { from, to } => write!(f, "the priority changes from {from} to {to}"),
             Self::FreePromotion => f.write_str("once it is approved, any writer can give this content to all clients"),
+            Self::RejectedBefore { proposal, by } => {
+                write!(f, "{by} has rejected the same content in proposal {proposal}")
+            }
         }
     }
 }

@@ -2,13 +2,13 @@
 
 use crate::approval::proposal_records::{ProposalEnd, StoredProposal};
 use crate::protection::protections::Protections;
-use crate::{ApprovalError, Error, ProposedChange, Store};
+use crate::{ApprovalError, Caution, Decision, Error, ProposedChange, Store};
 use muster_access::Context;
 use muster_model::{ConfigKey, Resource};
-use muster_persistent::KeyValues;
+use muster_persistent::{ConfigChange, KeyValues};
 use muster_runtime::long_work;
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A proposal without contents.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -79,6 +79,13 @@ impl Proposal {
     }
 }
 
+/// The name of a configuration, and the MD5 of a content.
+type ContentId = (String, String);
+
+fn content_id(change: &ConfigChange) -> Option<ContentId> {
+    Some((change.name.clone(), change.put.as_ref()?.md5.clone()))
+}
+
 pub(crate) fn damaged(id: &str) -> Error {
     Error::Internal(format!("a part of proposal {id} is missing"))
 }
@@ -128,8 +135,42 @@ impl Store {
         let table = self.persistent().table();
         let stored = self.find_proposal(context, &table, id)?;
         let changes = stored.changes(&table).ok_or_else(|| damaged(id))?;
-        let changes = long_work(|| ProposedChange::all(&table, &stored.record.bases, &changes));
-        Ok((Proposal::new(&stored, &table, &self.protections_in(&table)), changes))
+        let mut shown = long_work(|| ProposedChange::all(&table, &stored.record.bases, &changes));
+        if stored.end.is_none() {
+            let mut rejected = long_work(|| self.rejected_contents(context, &table, &stored));
+            for (shown, (_, change)) in shown.iter_mut().zip(&changes) {
+                shown
+                    .cautions
+                    .extend(content_id(change).and_then(|id| rejected.remove(&id)));
+            }
+        }
+        Ok((Proposal::new(&stored, &table, &self.protections_in(&table)), shown))
+    }
+
+    /// Returns the newest rejection of each content, from the proposals that the caller sees and that share a configuration with `open`.
+    fn rejected_contents(
+        &self,
+        context: &Context,
+        table: &KeyValues,
+        open: &StoredProposal,
+    ) -> BTreeMap<ContentId, Caution> {
+        let names: BTreeSet<_> = open.names().collect();
+        let mut all = StoredProposal::all(table);
+        all.retain(|it| it.names().any(|name| names.contains(name)) && self.shows_all(context, &it.keys));
+        all.sort_by_key(|it| it.record.created_ms);
+        let mut rejected = BTreeMap::new();
+        for other in &all {
+            let Some(end) = other.end.as_ref().filter(|end| end.decision == Decision::Rejected) else {
+                continue;
+            };
+            let caution = Caution::RejectedBefore {
+                proposal: other.id.clone(),
+                by: end.by.clone(),
+            };
+            let changes = other.changes(table).into_iter().flatten();
+            rejected.extend(changes.filter_map(|(_, change)| Some((content_id(&change)?, caution.clone()))));
+        }
+        rejected
     }
 
     /// Whether lists for this caller show all these configurations.

@@ -230,3 +230,19 @@ async fn proposing_again_keeps_what_both_have_appended_unless_that_changes_its_m
         assert_eq!(files[0].changes[0].after.as_ref().unwrap().content, appended(expected));
     }
 }
+
+#[tokio::test]
+async fn a_reviewer_is_told_that_the_same_content_was_rejected() {
+    let (rig, rejected) = proposed([Some("old"); 3], [Some("bad"), Some("old"), Some("old")]).await;
+    let bob = rig.by("bob");
+    rig.store.reject(&bob, &rejected, "").await.unwrap();
+    let caution = crate::Caution::RejectedBefore {
+        proposal: rejected,
+        by: "bob".to_owned(),
+    };
+    for (file, content, expected) in [("a", "bad", Some(caution)), ("a", "better", None), ("b", "bad", None)] {
+        let id = rig.propose("ann", file, content).await.unwrap();
+        let (_, changes) = rig.store.proposal(&bob, &id).unwrap();
+        assert_eq!(changes[0].cautions, Vec::from_iter(expected), "{file}: {content}");
+    }
+}
