@@ -677,7 +677,8 @@ test('people sign in at an identity provider through any node, and a local admin
   if (SCREENSHOTS) await tab.screenshot({ path: join(SCREENSHOTS, 'sign-in-with-provider.png') })
   const callback = tab.waitForRequest(/\/sign-in-callback\?/)
   await signIn(tab, 'platform')
-  await tab.waitForURL(`${ui}access?tab=roles`)
+  const withPage = async error => assert.fail(`${error.message}\n${tab.url()} says: ${await tab.locator('body').innerText()}`)
+  await tab.waitForURL(`${ui}access?tab=roles`).catch(withPage)
   const session = (await tab.context().cookies(ui)).find(({ name }) => name === 'muster_session')
   const status = async () => (await fetch(`http://127.0.0.1:${own}/nacos/ui/nodes`, { headers: { cookie: `muster_session=${session.value}` } })).status
   await until('the login counts at another node', async () => await status() === 200)
