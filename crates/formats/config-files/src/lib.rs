@@ -43,7 +43,7 @@ pub use merge::{MergeError, merge, merge_preferring_theirs, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;
 pub use muster_text::tables::Dialect;
 pub use pasted_mask::{PastedMask, check_masks, has_mask};
-pub use profiles::{ProfileError, Profiles, base_file, likely_partners};
+pub use profiles::{Layer, Neighbours, ProfileError, Profiles, base_file, likely_partners};
 pub use rollback::{
     HistoryRow, Retraction, RollbackError, RollbackStep, RollbackTarget, has_dropped_versions, plan_rollback,
 };

@@ -1,8 +1,7 @@
 //! Configurations that are named after a profile of Spring, such as `pay-dev.yml` and `pay-prod.yml`.
 
-use crate::keys::{KeyFormat, KeyPattern, with_profile};
-use crate::stages::stage;
-use muster_model::{ConfigDraft, ConfigKey};
+use crate::stages::{is_test_stage, stage};
+use muster_model::ConfigKey;
 use std::collections::{BTreeMap, BTreeSet};
 
 const SEPARATORS: [char; 3] = ['-', '_', '.'];
@@ -89,7 +88,7 @@ impl Profiles {
         }
     }
 
-    fn renamed_id(&self, id: &str) -> Option<String> {
+    pub(crate) fn renamed_id(&self, id: &str) -> Option<String> {
         // The longer profile counts: with `prod` and `pre-prod`, `pay-pre-prod.yml` has the latter.
         let name = Name::split(id, |word| word == self.from || word == self.to)?;
         (name.profile == self.from).then(|| name.with(&self.to))
@@ -102,8 +101,8 @@ impl Profiles {
 
     /// Returns the target of each source that takes part. No two sources get the same target.
     ///
-    /// A name without the profile stays, as `common.yml`. It takes no part if it would be its own target (`in_place`), or if it is
-    /// a paired file in another profile.
+    /// A name without the profile stays, as `common.yml`. It takes no part if it would be its own target (`in_place`), if it is
+    /// a paired file in another profile, or if it has the target's profile. So only `pay-dev.yml` is ever the source of `pay-prod.yml`.
     ///
     /// # Errors
     /// [`ProfileError::Unused`], because a typo must not let a check pass, and [`ProfileError::TooLong`].
@@ -116,7 +115,7 @@ impl Profiles {
         for key in sources {
             if let Some(id) = self.renamed_id(key.id.as_str()) {
                 targets.insert(key.clone(), with_id(key, &id).ok_or(ProfileError::TooLong(id))?);
-            } else if !in_place && !self.has_sibling(key, sources) {
+            } else if !in_place && !self.is_target(key) && !self.has_sibling(key, sources) {
                 targets.insert(key.clone(), key.clone());
             }
         }
@@ -128,49 +127,112 @@ impl Profiles {
 
     /// Whether a file of the target that has no source counts as extra. Those of other profiles do not.
     pub fn is_extra(&self, key: &ConfigKey, sources: &BTreeSet<ConfigKey>, in_place: bool) -> bool {
-        self.reversed().renamed(key).is_some() || !(in_place || self.has_sibling(key, sources))
+        self.is_target(key) || !(in_place || self.has_sibling(key, sources))
+    }
+
+    /// Returns `test` for `pay-test.yml`, if the target has another profile. To create that file would bring the addresses of test, and
+    /// leave `pay-prod.yml` without its keys.
+    pub fn unpaired_profile<'a>(&self, key: &'a ConfigKey) -> Option<&'a str> {
+        let profile = self.split(key.id.as_str())?.profile;
+        (profile != self.to && is_test_stage(profile)).then_some(profile)
+    }
+
+    /// Whether a name has the target's profile.
+    pub fn is_target(&self, key: &ConfigKey) -> bool {
+        self.reversed().renamed_id(key.id.as_str()).is_some()
     }
 
     fn has_sibling(&self, key: &ConfigKey, sources: &BTreeSet<ConfigKey>) -> bool {
-        let name = Name::split(key.id.as_str(), |word| {
-            word == self.from || word == self.to || stage(word).is_some()
-        });
+        let name = self.split(key.id.as_str());
         let sibling = name.and_then(|name| with_id(key, &name.with(&self.from)));
         sibling.is_some_and(|it| sources.contains(&it))
     }
 
-    /// A file that is named after its profile can repeat it in `on-profile`. Gives such documents the profile of the target.
-    pub fn translate(&self, source: &ConfigKey, draft: &mut ConfigDraft) {
-        let format = KeyFormat::of(source, draft.format.as_deref().into_iter()).unwrap_or(KeyFormat::Yaml);
-        if self.renamed(source).is_some()
-            && let Some(content) = with_profile(format, &draft.content, &self.from, &self.to)
-        {
-            draft.content = content;
-        }
-    }
-
-    /// Returns `prod:mock` for `dev:mock`, because [`Profiles::translate`] renames that document in some files.
-    pub fn for_renamed_document(&self, pattern: &KeyPattern) -> Option<KeyPattern> {
-        let (before, key) = pattern.text.split_once(':')?;
-        let file = before
-            .strip_suffix(&self.from)
-            .filter(|file| file.is_empty() || file.ends_with('/'))?;
-        Some(format!("{file}{}:{key}", self.to).into())
-    }
-
-    /// Patterns match the names of the target. This lets `--leave pay-dev.yml/url` work too.
-    pub fn translate_pattern(&self, pattern: &mut KeyPattern) {
-        let before_brackets = pattern.text.split('[').next().unwrap_or_default();
-        let Some((file, _)) = before_brackets.rsplit_once('/') else {
-            return;
-        };
-        if let Some(renamed) = self.renamed_id(file) {
-            pattern.text = renamed + &pattern.text[file.len()..];
-        }
+    fn split<'a>(&self, id: &'a str) -> Option<Name<'a>> {
+        Name::split(id, |word| word == self.from || word == self.to || stage(word).is_some())
     }
 }
 
-/// Returns `pay.yml` for `pay-prod.yml`. An application loads both, and the values of the latter win.
+/// What names say about the environment of a target.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Environment<'a> {
+    target: Option<&'a ConfigKey>,
+    profiles: Option<&'a Profiles>,
+}
+
+impl<'a> Environment<'a> {
+    pub(crate) fn of(target: &'a ConfigKey, profiles: Option<&'a Profiles>) -> Self {
+        Self {
+            target: Some(target),
+            profiles,
+        }
+    }
+
+    /// Returns the pairing if it has given the target another name than its source has.
+    pub(crate) fn renaming(self) -> Option<&'a Profiles> {
+        self.profiles
+            .filter(|it| self.target.is_some_and(|key| it.is_target(key)))
+    }
+
+    /// Returns the profiles of test that a location of `spring.config.import` names, without those of the target itself.
+    /// `nacos:db-dev.yml?group=TEST_GROUP` names `dev` and `test`.
+    pub(crate) fn foreign_profiles_in(self, location: &str) -> impl Iterator<Item = String> {
+        location.split([':', '?', '&', '=']).filter_map(move |part| {
+            // With a separator in front, the whole name can be the profile.
+            let name = format!("-{}", part.to_ascii_lowercase().trim_end_matches("_group"));
+            let profile = Name::split(&name, |word| self.is_for_tests(word) || self.is_own(word))?.profile;
+            (!self.is_own(profile)).then(|| profile.to_owned())
+        })
+    }
+
+    fn is_for_tests(self, profile: &str) -> bool {
+        is_test_stage(profile) || self.profiles.is_some_and(|it| it.from.eq_ignore_ascii_case(profile))
+    }
+
+    fn is_own(self, profile: &str) -> bool {
+        let paired = self.profiles.map(|it| &*it.to);
+        let in_name = self.target.and_then(Name::with_usual_profile).map(|it| it.profile);
+        let namespace = self.target.map(|key| key.namespace.as_str());
+        let mut own = [paired, in_name, namespace].into_iter().flatten();
+        own.any(|it| it.eq_ignore_ascii_case(profile))
+    }
+}
+
+/// An application loads `pay.yml` and `pay-prod.yml`, and the values of the latter win.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Layer {
+    Base,
+    Profile,
+}
+
+/// Finds the files that an application loads together with another.
+pub struct Neighbours<'a> {
+    profiles: Option<&'a Profiles>,
+    by_base: BTreeMap<ConfigKey, Vec<&'a ConfigKey>>,
+}
+
+impl<'a> Neighbours<'a> {
+    /// `present` are the files that the target lists.
+    pub fn new(present: &'a BTreeSet<ConfigKey>, profiles: Option<&'a Profiles>) -> Self {
+        let mut by_base = BTreeMap::<_, Vec<_>>::new();
+        for key in present {
+            if let Some(base) = base_file(key, profiles) {
+                by_base.entry(base).or_default().push(key);
+            }
+        }
+        Self { profiles, by_base }
+    }
+
+    /// Returns the base file of `key`, which need not exist, and the files of its profiles.
+    pub fn of(&self, key: &ConfigKey) -> Vec<(Layer, ConfigKey)> {
+        let base = base_file(key, self.profiles).map(|base| (Layer::Base, base));
+        let above = self.by_base.get(key).into_iter().flatten();
+        let above = above.map(|&file| (Layer::Profile, file.clone()));
+        base.into_iter().chain(above).collect()
+    }
+}
+
+/// Returns `pay.yml` for `pay-prod.yml`.
 pub fn base_file(key: &ConfigKey, profiles: Option<&Profiles>) -> Option<ConfigKey> {
     let named = profiles.and_then(|it| Name::split(key.id.as_str(), |word| word == it.to));
     with_id(key, &named.or_else(|| Name::with_usual_profile(key))?.without_profile())
@@ -214,7 +276,7 @@ mod tests {
 
     #[test]
     fn each_target_has_one_source_and_other_profiles_stay_out() {
-        let sources = keys("a-dev.yml a-prod.yml a-uat.yml a.yml b_dev c.dev.json dev-tools.yml udev.yml");
+        let sources = keys("a-dev.yml a-prod.yml a-uat.yml a.yml b_dev c.dev.json d-prod.yml dev-tools.yml udev.yml");
         let targets = |in_place| {
             let pairs = Profiles::new("dev", "prod").unwrap().pair(&sources, in_place).unwrap();
             Vec::from_iter(pairs.values().map(|key| key.id.as_str())).join(" ")

@@ -8,6 +8,7 @@ use tempfile::TempDir;
 
 const ADD: &str = "config clone -n test --to-namespace prod --policy add-keys";
 const COMPARE: &str = "config compare -n test --to-namespace prod";
+const PAIR: &str = "--from-profile dev --to-profile prod";
 
 /// A node, and a person whose current context it is.
 struct Desk {
@@ -238,10 +239,12 @@ fn a_file_that_the_login_may_not_read_is_neither_missing_nor_replaced() {
         "config set test/G/a.properties --content a=1",
         "config set prod/G/a.properties --content b=1",
         "config set prod/G/open --content 1",
+        "config set test/G/a-prod.properties --content b=2",
         "user create ann",
         "role add dev ann",
         "permission add dev test:*:* r",
         "permission add dev prod:*:* w",
+        "permission add dev prod:G:config/a-prod.properties r",
         "permission add dev prod:G:config/open r",
         "login ann",
     ] {
@@ -254,6 +257,11 @@ fn a_file_that_the_login_may_not_read_is_neither_missing_nor_replaced() {
         "may not read it in the source",
     );
     desk.says(&format!("{ADD} --yes"), 1, "may not read it in the target");
+    desk.says(
+        &format!("{ADD} a-prod.properties --dry-run"),
+        0,
+        "new keys can change the values of a.properties",
+    );
 }
 
 #[test]
@@ -292,7 +300,6 @@ fn a_slip_in_the_options_changes_nothing() {
 #[test]
 fn files_that_are_named_after_their_profile_are_paired_from_any_source() {
     let desk = Desk::new(&[]);
-    let pair = "--from-profile dev --to-profile prod";
     desk.set(
         "test/G/pay-dev.yml",
         "spring.profiles: dev\nurl: test\npool: 5\nmock: true\n",
@@ -310,7 +317,7 @@ fn files_that_are_named_after_their_profile_are_paired_from_any_source() {
     ] {
         let target = format!("{namespace}/G/pay-prod.yml");
         desk.set(&target, "spring.profiles: prod\nurl: prod\n");
-        let options = format!("{pair} --leave pay-dev.yml/mock");
+        let options = format!("{PAIR} --leave pay-dev.yml/mock");
         let check = format!("config compare {compare} {options} --check");
         desk.says(&check, 2, "missing  prod:pool");
         desk.says(
@@ -322,15 +329,67 @@ fn files_that_are_named_after_their_profile_are_paired_from_any_source() {
         desk.says(&check, 0, "files: 0 missing in the target, 0 extra, 1 different");
     }
     desk.run("config get prod/G/pay-dev.yml", 1);
-    desk.says(&format!("{COMPARE} pay-dev.yml"), 0, pair);
-    desk.says(&format!("{ADD} --dry-run"), 0, pair);
+    desk.says(&format!("{COMPARE} pay-dev.yml"), 0, PAIR);
+    desk.says(&format!("{ADD} --dry-run"), 0, PAIR);
     desk.says(
         &format!("{COMPARE} --check --from-profile dve --to-profile prod"),
         1,
         "profile dve",
     );
     desk.set("prod/G/pay.yml", "mock: false\n");
-    desk.says(&format!("{ADD} {pair} --yes"), 1, "can override pay.yml/mock");
+    desk.says(&format!("{ADD} {PAIR} --yes"), 1, "can override pay.yml/mock");
+}
+
+#[test]
+fn a_pattern_names_a_paired_document_by_either_profile() {
+    let desk = Desk::new(&[]);
+    desk.set("test/G/pay-dev.yml", "spring.profiles: dev\nmock: true\n");
+    desk.set("prod/G/pay-prod.yml", "spring.profiles: prod\n");
+    for profile in ["dev", "prod"] {
+        let options = format!("{PAIR} --leave {profile}:mock");
+        desk.run(&format!("{COMPARE} --check {options}"), 0);
+        let printed = desk.run(&format!("{ADD} {options}"), 0);
+        assert!(!printed.contains("no key matches"), "{printed}");
+    }
+}
+
+#[test]
+fn a_new_key_of_the_base_file_fills_no_placeholder_of_a_profile_unasked() {
+    let desk = Desk::with("z: 1\nhost: test\n", "z: 1\n");
+    desk.set("prod/G/a-prod.yaml", "url: ${host:prod}\n");
+    desk.says(&format!("{ADD} --yes"), 1, "host changes a-prod.yaml/url");
+    desk.says(&format!("{ADD} --yes --take host"), 0, "1 updated");
+}
+
+#[test]
+fn a_pairing_creates_no_file_of_another_test_profile_unasked() {
+    let desk = Desk::new(&[]);
+    desk.set("test/G/mail-dev.yml", "a: 1\n");
+    desk.set("test/G/pay-test.yml", "url: test\npool: 5\n");
+    desk.set("prod/G/pay-prod.yml", "url: prod\n");
+    let hint = "--from-profile test --to-profile prod";
+    desk.says(&format!("{ADD} {PAIR} --yes"), 1, hint);
+    desk.says(&format!("{ADD} {PAIR} --yes --leave pay-test.yml/*"), 0, "1 created");
+    desk.says(&format!("{COMPARE} {PAIR} --check"), 2, hint);
+    desk.says(&format!("{ADD} {PAIR} --yes --take pay-test.yml/*"), 0, "1 created");
+}
+
+#[test]
+fn the_alias_of_a_taken_key_needs_no_option() {
+    let desk = Desk::with("url: &u new\nspare: *u\n", "url: old\n");
+    desk.run(&format!("{ADD} --yes --take url"), 0);
+    assert_eq!(desk.get("prod/G/a.yaml"), "url: new\nspare: new\n");
+}
+
+#[test]
+fn the_removal_of_a_twin_in_case_warns_of_a_second_run() {
+    let desk = Desk::with("Mb: 1\n", "Mb: 1\nMB: 8\n");
+    desk.says(
+        &format!("{ADD} --yes --remove MB"),
+        0,
+        "Mb differs from MB only in case",
+    );
+    assert_eq!(desk.get("prod/G/a.yaml"), "Mb: 1\n");
 }
 
 #[test]

@@ -179,6 +179,33 @@ async fn keys_need_the_right_to_read_both_sides_and_replace_only_the_previewed_v
 }
 
 #[tokio::test]
+async fn the_page_of_keys_names_what_new_keys_can_do_to_the_other_files_of_a_service() {
+    let rig = Rig::enforced().await;
+    let admin = signed_in(rig.admin_token().await);
+    for file in [
+        "id=pay.yml&content=host:+test",
+        "id=pay-dev.yml&content=pool:+5",
+        "id=mail-test.yml&content=sender:+test",
+        "ns=prod&id=pay.yml&content=pool:+9",
+        "ns=prod&id=pay-prod.yml&content=url:+$%7Bhost:prod%7D",
+    ] {
+        confirm(&rig, "edit-config", &admin, file).await;
+    }
+    let page = "config-keys?source=namespace&into=prod&from_profile=dev&to_profile=prod";
+    let grants = [("public:*:*", "r"), ("prod:DEFAULT_GROUP:config/pay-prod.yml", "rw")];
+    let partial_reader = signed_in(&rig.token_of("joe", &grants).await);
+    for (visitor, said) in [
+        (&partial_reader, "New keys can change the values of pay.yml"),
+        (&admin, "Can override pay.yml/pool"),
+        (&admin, "Changes pay-prod.yml/url through a placeholder"),
+        (&admin, "mail-test.yml: The profile test is not paired"),
+    ] {
+        let shown = body(&rig, page, visitor).await;
+        assert!(shown.contains(said), "{said}: {shown}");
+    }
+}
+
+#[tokio::test]
 async fn visitors_see_and_change_only_the_configurations_that_they_may() {
     let rig = Rig::enforced().await;
     let admin = signed_in(rig.admin_token().await);

@@ -166,11 +166,8 @@ fn finding(call: &Visit, pairing: &Pairing, [source, target]: &[File<'_>; 2], en
         (Some(here), Some(there)) if here.md5 == there.md5 && here.format == there.format => return None,
         _ if call.server.clock.wall_ms() > ends_ms => Finding::Differs,
         (Some(here), Some(there)) => {
-            let mut draft = here.draft();
-            if let Some(profiles) = &pairing.profiles {
-                profiles.translate(&source.key, &mut draft);
-            }
-            match FileComparison::new(&target.key, &draft, Some(&there.draft())) {
+            let profiles = pairing.profiles.as_ref();
+            match FileComparison::new(&target.key, &here.draft(), Some(&there.draft()), profiles) {
                 FileComparison::ByKey(comparison) => finding_in(comparison.rows()),
                 _ => Finding::Differs,
             }

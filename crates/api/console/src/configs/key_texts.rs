@@ -64,6 +64,8 @@ sentences! {
     no_file_has(part: &str) "No Data ID contains {part}." "没有包含 {part} 的 Data ID。"
     profile_is(example: &str) "optional: {example} for pay-{example}.yml" "可选，如 pay-{example}.yml 填 {example}"
     profile_is_unused(profile: &str) "No configuration of the source is named after the profile {profile}, as pay-{profile}.yml would be." "源端没有以 profile {profile} 命名的配置（例如 pay-{profile}.yml）。"
+    profile_is_not_paired(profile: &str) "The profile {profile} is not paired, so this file is not created. Pair that profile, or compare without profiles." "profile {profile} 未配对，因此不会创建该文件。请配对该 profile，或在不填写 profile 的情况下对比。"
+    neighbour_is_unreadable(id: &str) "New keys can change the values of {id}, which you may not read, or whose keys cannot be compared." "新配置项可能改变 {id} 中的值，但无权读取该文件，或无法对比其中的配置项。"
     paired_name_is_too_long(id: &str) "The Data ID {id} would be too long." "Data ID {id} 过长。"
     likely_partner(source: &str, target: &str) "{source} seems to belong with {target}, but only equal names are compared now." "{source} 似乎对应 {target}，但当前只对比同名的文件。"
     pair_profiles(from: &str, to: &str) "Pair {from} with {to}" "将 {from} 与 {to} 配对"

@@ -13,7 +13,7 @@ use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use muster_config::Entry;
 use muster_config_files::{
-    Dialect, FileComparison, Item, KeyComparison, KeyState, Limits, Profiles, base_file, is_dubbo_group, read_as,
+    Dialect, FileComparison, Item, KeyComparison, KeyState, Limits, Neighbours, Profiles, is_dubbo_group, read_as,
 };
 use muster_http::failure::Failure;
 use muster_model::{ConfigDraft, ConfigKey, HasKind, NamespaceId};
@@ -189,20 +189,19 @@ impl KeyPage {
                 .extend(pairs.is_empty().then(|| texts.no_file_has(part)));
         }
 
+        let profiles = self.pairing.profiles.clone();
+        let neighbours = Neighbours::new(&present, profiles.as_ref());
         let ends_ms = call.server.clock.wall_ms() + COMPARING_MS_MAX;
         for (done, (source, target)) in pairs.iter().enumerate() {
             if call.server.clock.wall_ms() > ends_ms || self.held_bytes() > HELD_BYTES_MAX {
                 self.found.further_files = pairs.len() - done;
                 break;
             }
-            let mut draft = match &originals[source] {
+            let draft = match &originals[source] {
                 Original::Stored(entry) => entry.draft(),
                 Original::Uploaded(draft) => ConfigDraft::clone(draft),
             };
-            if let Some(profiles) = &self.pairing.profiles {
-                profiles.translate(source, &mut draft);
-            }
-            if let Some(reason) = self.compare(call, texts, [source, target], draft)? {
+            if let Some(reason) = self.compare(call, texts, [source, target], draft, &neighbours)? {
                 self.found.notes.push(texts.about_file(target.id.as_str(), &reason));
             }
         }
@@ -221,6 +220,7 @@ impl KeyPage {
         texts: Texts,
         [source, target]: [&ConfigKey; 2],
         original: ConfigDraft,
+        neighbours: &Neighbours<'_>,
     ) -> Result<Option<String>, Failure> {
         let is_only_file = matches!(self.origin, Origin::File(_));
         let present = match call.configs.query(&call.context, target) {
@@ -230,22 +230,25 @@ impl KeyPage {
             }
             Err(error) => return Err(error.into()),
         };
+        let profiles = self.pairing.profiles.as_ref();
+        if present.is_none()
+            && let Some(profile) = profiles.and_then(|it| it.unpaired_profile(target))
+        {
+            return Ok(Some(texts.profile_is_not_paired(profile)));
+        }
         let labels = self.pairing.labels(texts);
         let is_identical = present
             .as_ref()
             .is_some_and(|it| it.content.as_str() == original.content);
-        let mut comparison = match FileComparison::new(target, &original, present.as_ref().map(Entry::draft).as_ref()) {
+        let draft = present.as_ref().map(Entry::draft);
+        let mut comparison = match FileComparison::new(target, &original, draft.as_ref(), profiles) {
             FileComparison::ByKey(comparison) => comparison,
             _ if !is_only_file && (is_identical || is_dubbo_group(target.group.as_str())) => return Ok(None),
             FileComparison::Whole { .. } => return Ok(Some(texts.has_no_keys().to_owned())),
             FileComparison::Exempt(exemption) => return Ok(Some(texts.exemption(exemption).to_owned())),
             FileComparison::Unreadable(error) => return Ok(Some(texts.key_error(&error, &labels))),
         };
-        if let Some(base) = base_file(target, self.pairing.profiles.as_ref())
-            && let Ok(Some(entry)) = call.configs.query(&call.context, &base)
-        {
-            comparison.respect_base(base.id.as_str(), entry.content.as_str());
-        }
+        self.respect_neighbours(call, texts, target, neighbours, &mut comparison)?;
         self.note_grays(call, texts, source, target)?;
         self.found.new_files.extend(present.is_none().then(|| target.clone()));
         self.add_rows(call, texts, target, &comparison);
@@ -268,6 +271,30 @@ impl KeyPage {
             }
         }
         Ok(None)
+    }
+
+    fn respect_neighbours(
+        &mut self,
+        call: &Visit,
+        texts: Texts,
+        target: &ConfigKey,
+        neighbours: &Neighbours<'_>,
+        comparison: &mut KeyComparison,
+    ) -> Result<(), Failure> {
+        for (layer, neighbour) in neighbours.of(target) {
+            let entry = match call.configs.query(&call.context, &neighbour) {
+                Ok(Some(entry)) => Some(entry),
+                Err(muster_config::Error::Denied(_)) => None,
+                Ok(None) => continue,
+                Err(error) => return Err(error.into()),
+            };
+            let id = neighbour.id.as_str();
+            if !comparison.respect(layer, id, entry.as_ref().map(|it| it.content.as_str())) {
+                let sentence = texts.neighbour_is_unreadable(id);
+                self.found.notes.push(texts.about_file(target.id.as_str(), &sentence));
+            }
+        }
+        Ok(())
     }
 
     fn note_grays(

@@ -1,14 +1,15 @@
 //! The keys of two contents side by side. The command line and the console choose an action for each row.
 
 use super::comments::without_secret_comments;
-use super::edit::{Edit, with_values};
+use super::edit::{Edit, with_profile, with_values};
 use super::error::{KeyError, Side};
 use super::listing::{Key, KeyFormat, Listing, Path};
 use super::names::Twins;
 use super::remarks::{Remark, about_copy, longer_list, other_spelling};
-use super::side_effects::{InEffect, SideEffect, chooses_what_loads, is_import, origins, short_label};
+use super::side_effects::{InEffect, Release, SideEffect, short_label};
 use crate::difference::Secrets;
 use crate::hosts::Hosts;
+use crate::profiles::{Environment, Layer};
 use crate::secrets::MASK;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -39,9 +40,13 @@ pub struct KeyRow {
     pub remarks: Vec<Remark>,
     /// Whether the value of the source can really be a secret.
     pub brings_secret: bool,
-    /// The same for keys of the source that share a value through an alias.
-    origin: Option<usize>,
+    /// Where those values of the source are written that the target does not have. Aliases have the places of their anchors.
+    origins: Vec<usize>,
     pub(super) path: Path,
+    /// The profile of its document in the source, if a pairing has renamed that document.
+    source_profile: Option<String>,
+    /// Its name in the target, without the profile, if both sides have the key.
+    pub(super) shared_name: Option<String>,
     /// The suffixes of the values on both sides, such as `[0].password`.
     pub(super) suffixes: Vec<String>,
     pub(super) twins: Arc<Twins>,
@@ -50,8 +55,15 @@ pub struct KeyRow {
 }
 
 impl KeyRow {
-    fn is_plain_addition(&self) -> bool {
-        self.state == KeyState::Missing && self.side_effect.is_none()
+    /// Whether it is new, and changes no value of the target as far as is known.
+    fn only_adds(&self) -> bool {
+        self.state == KeyState::Missing && matches!(self.side_effect, None | Some(SideEffect::Shares(_)))
+    }
+
+    /// Returns the profiles that name its document.
+    pub(super) fn profiles(&self) -> impl Iterator<Item = &str> {
+        let own = Some(&*self.path.profile).filter(|it| !it.is_empty());
+        own.into_iter().chain(self.source_profile.as_deref())
     }
 
     /// Returns the value as it is written, or `None` if that side lacks the key.
@@ -89,7 +101,19 @@ pub struct KeyComparison {
 impl KeyComparison {
     /// `target` is `None` if the configuration does not exist there.
     pub fn new(format: KeyFormat, source: &str, target: Option<&str>) -> Result<Self, KeyError> {
-        let mut source = Listing::read(format, source, Side::Source)?;
+        Self::within(Environment::default(), format, source, target)
+    }
+
+    pub(super) fn within(
+        environment: Environment<'_>,
+        format: KeyFormat,
+        source: &str,
+        target: Option<&str>,
+    ) -> Result<Self, KeyError> {
+        // A file that is named after its profile can repeat it in `on-profile`.
+        let renaming = environment.renaming();
+        let renamed = renaming.and_then(|it| with_profile(format, source, &it.from, &it.to));
+        let mut source = Listing::read(format, renamed.as_deref().unwrap_or(source), Side::Source)?;
         let mut target = target
             .map(|text| Listing::read(format, text, Side::Target))
             .transpose()?;
@@ -101,40 +125,53 @@ impl KeyComparison {
         for side in target.iter_mut().chain([&mut source]) {
             side.tell_apart(&twins);
         }
-        let rows = rows(&source, target.as_ref());
+        let mut rows = rows(&source, target.as_ref(), environment);
+        if let Some(profiles) = renaming.filter(|_| renamed.is_some()) {
+            for row in rows.iter_mut().filter(|row| row.path.profile == profiles.to) {
+                row.source_profile = Some(profiles.from.clone());
+            }
+        }
         let mut comparison = Self { source, target, rows };
         comparison.hold_back(|row| row.state == KeyState::Differs);
         Ok(comparison)
     }
 
-    /// Names the keys whose values are not meant for the target. A new key that has such a value through an alias gets a side effect.
+    /// Names the keys whose values are not meant for the target, in place of all that differ. A new key that has such a value through
+    /// an alias gets a side effect.
     pub fn hold_back(&mut self, is_held: impl Fn(&KeyRow) -> bool) {
-        let held = self
-            .rows
-            .iter()
-            .filter(|row| row.state != KeyState::Equal && is_held(row));
-        let held: HashMap<_, _> = held.map(|row| (row.origin, short_label(&row.name))).collect();
-        for row in self
-            .rows
-            .iter_mut()
-            .filter(|row| row.is_plain_addition() && !is_held(row))
-        {
-            row.side_effect = held.get(&row.origin).cloned().map(SideEffect::Shares);
+        let mut held = HashMap::new();
+        for (place, row) in self.rows.iter().enumerate().filter(|(_, row)| is_held(row)) {
+            held.extend(row.origins.iter().map(|origin| (*origin, place)));
+        }
+        for place in 0..self.rows.len() {
+            let row = &self.rows[place];
+            if !row.only_adds() {
+                continue;
+            }
+            let owner = row.origins.iter().find_map(|origin| held.get(origin));
+            let owner = owner.filter(|_| !is_held(row)).map(|it| &self.rows[*it]);
+            self.rows[place].side_effect = owner.map(|it| SideEffect::Shares(short_label(&it.name)));
         }
     }
 
-    /// Also looks for side effects on the target's [base file](crate::base_file). One that no application can read has none.
-    pub fn respect_base(&mut self, id: &str, content: &str) {
-        let Ok(base) = Listing::read(self.source.format, content, Side::Target) else {
-            return;
-        };
-        let in_effect = InEffect::of(&base);
-        for row in self.rows.iter_mut().filter(|row| row.is_plain_addition()) {
-            row.side_effect = self
-                .source
-                .key(&row.path)
-                .and_then(|key| in_effect.effect_from_above(key, id));
+    /// Also looks for side effects on one of the target's [neighbours](crate::Neighbours). `content` is `None` if the user may not read it.
+    ///
+    /// Returns `false` if there are new keys, and their effect on that file is unknown.
+    #[must_use]
+    pub fn respect(&mut self, layer: Layer, id: &str, content: Option<&str>) -> bool {
+        if !self.rows.iter().any(KeyRow::only_adds) {
+            return true;
         }
+        let Some(Ok(neighbour)) = content.map(|it| Listing::read(self.source.format, it, Side::Target)) else {
+            return false;
+        };
+        let in_effect = InEffect::of_neighbour(&neighbour, layer, id);
+        for row in self.rows.iter_mut().filter(|row| row.only_adds()) {
+            if let Some(effect) = self.source.key(&row.path).and_then(|key| in_effect.effect_of(key)) {
+                row.side_effect = Some(effect);
+            }
+        }
+        true
     }
 
     /// Returns the keys of the source in their order, and then those that only the target has.
@@ -215,26 +252,22 @@ fn new_file(source: &Listing, copied: &HashSet<&Path>) -> Result<Option<String>,
     Ok(Some(edit.result()?).filter(|content| !content.trim().is_empty()))
 }
 
-fn rows(source: &Listing, target: Option<&Listing>) -> Vec<KeyRow> {
-    let (in_source, in_target) = (InEffect::of(source), target.map(InEffect::of));
+fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>) -> Vec<KeyRow> {
+    let (in_target, release) = (
+        target.map(InEffect::of_target),
+        Release::new(source, target, environment),
+    );
     let side_effect = |key| {
-        in_target
-            .as_ref()?
-            .effect_within(key)
-            .or_else(|| in_source.effect_among_new(key, target?))
+        let on_target = in_target.as_ref().and_then(|it| it.effect_of(key));
+        on_target.or_else(|| release.effect_of(key))
     };
     let hosts = hosts(source, target);
     let mut rows = Vec::new();
-    for (key, origin) in source.keys.iter().zip(origins(source)) {
-        let mut row = KeyRow {
-            origin: Some(origin),
-            ..missing_row(source, key)
-        };
+    for key in &source.keys {
+        let mut row = missing_row(source, key);
         match target.and_then(|it| Some((it, it.key(&key.path)?))) {
             Some((target, present)) => row = paired_row(row, key, target, present),
             None if target.is_some_and(|it| is_placeholder(key, source, it)) => continue,
-            None if target.is_none() && is_import(key) => {}
-            None if chooses_what_loads(key) => row.side_effect = Some(SideEffect::Loads),
             None => row.side_effect = side_effect(key),
         }
         if matches!(row.state, KeyState::Missing | KeyState::Differs) {
@@ -250,6 +283,7 @@ fn rows(source: &Listing, target: Option<&Listing>) -> Vec<KeyRow> {
         state: KeyState::Extra,
         is_editable: false,
         brings_secret: false,
+        origins: Vec::new(),
         source: None,
         target: Some(target.written(key)),
         ..missing_row(target, key)
@@ -271,7 +305,11 @@ fn hosts<'a>(source: &'a Listing, target: Option<&'a Listing>) -> Hosts<'a> {
 
 fn paired_row(row: KeyRow, key: &Key, target: &Listing, present: &Key) -> KeyRow {
     let spelling = other_spelling(key, present);
+    let differs = |suffix: &String| present.values.get(suffix) != key.values.get(suffix);
+    let differing = key.origins.iter().filter(|(suffix, _)| differs(suffix));
     KeyRow {
+        origins: differing.map(|(_, origin)| *origin).collect(),
+        shared_name: Some(present.name.clone()),
         state: match (present.values == key.values, &spelling) {
             (false, _) => KeyState::Differs,
             (true, Some(_)) => KeyState::Spelling,
@@ -298,7 +336,9 @@ fn missing_row(source: &Listing, key: &Key) -> KeyRow {
         brings_secret: source.is_secret(key),
         side_effect: None,
         remarks: Vec::new(),
-        origin: None,
+        origins: key.origins.values().copied().collect(),
+        source_profile: None,
+        shared_name: None,
         suffixes: key.values.keys().cloned().collect(),
         twins: Arc::clone(&source.twins),
         is_editable: source.whole_entry(key).is_some_and(|entry| entry.lock.is_none()),

@@ -292,7 +292,7 @@ fn removal(target: &Listing, entry: &Entry) -> Splice {
 }
 
 /// Gives the documents of the profile `from` the profile `to`. `None` if the text has such documents already, or is unreadable.
-pub(crate) fn with_profile(format: KeyFormat, content: &str, from: &str, to: &str) -> Option<String> {
+pub(super) fn with_profile(format: KeyFormat, content: &str, from: &str, to: &str) -> Option<String> {
     let listing = Listing::read(format, content, Side::Source).ok()?;
     if listing.keys.iter().any(|key| key.path.profile == to) {
         return None;

@@ -3,6 +3,7 @@
 use super::comparison::KeyComparison;
 use super::error::{KeyError, KeyProblem, Side};
 use super::listing::{KeyFormat, Listing};
+use crate::profiles::{Environment, Profiles};
 use crate::syntax::check_syntax;
 use crate::syntax::yaml_tree::{Tree, Value};
 use muster_model::{ConfigDraft, ConfigKey};
@@ -43,7 +44,13 @@ pub enum FileComparison {
 }
 
 impl FileComparison {
-    pub fn new(key: &ConfigKey, source: &ConfigDraft, target: Option<&ConfigDraft>) -> Self {
+    /// `key` is that of the target, and `profiles` is the pairing that has found it.
+    pub fn new(
+        key: &ConfigKey,
+        source: &ConfigDraft,
+        target: Option<&ConfigDraft>,
+        profiles: Option<&Profiles>,
+    ) -> Self {
         let sides = || target.into_iter().chain([source]);
         if let Some(exemption) = sides().find_map(|draft| Exemption::of(key, draft)) {
             return Self::Exempt(exemption);
@@ -60,7 +67,7 @@ impl FileComparison {
         let Some(format) = format else {
             return whole;
         };
-        match KeyComparison::new(format, &source.content, present) {
+        match KeyComparison::within(Environment::of(key, profiles), format, &source.content, present) {
             Ok(comparison) => Self::ByKey(Box::new(comparison)),
             // Such as a list of routes. If only the target has no keys, it lacks those of the source, which must not pass.
             Err(KeyError {

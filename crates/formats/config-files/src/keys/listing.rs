@@ -22,6 +22,13 @@ const ACTIVATIONS: [&str; 3] = [
     "spring.config.activate.oncloudplatform",
     "spring.profiles",
 ];
+/// The canonical starts of the keys that choose the active profiles.
+const PROFILE_CHOICES: [&str; 4] = [
+    "spring.profiles.active",
+    "spring.profiles.include",
+    "spring.profiles.default",
+    "spring.profiles.group.",
+];
 /// Each key repeats its profile.
 const PROFILE_BYTES_MAX: usize = 256;
 
@@ -72,6 +79,8 @@ pub(super) struct Key {
     pub(super) values: BTreeMap<String, String>,
     /// The whole name of each value as it is written, by the same suffixes.
     pub(super) spellings: BTreeMap<String, String>,
+    /// The [`Entry::origins`], by the same suffixes.
+    pub(super) origins: BTreeMap<String, usize>,
 }
 
 impl Key {
@@ -97,8 +106,21 @@ impl Key {
         profile.split(|it: char| !it.is_alphanumeric()).any(is_test_stage) != profile.starts_with('!')
     }
 
+    /// Whether its document is active whenever that of `other` is.
+    pub(super) fn counts_with(&self, other: &Self) -> bool {
+        self.path.profile.is_empty() || self.path.profile == other.path.profile
+    }
+
     pub(super) fn is_activation(&self) -> bool {
         ACTIVATIONS.contains(&&*self.path.id)
+    }
+
+    pub(super) fn chooses_profiles(&self) -> bool {
+        PROFILE_CHOICES.iter().any(|start| self.path.id.starts_with(start))
+    }
+
+    pub(super) fn is_import(&self) -> bool {
+        self.path.id.starts_with("spring.config.import")
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -199,6 +221,14 @@ impl Listing {
         self.entries[key.entries[key.entries.len() - 1]].document
     }
 
+    /// Returns the document that has a key of either side, or else the one that would get it.
+    pub(super) fn place_of(&self, key: &Key) -> Option<EntryId> {
+        match self.key(&key.path) {
+            Some(own) => Some(self.document_of(own)),
+            None => self.sections(&key.path.with_id("")).first().copied(),
+        }
+    }
+
     /// Returns for each id the first document that gives it the value of a profile. A later document without a profile overrides that.
     pub(super) fn first_profile_documents(&self) -> HashMap<&str, EntryId> {
         let mut documents = HashMap::new();
@@ -226,6 +256,7 @@ impl Listing {
                     entries: Vec::new(),
                     values: BTreeMap::new(),
                     spellings: BTreeMap::new(),
+                    origins: BTreeMap::new(),
                 });
                 self.keys.len() - 1
             });
@@ -235,11 +266,13 @@ impl Listing {
             if previous_document != Some(entry.document) {
                 key.values.clear();
                 key.spellings.clear();
+                key.origins.clear();
             }
             key.entries.push(index);
             let item = &entry.id[id.len()..];
-            for (suffix, value) in values {
+            for (place, (suffix, value)) in values.iter().enumerate() {
                 let id = format!("{item}{}", self.twins.id(suffix));
+                key.origins.extend(entry.origins.get(place).map(|at| (id.clone(), *at)));
                 key.spellings.insert(id.clone(), format!("{}{suffix}", entry.name));
                 key.values.insert(id, value.clone());
             }

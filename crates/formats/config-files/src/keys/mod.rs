@@ -16,6 +16,7 @@ mod insertion;
 mod lines;
 mod listing;
 mod names;
+mod namesakes;
 mod outline;
 mod placeholders;
 mod properties;
@@ -26,7 +27,6 @@ mod splices;
 mod yaml;
 
 pub use comparison::{KeyAction, KeyComparison, KeyRow, KeyState};
-pub(crate) use edit::with_profile;
 pub use error::{KeyError, KeyProblem, Side};
 pub use files::{Exemption, FileComparison, is_dubbo_group};
 pub use listing::KeyFormat;

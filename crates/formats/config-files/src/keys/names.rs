@@ -10,6 +10,11 @@ pub(super) fn canonical(name: &str) -> String {
     Twins::default().id(name)
 }
 
+/// Whether a placeholder with this name finds all spellings of a key, as `${max-size}` does. `${maxSize}` finds only its own.
+pub(super) fn is_relaxed(name: &str) -> bool {
+    !name.contains(|it: char| it.is_uppercase() || it == '_')
+}
+
 /// The parts of names that one document spells in two ways. These are two entries of a map, so their spelling counts on both sides.
 #[derive(Default)]
 pub(super) struct Twins {

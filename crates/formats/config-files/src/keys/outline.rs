@@ -39,6 +39,8 @@ pub(super) struct Entry {
     pub(super) missing_separator: &'static str,
     pub(super) lock: Option<Lock>,
     pub(super) content: Content,
+    /// Where each value is written in YAML. Values that come from one anchor have the same offset.
+    pub(super) origins: Vec<usize>,
 }
 
 pub(super) enum Content {

@@ -3,6 +3,7 @@
 use super::comparison::{KeyAction, KeyRow, KeyState};
 use super::names::{canonical, dashed, joined};
 use super::side_effects::SideEffect;
+use crate::profiles::Profiles;
 use muster_model::matches_wildcards;
 
 /// `[[[NAMESPACE/]GROUP/]ID/][PROFILE:]KEY`, in which `*` is any text. All spellings of a key match.
@@ -27,18 +28,16 @@ impl KeyPattern {
 
     /// Whether it names this key, a section around it, or something in its list. That is the reach of `--leave`.
     pub fn touches(&self, file: &str, row: &KeyRow) -> bool {
-        self.keys_in(file, row)
-            .any(|key| names(key, row) || reaches_a_value(key, row))
+        self.keys_in(file, row).any(|key| reaches_a_value(key, row))
     }
 
     /// Whether it lacks only the start of this key, as `mock-enable` does for `security.mock-enable`, or spells a twin of it.
     fn is_end_of(&self, file: &str, row: &KeyRow) -> bool {
         self.keys_in(file, row).any(|key| {
             let has_last_words = dashed(&row.name).ends_with(&format!("-{}", dashed(key)));
-            let end = format!(".{}", canonical(key));
-            let has_last_parts =
-                |suffix: &String| format!(".{}", canonical(&format!("{}{suffix}", row.path.id))).ends_with(&end);
-            has_last_words || names(&format!("*.{key}"), row) || row.suffixes.iter().any(has_last_parts)
+            let end = format!("*.{}", canonical(&dotted(&joined("", key))));
+            let id = format!(".{}", dotted(&row.path.id));
+            has_last_words || value_names(&id, row).any(|name| matches_wildcards(&end, &canonical(&name)))
         })
     }
 
@@ -46,18 +45,27 @@ impl KeyPattern {
     pub fn matches_words(&self, file: &str, row: &KeyRow) -> bool {
         let words = |name: &str| dashed(&dotted(&joined("", name)));
         let without_profile = row.name[row.path.profile.len()..].trim_start_matches(':');
-        // Nor may a second run of `--remove M` remove the `m` that the source has.
-        let is_other_case = |key: &str| {
-            row.state != KeyState::Extra && key != without_profile && key.eq_ignore_ascii_case(without_profile)
-        };
         self.keys_in(file, row).any(|key| {
-            names(key, row) && !is_other_case(key) && matches_wildcards(&words(key), &words(without_profile))
+            let has_same_words = matches_wildcards(&words(key), &words(without_profile));
+            let names_other_unit = row.shared_name.as_ref().is_some_and(|name| is_other_unit(key, name));
+            names(key, row) && has_same_words && !names_other_unit
         })
     }
 
     /// Whether it names everything in a configuration: `ID/*` or `*`.
     pub fn covers(&self, file: &str) -> bool {
         self.without_file(file).any(|rest| rest == "*")
+    }
+
+    /// Patterns match the names of the target. This lets `--leave pay-dev.yml/url` work too.
+    pub fn rename_file(&mut self, profiles: &Profiles) {
+        let before_brackets = self.text.split('[').next().unwrap_or_default();
+        let Some((file, _)) = before_brackets.rsplit_once('/') else {
+            return;
+        };
+        if let Some(renamed) = profiles.renamed_id(file) {
+            self.text = renamed + &self.text[file.len()..];
+        }
     }
 
     /// Returns the namespace of the longest form.
@@ -80,8 +88,10 @@ impl KeyPattern {
 
     /// The same for a colon and the profile.
     fn keys_in(&self, file: &str, row: &KeyRow) -> impl Iterator<Item = &str> {
-        let own = &row.path.profile;
-        let fits = move |profile: &str| !own.is_empty() && matches_wildcards(&canonical(profile), &canonical(own));
+        let fits = move |wanted: &str| {
+            let mut profiles = row.profiles();
+            profiles.any(|own| matches_wildcards(&canonical(wanted), &canonical(own)))
+        };
         self.without_file(file).flat_map(move |rest| {
             let in_profile = rest.split_once(':').filter(|(profile, _)| fits(profile));
             in_profile.map(|(_, key)| key).into_iter().chain([rest])
@@ -98,21 +108,27 @@ fn names(key: &str, row: &KeyRow) -> bool {
     matches_wildcards(&pattern, &id)
 }
 
-/// Whether `key` names one of the row's values, or a section around it. `db`, `db.sources.password` and `db.sources[0].password` all
-/// reach the value `db.sources[0].password`.
+/// Whether `key` names the row, one of its values, or a section around these. `db`, `db.sources.password` and
+/// `db.sources[0].password` all reach the value `db.sources[0].password`.
 fn reaches_a_value(key: &str, row: &KeyRow) -> bool {
     let (pattern, id) = comparable(key, row);
     let as_section = format!("{pattern}.*");
-    // A list has a suffix for each value, such as `[0].password`. A scalar has one empty suffix.
-    for suffix in &row.suffixes {
-        for spelling in [dotted(suffix), without_indexes(suffix)] {
-            let value_name = format!("{id}{spelling}");
-            if matches_wildcards(&pattern, &value_name) || matches_wildcards(&as_section, &value_name) {
-                return true;
-            }
-        }
-    }
-    false
+    value_names(&id, row).any(|name| matches_wildcards(&pattern, &name) || matches_wildcards(&as_section, &name))
+}
+
+/// Returns `id`, and the name of each value in its list with and without indexes: `sources.0.url` and `sources.url`.
+fn value_names(id: &str, row: &KeyRow) -> impl Iterator<Item = String> {
+    let suffixes = row.suffixes.iter().flat_map(|it| [dotted(it), without_indexes(it)]);
+    std::iter::once(String::new())
+        .chain(suffixes)
+        .map(move |suffix| format!("{id}{suffix}"))
+}
+
+/// Whether two names differ only in the case of a last part with one letter, as `units.m` and `units.M`. These are two entries of a
+/// map, so a second run of `--remove units.M` must not remove the other.
+fn is_other_unit(one: &str, other: &str) -> bool {
+    let [one, other] = [one, other].map(|name| name.rsplit_once('.').unwrap_or(("", name)));
+    one.0 == other.0 && one.1.len() == 1 && one.1 != other.1 && one.1.eq_ignore_ascii_case(other.1)
 }
 
 /// Returns a pattern and the id of a row in the same spelling. A part with a wildcard cannot tell twins apart.
@@ -148,6 +164,14 @@ impl KeyRules {
             return Vec::new();
         }
         self.leave.iter().filter(|it| it.is_end_of(file, row)).collect()
+    }
+
+    /// Whether the source's value of this key is kept out of the target. For [`KeyComparison::hold_back`](super::KeyComparison::hold_back).
+    pub fn holds_back(&self, file: &str, row: &KeyRow) -> bool {
+        match row.state {
+            KeyState::Differs => self.action(file, row) != Some(KeyAction::Copy),
+            _ => self.leave.iter().any(|it| it.touches(file, row)),
+        }
     }
 
     /// `*password` is meant for new secrets. The loss of an existing one would not show in a masked preview.

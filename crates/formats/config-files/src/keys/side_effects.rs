@@ -5,18 +5,10 @@
 //! properties of all documents into one map, whatever their profile, so that even the items of two lists mix.
 
 use super::listing::{Key, Listing};
-use super::names::canonical;
+use super::namesakes::Namesakes;
 use super::placeholders::Placeholders;
-use std::collections::{HashMap, HashSet};
+use crate::profiles::{Environment, Layer};
 
-/// The canonical starts of the keys that choose profiles and further files.
-const LOADING: [&str; 5] = [
-    "spring.profiles.active",
-    "spring.profiles.include",
-    "spring.profiles.default",
-    "spring.profiles.group.",
-    "spring.config.import",
-];
 /// A key with more namesakes counts as overriding, because comparing all with all would be quadratic.
 const NAMESAKES_MAX: usize = 100;
 
@@ -33,106 +25,143 @@ pub enum SideEffect {
     Loads,
 }
 
-pub(super) fn chooses_what_loads(key: &Key) -> bool {
-    LOADING.iter().any(|start| key.path.id.starts_with(start))
-}
-
-/// The first file of a new service imports shared files as a matter of course, and has no value that this could change.
-pub(super) fn is_import(key: &Key) -> bool {
-    key.path.id.starts_with("spring.config.import")
-}
-
 /// Thousands of new keys can name the same other key, so its name must be short.
 pub(super) fn short_label(label: &str) -> String {
     label.chars().take(200).collect()
 }
 
-/// The values that a text gives to applications.
+/// The values that a file of the target gives to applications.
 pub(super) struct InEffect<'a> {
     listing: &'a Listing,
-    /// By canonical name, because Spring can bind a twin in the place of the other.
-    namesakes: HashMap<String, Vec<&'a Key>>,
+    /// `None` for the file that gets the new keys.
+    layer: Option<Layer>,
+    /// What stands before the names of its keys in a [`SideEffect`].
+    prefix: String,
+    namesakes: Namesakes<'a>,
     placeholders: Placeholders<'a>,
 }
 
 impl<'a> InEffect<'a> {
-    pub(super) fn of(listing: &'a Listing) -> Self {
-        let mut namesakes = HashMap::<_, Vec<_>>::new();
-        for key in listing.keys.iter().filter(|key| !key.is_activation()) {
-            namesakes.entry(canonical(&key.name)).or_default().push(key);
-        }
+    pub(super) fn of_target(listing: &'a Listing) -> Self {
+        Self::new(listing, None, String::new())
+    }
+
+    pub(super) fn of_neighbour(listing: &'a Listing, layer: Layer, id: &str) -> Self {
+        Self::new(listing, Some(layer), format!("{id}/"))
+    }
+
+    fn new(listing: &'a Listing, layer: Option<Layer>, prefix: String) -> Self {
+        let namesakes = Namesakes::of(listing);
+        // A placeholder that the file of a profile fills itself never gets a value of the base file.
+        let is_open = |name: &str, user: &Key| {
+            let mut own = namesakes.named(name).iter().take(NAMESAKES_MAX);
+            layer != Some(Layer::Profile) || !own.any(|key| key.name == name && key.counts_with(user))
+        };
         Self {
+            placeholders: Placeholders::of(listing, &namesakes, is_open),
             listing,
+            layer,
+            prefix,
             namesakes,
-            placeholders: Placeholders::of(listing),
         }
     }
 
-    /// For a key that is added to this text.
-    pub(super) fn effect_within(&self, new: &Key) -> Option<SideEffect> {
-        // Without a document for its profile, the key is refused for that reason.
-        let document = *self.listing.sections(&new.path.with_id("")).first()?;
-        let names: HashSet<_> = new.spellings.values().collect();
-        self.effect(new, "", |present| {
-            // `edit` puts a key without a profile before the profiles that set it, or refuses.
-            let comes_later = new.path.profile.is_empty() || self.listing.document_of(present) > document;
-            comes_later && present.spellings.values().filter(|it| names.contains(it)).count() == names.len()
-        })
-    }
-
-    /// For a key that is added to a file whose values win over this text, which is named `id`.
-    pub(super) fn effect_from_above(&self, new: &Key, id: &str) -> Option<SideEffect> {
-        if is_import(new) {
+    /// Returns what a new key of the target would do to these values.
+    pub(super) fn effect_of(&self, new: &Key) -> Option<SideEffect> {
+        if new.is_import() {
             return Some(SideEffect::Loads);
         }
-        self.effect(new, &format!("{id}/"), |_| false)
-    }
-
-    /// For a key of this text that goes to `target`. If the release gives production another value, that of test must not win over it.
-    pub(super) fn effect_among_new(&self, new: &Key, target: &Listing) -> Option<SideEffect> {
-        if !new.is_for_tests() {
-            return None;
+        let overridden = match self.layer {
+            None => {
+                // Without a document for its profile, the key is refused for that reason.
+                let document = self.listing.place_of(new)?;
+                self.overridden_by(new, |present| {
+                    // `edit` puts a key without a profile before the profiles that set it, or refuses.
+                    let comes_later = new.path.profile.is_empty() || self.listing.document_of(present) > document;
+                    comes_later && has_all_names(present, new)
+                })
+            }
+            Some(Layer::Base) => self.overridden_by(new, |_| false),
+            Some(Layer::Profile) => None,
+        };
+        let label = |key: &Key| format!("{}{}", self.prefix, short_label(&key.label()));
+        match overridden {
+            Some(key) => Some(SideEffect::Overrides(label(key))),
+            None => self
+                .placeholders
+                .changed_by(new)
+                .map(|key| SideEffect::Fills(label(key))),
         }
-        let document = |key: &Key| target.sections(&key.path.with_id("")).first();
-        let mut namesakes = self.namesakes.get(&canonical(&new.name))?.iter().take(NAMESAKES_MAX);
-        let loser = namesakes.find(|other| {
-            let is_for_production = !other.path.profile.is_empty() && !other.is_for_tests();
-            is_for_production && other.values != new.values && document(other) < document(new)
-        });
-        loser.map(|key| SideEffect::Overrides(short_label(&key.label())))
     }
 
     /// `hides` says whether a present key wins over every value of the new one.
-    fn effect(&self, new: &Key, file: &str, hides: impl Fn(&Key) -> bool) -> Option<SideEffect> {
-        let label = |key: &Key| format!("{file}{}", short_label(&key.label()));
-        let namesakes = self.namesakes.get(&canonical(&new.name)).map_or(&[][..], Vec::as_slice);
-        for present in namesakes {
+    fn overridden_by(&self, new: &Key, hides: impl Fn(&Key) -> bool) -> Option<&'a Key> {
+        let namesakes = self.namesakes.named(&new.name);
+        namesakes.iter().copied().find(|present| {
             // Of several entries, an earlier one can count under another spelling.
             let is_same =
                 present.values == new.values && (present.entries.len() == 1 || present.spellings == new.spellings);
-            if namesakes.len() > NAMESAKES_MAX || !(is_same || hides(present)) {
-                return Some(SideEffect::Overrides(label(present)));
-            }
-        }
-        self.placeholders
-            .changed_by(new)
-            .map(|key| SideEffect::Fills(label(key)))
+            namesakes.len() > NAMESAKES_MAX || !(is_same || hides(present))
+        })
     }
 }
 
-/// Returns a number for each key. Keys that share the text of a value, through an alias or a merge, get the same.
-pub(super) fn origins(listing: &Listing) -> Vec<usize> {
-    let last_value = |key: &Key| listing.entries[key.entries[key.entries.len() - 1]].value.clone();
-    let mut spans: Vec<_> = listing.keys.iter().map(last_value).enumerate().collect();
-    spans.sort_by_key(|(_, span)| span.start);
-    let mut origins = vec![0; spans.len()];
-    let (mut origin, mut end) = (0, 0);
-    for (key, span) in spans {
-        if span.start >= end {
-            origin = key;
+/// The keys of the source. They can bring values of test by a detour, also to a target that has no values yet.
+pub(super) struct Release<'a> {
+    /// The text whose order of documents the result has: the target, or the source for a new file.
+    layout: &'a Listing,
+    environment: Environment<'a>,
+    namesakes: Namesakes<'a>,
+}
+
+impl<'a> Release<'a> {
+    pub(super) fn new(source: &'a Listing, target: Option<&'a Listing>, environment: Environment<'a>) -> Self {
+        Self {
+            layout: target.unwrap_or(source),
+            environment,
+            namesakes: Namesakes::of(source),
         }
-        end = end.max(span.end);
-        origins[key] = origin;
     }
-    origins
+
+    pub(super) fn effect_of(&self, new: &Key) -> Option<SideEffect> {
+        // The profiles that the source chooses are those of test, whatever their names.
+        if new.chooses_profiles() || self.imports_foreign_file(new) {
+            return Some(SideEffect::Loads);
+        }
+        let loser = self.overridden_by(new)?;
+        Some(SideEffect::Overrides(short_label(&loser.label())))
+    }
+
+    fn imports_foreign_file(&self, new: &Key) -> bool {
+        if !new.is_import() {
+            return false;
+        }
+        let written = new.values.values().flat_map(|value| value.split(','));
+        let mut locations = written.flat_map(|it| self.namesakes.resolved(it.trim(), new));
+        locations.any(|location| {
+            // A document imports only while its own profile is active.
+            let mut profiles = self.environment.foreign_profiles_in(&location);
+            profiles.any(|profile| profile != new.path.profile)
+        })
+    }
+
+    /// If the release gives production another value, that of test must not win over it.
+    fn overridden_by(&self, new: &Key) -> Option<&'a Key> {
+        if !new.is_for_tests() {
+            return None;
+        }
+        let document = self.layout.place_of(new)?;
+        let namesakes = self.namesakes.named(&new.name);
+        namesakes.iter().copied().take(NAMESAKES_MAX).find(|other| {
+            let is_for_production = !other.path.profile.is_empty() && !other.is_for_tests();
+            let hides = self.layout.place_of(other) > Some(document) && has_all_names(other, new);
+            is_for_production && other.values != new.values && !hides
+        })
+    }
+}
+
+/// Whether `later` replaces each value of `earlier` when the properties of their documents are put into one map.
+fn has_all_names(later: &Key, earlier: &Key) -> bool {
+    let mut names = earlier.spellings.iter();
+    names.all(|(suffix, name)| later.spellings.get(suffix) == Some(name))
 }

@@ -35,6 +35,13 @@ struct Member {
     is_merged: bool,
 }
 
+/// A scalar or an empty collection inside a value.
+struct Leaf {
+    path: String,
+    text: String,
+    origin: usize,
+}
+
 impl<'a> Walk<'a> {
     fn document(&mut self, root: NodeId) -> Result<(), KeyError> {
         let node = &self.tree.nodes[root];
@@ -85,7 +92,8 @@ impl<'a> Walk<'a> {
                 _ => {
                     let mut values = Vec::new();
                     self.flatten(pair.value, String::new(), depth, &mut values)?;
-                    entry.content = Content::Values(values);
+                    entry.origins = values.iter().map(|it| it.origin).collect();
+                    entry.content = Content::Values(values.into_iter().map(|it| (it.path, it.text)).collect());
                     self.passed = self.passed.max(entry.end);
                     self.outline.push(entry, self.lines)?;
                 }
@@ -167,18 +175,17 @@ impl<'a> Walk<'a> {
     }
 
     /// Collects the scalars inside a value, each with its path.
-    fn flatten(
-        &mut self,
-        id: NodeId,
-        path: String,
-        depth: usize,
-        values: &mut Vec<(String, String)>,
-    ) -> Result<(), KeyError> {
+    fn flatten(&mut self, id: NodeId, path: String, depth: usize, values: &mut Vec<Leaf>) -> Result<(), KeyError> {
         let node = self.tree.resolve(id);
         self.outline
             .reserve(path.len() + node.span.len(), depth, node.span.start, self.lines)?;
+        let leaf = |path, text: &str| Leaf {
+            path,
+            text: text.to_owned(),
+            origin: node.span.start,
+        };
         match &node.value {
-            Value::Scalar(text) => values.push((path, text.clone())),
+            Value::Scalar(text) => values.push(leaf(path, text)),
             Value::List(items) if !items.is_empty() => {
                 for (index, item) in items.iter().enumerate() {
                     self.flatten(*item, format!("{path}[{index}]"), depth + 1, values)?;
@@ -190,7 +197,7 @@ impl<'a> Walk<'a> {
                     self.flatten(pair.value, path, depth + 1, values)?;
                 }
             }
-            _ => values.push((path, String::new())),
+            _ => values.push(leaf(path, "")),
         }
         Ok(())
     }

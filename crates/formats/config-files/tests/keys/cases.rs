@@ -320,41 +320,12 @@ fn a_content_with_keys_is_compared_by_key_whatever_its_name() {
             ..ConfigDraft::default()
         });
         let key = ConfigKey::parse("prod", "G", id).unwrap();
-        let found = match FileComparison::new(&key, &source, Some(&target)) {
+        let found = match FileComparison::new(&key, &source, Some(&target), None) {
             FileComparison::ByKey(_) => "by key",
             FileComparison::Whole { .. } => "whole",
             FileComparison::Unreadable(_) => "unreadable",
             FileComparison::Exempt(_) => "exempt",
         };
         assert_eq!(found, expected, "{}", source.content);
-    }
-}
-
-#[test]
-fn the_first_file_of_a_service_may_import_shared_files() {
-    let mut comparison = KeyComparison::new(Yaml, "spring.config.import: nacos:common.yml", None).unwrap();
-    assert!(comparison.rows()[0].side_effect.is_none());
-    comparison.respect_base("pay.yml", "a: 1");
-    assert!(comparison.rows()[0].side_effect.is_some());
-}
-
-#[test]
-fn a_leave_misses_a_key_that_ends_with_it_and_no_section_in_the_middle() {
-    let rules = muster_config_files::KeyRules {
-        leave: vec!["mock".to_owned().into()],
-        ..Default::default()
-    };
-    for (source, misses) in [
-        ("a.mock: 1", 1),
-        ("a: [{mock: 1}]", 1),
-        ("a.mock.timeout: 1", 0),
-        ("a.hammock: 1", 0),
-    ] {
-        let comparison = KeyComparison::new(Yaml, source, Some("z: 1")).unwrap();
-        assert_eq!(
-            rules.near_misses("a.yml", &comparison.rows()[0]).len(),
-            misses,
-            "{source}"
-        );
     }
 }

@@ -36,6 +36,7 @@ const PLACEHOLDERS: &[&str] = &[
     "${db.maxSize:x}",
     "${none:${zone:x}}",
     "${db.${none:max-size}:x}",
+    "${db.${part}:x}",
 ];
 
 /// Writes one side. Each value is unique, such as `test7x`.
@@ -61,7 +62,7 @@ impl Writer<'_> {
         let quote = if is_yaml { "'" } else { "" };
         self.text += &match profile {
             "" => format!(
-                "name: shop\n{}",
+                "name: shop\npart: max-size\n{}",
                 self.random.pick(&[
                     "",
                     "",
@@ -80,6 +81,7 @@ impl Writer<'_> {
             }
             previous = name;
             let lines = match self.random.below(4) {
+                1 if name == "hosts" && has_anchor => format!("{name}: [{}, *a]\n", self.value()),
                 1.. if name == "hosts" => self.list(name),
                 0 if row > 2 => format!("{name}: {}\n", self.random.pick(PLACEHOLDERS)),
                 1 | 2 if has_anchor => format!("{name}: *a\n"),

@@ -4,3 +4,4 @@ mod cases;
 mod effective;
 mod round_trips;
 mod spring;
+mod stops;

@@ -12,11 +12,11 @@ use crate::names::shell_word;
 use crate::output::{Output, agrees, counted, note};
 use crate::progress::Progress;
 use anyhow::{bail, ensure};
-use muster_config_files::{Bundle, Item, Namespace, Side, base_file};
+use muster_config_files::{Bundle, Item, Namespace, Neighbours, Side};
 use muster_model::NamespaceId;
 use muster_sdk::Client;
 use serde_json::json;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io::{self, IsTerminal};
 
 pub(super) async fn run(
@@ -130,14 +130,13 @@ async fn plan(items: Vec<Item>, options: &ImportArgs, client: &Client) -> anyhow
     let mut targets = Configurations::new();
     complete(&mut targets, keys.clone(), client).await?;
     let profiles = options.profiles.parse()?;
-    let bases = keys.iter().filter_map(|key| base_file(key, profiles.as_ref()));
-    complete(&mut targets, bases.collect(), client).await?;
-    let mut hints = match profiles {
-        Some(_) => BTreeMap::new(),
-        None => pairing::hints(&keys.iter().cloned().collect(), client).await?,
-    };
+    let present = pairing::names_beside(&keys.iter().cloned().collect(), client).await?;
+    let neighbours = Neighbours::new(&present, profiles.as_ref());
+    let beside = keys.iter().flat_map(|key| neighbours.of(key));
+    complete(&mut targets, beside.map(|(_, key)| key).collect(), client).await?;
+    let mut hints = pairing::hints(&pairing::unpaired(keys.iter(), profiles.as_ref()), &present);
 
-    let mut planner = Planner::new(options, profiles, &targets);
+    let mut planner = Planner::new(options, profiles.as_ref(), &targets, &neighbours);
     let mut progress = Progress::new("compared", items.len());
     let mut plans = Vec::new();
     for (key, item) in keys.into_iter().zip(items) {

@@ -32,7 +32,7 @@ pub(super) async fn run(
     let folder = take_folder(&mut arguments)?;
     let profiles = arguments.profiles.parse()?;
     if let Some(profiles) = &profiles {
-        arguments.leave.iter_mut().for_each(|it| profiles.translate_pattern(it));
+        arguments.leave.iter_mut().for_each(|it| it.rename_file(profiles));
     }
     let selection = Selection {
         pattern: arguments.pattern.clone(),
@@ -78,22 +78,16 @@ pub(super) async fn run(
     );
 
     let present = sides.source.iter().filter(|(_, stored)| stored.main().is_some());
-    let names = present.map(|(key, _)| key.clone()).collect();
-    let hints = match profiles {
-        Some(_) => BTreeMap::new(),
-        None => {
-            destination
-                .explained(pairing::hints(&names, &destination.client).await)
-                .await?
-        }
-    };
+    let unpaired = pairing::unpaired(present.map(|(key, _)| key), profiles.as_ref());
+    let names = pairing::names_beside(&unpaired, &destination.client).await;
+    let hints = pairing::hints(&unpaired, &destination.explained(names).await?);
     let mut progress = Progress::new("compared", sides.target.len());
     for (key, target) in &sides.target {
         if let Some(main) = target.main() {
             note_ignored_grays(Side::Target, key, &main.grays);
         }
         let source = sides.source.get(key).unwrap_or(&Stored::Absent);
-        report.add(FileReport::new(key, source, target, &arguments));
+        report.add(FileReport::new(key, source, target, profiles.as_ref(), &arguments));
         progress.advance();
     }
     output.show(&report, |report, output| report.print(arguments.values, output))?;

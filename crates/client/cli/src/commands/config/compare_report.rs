@@ -6,7 +6,7 @@ use super::key_plan::ALL_KEYS_LEFT;
 use crate::frame::CheckFailed;
 use crate::output::{Output, counted};
 use anyhow::ensure;
-use muster_config_files::{Exemption, FileComparison, KeyRow, KeyState, Side, is_dubbo_group, unified_diff};
+use muster_config_files::{Exemption, FileComparison, KeyRow, KeyState, Profiles, Side, is_dubbo_group, unified_diff};
 use muster_model::{ConfigDraft, ConfigKey};
 use serde::Serialize;
 use std::fmt::Display;
@@ -54,7 +54,13 @@ struct KeyReport {
 }
 
 impl FileReport {
-    pub(super) fn new(key: &ConfigKey, source: &Stored, target: &Stored, arguments: &CompareArgs) -> Self {
+    pub(super) fn new(
+        key: &ConfigKey,
+        source: &Stored,
+        target: &Stored,
+        profiles: Option<&Profiles>,
+        arguments: &CompareArgs,
+    ) -> Self {
         if arguments.leave.iter().any(|it| it.covers(&key.to_string())) {
             return Self::skipped(key, "--leave names it");
         }
@@ -64,22 +70,33 @@ impl FileReport {
         match (source, target) {
             (Stored::Denied, _) => Self::unreadable(key, "you may not read it in the source"),
             (_, Stored::Denied) => Self::unreadable(key, "you may not read it in the target"),
-            (Stored::Present(source), Stored::Absent) if leaves_all_keys(key, &source.draft, arguments) => {
+            (Stored::Present(source), Stored::Absent) if leaves_all_keys(key, &source.draft, profiles, arguments) => {
                 Self::skipped(key, ALL_KEYS_LEFT)
             }
             (_, Stored::Absent) => Self::with_state(key, FileState::Missing),
             (Stored::Absent, _) => Self::with_state(key, FileState::Extra),
             (Stored::Present(source), Stored::Present(target)) => {
-                Self::of_contents(key, &source.draft, &target.draft, arguments)
+                Self::of_contents(key, &source.draft, &target.draft, profiles, arguments)
             }
         }
     }
 
-    fn of_contents(key: &ConfigKey, source: &ConfigDraft, target: &ConfigDraft, arguments: &CompareArgs) -> Self {
-        if source.content == target.content {
+    fn of_contents(
+        key: &ConfigKey,
+        source: &ConfigDraft,
+        target: &ConfigDraft,
+        profiles: Option<&Profiles>,
+        arguments: &CompareArgs,
+    ) -> Self {
+        let is_identical = source.content == target.content;
+        // Paired files must differ in the profile of their documents.
+        if is_identical && !profiles.is_some_and(|it| it.is_target(key)) {
             return Self::with_state(key, FileState::Equal);
         }
-        match FileComparison::new(key, source, Some(target)) {
+        match FileComparison::new(key, source, Some(target), profiles) {
+            FileComparison::Exempt(_) | FileComparison::Unreadable(_) if is_identical => {
+                Self::with_state(key, FileState::Equal)
+            }
             FileComparison::Exempt(exemption) => Self {
                 has_unknown_keys: true,
                 ..Self::skipped(key, exemption)
@@ -165,8 +182,13 @@ fn is_left(key: &ConfigKey, row: &KeyRow, arguments: &CompareArgs) -> bool {
 }
 
 /// `add-keys` does not create such a file, so it is not missing.
-fn leaves_all_keys(key: &ConfigKey, source: &ConfigDraft, arguments: &CompareArgs) -> bool {
-    let FileComparison::ByKey(comparison) = FileComparison::new(key, source, None) else {
+fn leaves_all_keys(
+    key: &ConfigKey,
+    source: &ConfigDraft,
+    profiles: Option<&Profiles>,
+    arguments: &CompareArgs,
+) -> bool {
+    let FileComparison::ByKey(comparison) = FileComparison::new(key, source, None, profiles) else {
         return false;
     };
     let rows = comparison.rows();

@@ -4,10 +4,11 @@ use super::command::ImportArgs;
 use super::environments::{Configurations, Stored};
 use muster_config_files::{
     FileComparison, Item, KeyAction, KeyComparison, KeyError, KeyPattern, KeyProblem, KeyRow, KeyRules, KeyState,
-    Profiles, Secrets, base_file, lines_with_test_addresses, mask, unified_diff,
+    Neighbours, Profiles, Secrets, lines_with_test_addresses, mask, unified_diff,
 };
 use muster_model::{ConfigDraft, ConfigKey};
 use serde::Serialize;
+use std::collections::HashMap;
 
 pub(super) const ALL_KEYS_LEFT: &str = "all its keys are left out";
 
@@ -47,9 +48,10 @@ enum Decision {
 }
 
 pub(super) struct Planner<'a> {
-    /// With their base files.
+    /// With their neighbours.
     targets: &'a Configurations,
-    profiles: Option<Profiles>,
+    neighbours: &'a Neighbours<'a>,
+    profiles: Option<&'a Profiles>,
     rules: KeyRules,
     secrets: Secrets,
     /// The patterns that have matched nothing so far.
@@ -59,7 +61,12 @@ pub(super) struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    pub(super) fn new(options: &ImportArgs, profiles: Option<Profiles>, targets: &'a Configurations) -> Self {
+    pub(super) fn new(
+        options: &ImportArgs,
+        profiles: Option<&'a Profiles>,
+        targets: &'a Configurations,
+        neighbours: &'a Neighbours<'a>,
+    ) -> Self {
         let keys = options.keys.clone();
         let rules = KeyRules {
             take: keys.take,
@@ -70,6 +77,7 @@ impl<'a> Planner<'a> {
             unused: rules.clone(),
             near_misses: Vec::new(),
             targets,
+            neighbours,
             profiles,
             rules,
             secrets: options.masking.secrets(),
@@ -147,7 +155,7 @@ impl<'a> Planner<'a> {
             Stored::Present(main) => Some(&main.draft),
         };
         let has_nothing_to_do = self.rules.remove.is_empty() && present.is_some_and(|it| it.content == source.content);
-        match FileComparison::new(key, source, present) {
+        let decision = match FileComparison::new(key, source, present, self.profiles) {
             FileComparison::Exempt(exemption) => Decision::Skip(exemption.to_string()),
             FileComparison::ByKey(mut comparison) => match self.decide_keys(key, &mut comparison, plan) {
                 Decision::Unchanged if present.is_none() => Decision::Skip(ALL_KEYS_LEFT.to_owned()),
@@ -160,12 +168,22 @@ impl<'a> Planner<'a> {
             FileComparison::Whole { is_equal: false } => {
                 Decision::Skip("it differs, but has no keys in YAML or properties".to_owned())
             }
+        };
+        let creates_unasked = present.is_none() && matches!(decision, Decision::Write(_)) && !self.takes_whole(file);
+        match self.profiles.and_then(|it| it.unpaired_profile(key)) {
+            Some(profile) if creates_unasked => Decision::Refuse(format!(
+                "the profile {profile} is not paired; add --take '{file}/*' or --leave '{file}/*'"
+            )),
+            _ => decision,
         }
     }
 
+    fn takes_whole(&self, file: &str) -> bool {
+        self.rules.take.iter().any(|it| it.covers(file))
+    }
+
     fn decide_new_file(&self, file: &str, content: &str, plan: &mut FilePlan) -> Decision {
-        let is_taken = self.rules.take.iter().any(|it| it.covers(file));
-        if !is_taken && mask(content) != content {
+        if !self.takes_whole(file) && mask(content) != content {
             return Decision::Refuse(format!(
                 "it seems to contain a secret; add --take '{file}/*' or --leave '{file}/*'"
             ));
@@ -179,16 +197,8 @@ impl<'a> Planner<'a> {
     /// Also lists the changed keys in `plan`.
     fn decide_keys(&mut self, key: &ConfigKey, comparison: &mut KeyComparison, plan: &mut FilePlan) -> Decision {
         let file = &key.to_string();
-        comparison.hold_back(|row| self.rules.leave.iter().any(|it| it.touches(file, row)));
-        if let Some(base) = base_file(key, self.profiles.as_ref()) {
-            match &self.targets[&base] {
-                Stored::Present(main) => comparison.respect_base(base.id.as_str(), &main.draft.content),
-                Stored::Denied => plan
-                    .cautions
-                    .push(format!("new keys can override {}, which you may not read", base.id)),
-                Stored::Absent => {}
-            }
-        }
+        comparison.hold_back(|row| self.rules.holds_back(file, row));
+        self.respect_neighbours(key, comparison, plan);
         let mut unnamed_secrets = Vec::new();
         let mut side_effects = Vec::new();
         for row in comparison.rows() {
@@ -204,6 +214,7 @@ impl<'a> Planner<'a> {
                 (Some(_), _) => self.note_copied(file, row, plan),
             }
         }
+        note_twins(comparison, plan);
         if !unnamed_secrets.is_empty() {
             return Decision::Refuse(format!(
                 "new keys that look like secrets need --take or --leave: {}",
@@ -220,6 +231,22 @@ impl<'a> Planner<'a> {
             Ok(Some(content)) => Decision::Write(content),
             Ok(None) => Decision::Unchanged,
             Err(error) => Decision::Refuse(with_remedy(&error, file)),
+        }
+    }
+
+    fn respect_neighbours(&self, key: &ConfigKey, comparison: &mut KeyComparison, plan: &mut FilePlan) {
+        for (layer, neighbour) in self.neighbours.of(key) {
+            let content = match &self.targets[&neighbour] {
+                Stored::Present(main) => Some(&*main.draft.content),
+                Stored::Denied => None,
+                Stored::Absent => continue,
+            };
+            let id = neighbour.id.as_str();
+            if !comparison.respect(layer, id, content) {
+                plan.cautions.push(format!(
+                    "new keys can change the values of {id}, which you may not read, or whose keys cannot be compared"
+                ));
+            }
         }
     }
 
@@ -253,6 +280,20 @@ impl<'a> Planner<'a> {
                 "{name} is copied, because --leave {text} is not its whole name"
             ));
             self.near_misses.push((text.clone(), name.clone()));
+        }
+    }
+}
+
+/// Once `MB` is gone, nothing shows that it was not just another spelling of `Mb`.
+fn note_twins(comparison: &KeyComparison, plan: &mut FilePlan) {
+    let removed: HashMap<_, _> = plan.removed.iter().map(|it| (it.to_ascii_lowercase(), it)).collect();
+    for KeyRow { name, .. } in comparison.rows() {
+        if let Some(twin) = removed.get(&name.to_ascii_lowercase()).filter(|it| **it != name)
+            && !plan.removed.contains(name)
+        {
+            plan.cautions.push(format!(
+                "{name} differs from {twin} only in case, so a second run of this --remove can remove it"
+            ));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! `--from-profile` and `--to-profile`, and the hint for those who seem to need them.
 
 use super::command::{ImportArgs, Policy, ProfileArgs};
-use super::environments::{Configurations, Stored, list};
+use super::environments::{Configurations, list};
 use anyhow::ensure;
 use muster_config_files::{Bundle, Item, ProfileError, Profiles, base_file, likely_partners};
 use muster_model::{ConfigKey, NamespaceId};
@@ -27,66 +27,61 @@ pub(super) fn rename_items(bundle: &mut Bundle, options: &mut ImportArgs, in_pla
     let key_of = |item: &Item| item.key(&NamespaceId::public());
     let targets = profiles.pair(&bundle.items.iter().map(key_of).collect(), in_place)?;
     bundle.items.retain(|item| targets.contains_key(&key_of(item)));
-    let mut has_renamed_document = false;
     for item in &mut bundle.items {
-        let source = key_of(item);
-        let before = item.draft.content.clone();
-        profiles.translate(&source, &mut item.draft);
-        has_renamed_document |= item.draft.content != before;
-        item.id = targets[&source].id.clone();
+        item.id = targets[&key_of(item)].id.clone();
     }
     let keys = &mut options.keys;
     for pattern in keys.take.iter_mut().chain(&mut keys.leave).chain(&mut keys.remove) {
-        profiles.translate_pattern(pattern);
-    }
-    if has_renamed_document {
-        let renamed: Vec<_> = keys
-            .leave
-            .iter()
-            .filter_map(|it| profiles.for_renamed_document(it))
-            .collect();
-        keys.leave.extend(renamed);
+        pattern.rename_file(&profiles);
     }
     Ok(())
 }
 
 /// The same for the source of a comparison.
 pub(super) fn renamed(
-    mut source: Configurations,
+    source: Configurations,
     profiles: &Profiles,
     in_place: bool,
 ) -> Result<Configurations, ProfileError> {
     let targets = profiles.pair(&source.keys().cloned().collect(), in_place)?;
-    for (key, stored) in &mut source {
-        if let Stored::Present(main) = stored {
-            profiles.translate(key, &mut main.draft);
-        }
-    }
     Ok(source
         .into_iter()
         .filter_map(|(key, stored)| Some((targets.get(&key)?.clone(), stored)))
         .collect())
 }
 
-/// Returns a sentence for each source that the target seems to have under another profile. The user's pattern must not hide that file.
-pub(super) async fn hints(
-    sources: &BTreeSet<ConfigKey>,
-    client: &Client,
-) -> anyhow::Result<BTreeMap<ConfigKey, String>> {
-    let with_profile = sources.iter().filter(|key| base_file(key, None).is_some());
+/// Returns the names that the target lists in the namespaces of `keys`. The user's pattern must not hide a partner or a neighbour.
+pub(super) async fn names_beside(keys: &BTreeSet<ConfigKey>, client: &Client) -> anyhow::Result<BTreeSet<ConfigKey>> {
     let mut present = BTreeSet::new();
-    for namespace in with_profile.map(|key| &key.namespace).collect::<BTreeSet<_>>() {
+    for namespace in keys.iter().map(|key| &key.namespace).collect::<BTreeSet<_>>() {
         match list(namespace, &ConfigFilter::default(), client).await {
             Ok(found) => present.extend(found.into_keys()),
-            // A hint needs no permission that the command itself does not need.
+            // The command itself needs only the permissions for its own files.
             Err(error) if error.downcast_ref().is_some_and(muster_sdk::Error::is_denied) => {}
             Err(error) => return Err(error),
         }
     }
-    let sentences = likely_partners(sources, &present, false).into_iter().filter_map(|(key, profiles)| {
+    Ok(present)
+}
+
+/// Returns the sources that are named after a profile which the options do not pair. All have the names of their targets.
+pub(super) fn unpaired<'a>(
+    sources: impl Iterator<Item = &'a ConfigKey>,
+    profiles: Option<&Profiles>,
+) -> BTreeSet<ConfigKey> {
+    let is_unpaired = |key: &&ConfigKey| match profiles {
+        Some(profiles) => profiles.unpaired_profile(key).is_some(),
+        None => base_file(key, None).is_some(),
+    };
+    sources.filter(is_unpaired).cloned().collect()
+}
+
+/// Returns a sentence for each source that the target seems to have under another profile.
+pub(super) fn hints(unpaired: &BTreeSet<ConfigKey>, present: &BTreeSet<ConfigKey>) -> BTreeMap<ConfigKey, String> {
+    let sentences = likely_partners(unpaired, present, false).into_iter().filter_map(|(key, profiles)| {
         let partner = profiles.renamed(&key)?.id;
         let Profiles { from, to } = profiles;
         Some((key, format!("its partner in the target seems to be {partner}; to pair them, add --from-profile {from} --to-profile {to}")))
     });
-    Ok(sentences.collect())
+    sentences.collect()
 }

@@ -1,0 +1,252 @@
+//! A new key stops a run if it can change production's values or bring those of test by a detour, and for no other reason.
+
+use crate::cases::brought;
+use muster_config_files::KeyFormat::Yaml;
+use muster_config_files::{FileComparison, KeyComparison, KeyPattern, KeyRules, Layer, Profiles};
+use muster_model::{ConfigDraft, ConfigKey};
+
+/// `@` begins the document of a profile.
+fn yaml(text: &str) -> String {
+    text.replace('@', "---\nspring.profiles: ")
+}
+
+fn compared(source: &str, target: Option<&str>) -> KeyComparison {
+    KeyComparison::new(Yaml, &yaml(source), target.map(yaml).as_deref()).unwrap()
+}
+
+/// `name` is that of the target, as `NAMESPACE/ID`.
+fn paired(name: &str, profiles: Option<[&str; 2]>, source: &str, target: Option<&str>) -> KeyComparison {
+    let (namespace, id) = name.split_once('/').unwrap();
+    let key = ConfigKey::parse(namespace, "G", id).unwrap();
+    let draft = |text: &str| ConfigDraft {
+        content: yaml(text),
+        ..ConfigDraft::default()
+    };
+    let profiles = profiles.map(|[from, to]| Profiles::new(from, to).unwrap());
+    match FileComparison::new(&key, &draft(source), target.map(draft).as_ref(), profiles.as_ref()) {
+        FileComparison::ByKey(comparison) => *comparison,
+        _ => panic!("{source}"),
+    }
+}
+
+fn patterns(words: &str) -> Vec<KeyPattern> {
+    words.split_whitespace().map(|it| it.to_owned().into()).collect()
+}
+
+/// Returns the names of the keys with a side effect.
+fn stops(comparison: &KeyComparison) -> String {
+    let rows = comparison.rows().iter().filter(|row| row.side_effect.is_some());
+    Vec::from_iter(rows.map(|row| &*row.name)).join(" ")
+}
+
+#[test]
+fn a_leave_misses_a_key_that_ends_with_it_and_no_section_in_the_middle() {
+    for (pattern, source, misses) in [
+        ("mock", "a.mock: 1", 1),
+        ("mock", "a: [{mock: 1}]", 1),
+        ("mock", "a.mock: [{b: 1}]", 1),
+        ("mock", "a.mock.timeout: 1", 0),
+        ("mock", "a.hammock: 1", 0),
+        ("sources.url", "db.sources: [{url: 1}]", 1),
+        ("sources[0].url", "db.sources: [{url: 1}]", 1),
+        ("sources.0.url", "db.sources: [{url: 1}]", 1),
+        ("sources.*-url", "db.sources: [{jdbcUrl: 1}]", 1),
+        ("sources.url", "db.sources: [{url.timeout: 1}]", 0),
+    ] {
+        let rules = KeyRules {
+            leave: patterns(pattern),
+            ..KeyRules::default()
+        };
+        let comparison = compared(source, Some("z: 1"));
+        let found = rules.near_misses("a.yml", &comparison.rows()[0]);
+        assert_eq!(found.len(), misses, "{pattern} {source}");
+    }
+}
+
+#[test]
+fn the_first_file_of_a_service_may_import_shared_files_but_not_those_of_test() {
+    for (source, is_stopped) in [
+        ("§: nacos:common.yml", false),
+        ("§: [nacos:common-prod.yml, nacos:local-cache.yml]", false),
+        ("§: file:/usr/local/pay.yml", false),
+        ("§: nacos:common-${spring.profiles.active}.yml", false),
+        ("@dev\n§: nacos:common-dev.yml", false),
+        ("§: nacos:common-dev.yml", true),
+        ("§: nacos:common.yml, optional:nacos:db-test.yml?refresh=true", true),
+        ("§: [nacos:common.yml, 'nacos:db.yml?group=DEV_GROUP']", true),
+        ("§: nacos:common-${env}.yml\nenv: dev", true),
+        ("§: nacos:common-${ENV:dev}.yml", true),
+        ("@dev,prod\n§: nacos:common-dev.yml", true),
+    ] {
+        let comparison = compared(&source.replace('§', "spring.config.import"), None);
+        assert_eq!(!stops(&comparison).is_empty(), is_stopped, "{source}");
+    }
+}
+
+#[test]
+fn an_alias_inside_a_list_brings_no_value_that_the_target_has_replaced() {
+    for (source, target, expected) in [
+        ("a: &x t\nl: [1, *x]", "a: p", "l"),
+        ("a: &x {url: t}\nl:\n- <<: *x", "a.url: p", "l"),
+        ("a: [&x t]\nl: [{url: *x}]", "a: [p]", "l"),
+        ("a: &x t\nl: [*x]", "l: [p]", "a"),
+        ("a: &x t\nl: [*x]", "a: t", ""),
+        ("a: [&x same, t]\nb: *x", "a: [same, p]", ""),
+    ] {
+        assert_eq!(stops(&compared(source, Some(target))), expected, "{source}");
+    }
+}
+
+#[test]
+fn in_a_new_file_no_document_of_test_wins_over_that_of_production() {
+    for (source, expected) in [
+        ("@prod\na: p\n@test\na: t", "test:a"),
+        ("@test\nb: 1\n@prod\na: p\n@test\na: t", "test:a"),
+        ("@test\nl: [t, u]\n@prod\nl: [p]", "test:l"),
+        ("@test\na: t\n@prod\na: p", ""),
+        ("@prod\na: 1\n@test\na: 1", ""),
+    ] {
+        assert_eq!(stops(&compared(source, None)), expected, "{source}");
+    }
+}
+
+#[test]
+fn a_computed_placeholder_stops_only_the_keys_that_it_can_name() {
+    for (target, expected) in [
+        ("a: ${db.${region}.url:x}\nregion: eu", "db.eu.url"),
+        ("a: ${db.${region}.url:t}\nregion: eu", ""),
+        (
+            "a: ${db.${region}.url:x}\nregion: eu\n@x\nregion: us",
+            "db.eu.url db.us.url",
+        ),
+        ("a: ${db.${region}.url:x}\n@x\nregion: eu", "db.eu.url db.us.url"),
+        ("a: ${db.${REGION}.url:x}\nregion: eu", "db.eu.url db.us.url"),
+        ("a: ${db.${region}.url:x}\nregion: ${REGION:eu}", "db.eu.url db.us.url"),
+        ("a: ${db.${region}.url:x}\nregion: ${region}", "db.eu.url db.us.url"),
+        ("a: ${${name}:x}\nname: pool", "pool"),
+        ("a: ${${NAME:pool}:x}", "pool"),
+        ("a: ${${NAME}}", ""),
+    ] {
+        let comparison = compared("db.eu.url: t\ndb.us.url: t\npool: 5", Some(target));
+        assert_eq!(stops(&comparison), expected, "{target}");
+    }
+}
+
+#[test]
+fn a_remove_finds_a_key_in_another_case() {
+    for (source, target, rules) in [
+        ("db.url: 1", "db.url: 1\nz: 1\n", "remove=DB.URL"),
+        ("db.url: 1", "db.url: 2\nz: 1\n", "remove=db.URL"),
+        ("a.b: 1", "a.b: 1\nz: 1\n", "remove=A.B"),
+        ("m: 1", "M: 2\nz: 1\n", "remove=M"),
+        ("mock: 1", "z: 1\n", "remove=Mock"),
+    ] {
+        assert_eq!(brought(Yaml, source, target, rules).unwrap(), "z: 1\n", "{rules}");
+    }
+}
+
+#[test]
+fn a_new_file_may_import_the_files_of_its_own_environment() {
+    for (name, profiles, source, is_stopped) in [
+        ("shop/pay-prod.yml", Some(["dev", "prod"]), "§common-dev.yml", true),
+        (
+            "shop/pay-prod.yml",
+            Some(["dev", "prod"]),
+            "@dev\n§common-dev.yml",
+            true,
+        ),
+        ("shop/pay.yml", Some(["blue", "green"]), "§common-blue.yml", true),
+        ("shop/pay.yml", Some(["dev", "uat"]), "§common-uat.yml", false),
+        ("shop/pay-dev.yml", None, "§common-dev.yml", false),
+        ("uat/pay.yml", None, "§common-uat.yml", false),
+    ] {
+        let comparison = paired(
+            name,
+            profiles,
+            &source.replace('§', "spring.config.import: nacos:"),
+            None,
+        );
+        assert_eq!(!stops(&comparison).is_empty(), is_stopped, "{name} {source}");
+    }
+}
+
+#[test]
+fn a_new_key_changes_no_value_that_another_file_of_its_service_gives() {
+    for (layer, neighbour, source, expected) in [
+        (Layer::Base, "host: p", "host: t", "host"),
+        (Layer::Base, "url: ${host:p}", "host: t", "host"),
+        (Layer::Profile, "url: ${host:p}", "host: t", "host"),
+        (Layer::Profile, "url: ${host:p}\n@eu\nhost: p", "host: t", "host"),
+        (Layer::Profile, "url: ${host}\nhost: p", "host: t", ""),
+        (Layer::Profile, "host: p", "host: t", ""),
+        (
+            Layer::Base,
+            "a: 1",
+            "spring.config.import: b.yml",
+            "spring.config.import",
+        ),
+        (
+            Layer::Profile,
+            "a: 1",
+            "spring.config.import: b.yml",
+            "spring.config.import",
+        ),
+    ] {
+        let mut comparison = compared(source, None);
+        assert!(comparison.respect(layer, "pay.yml", Some(&yaml(neighbour))));
+        assert_eq!(stops(&comparison), expected, "{layer:?} {neighbour}");
+    }
+}
+
+#[test]
+fn the_effect_of_new_keys_on_an_unreadable_file_is_unknown() {
+    for content in [None, Some("a: 1\rb: 2")] {
+        assert!(!compared("a: 1", None).respect(Layer::Base, "pay.yml", content));
+        assert!(compared("a: 1", Some("a: 2")).respect(Layer::Base, "pay.yml", content));
+    }
+}
+
+#[test]
+fn an_alias_stops_only_while_the_value_of_its_anchor_is_held_back() {
+    for (target, take, leave, expected) in [
+        ("a: p", "", "", "b"),
+        ("a: p", "a", "", ""),
+        ("a: p", "a", "a", "b"),
+        ("z: 1", "", "a", "b"),
+        ("a: t", "", "a", ""),
+    ] {
+        let rules = KeyRules {
+            take: patterns(take),
+            leave: patterns(leave),
+            ..KeyRules::default()
+        };
+        let mut comparison = compared("a: &x t\nb: *x", Some(target));
+        comparison.hold_back(|row| rules.holds_back("a.yml", row));
+        assert_eq!(stops(&comparison), expected, "{target}: take {take}, leave {leave}");
+    }
+}
+
+#[test]
+fn only_a_renamed_document_answers_to_both_profiles() {
+    for (name, source, pattern, expected) in [
+        ("shop/pay-prod.yml", "@dev\nmock: 1", "dev:mock", "prod:mock"),
+        ("shop/pay-prod.yml", "@dev\nmock: 1", "prod:mock", "prod:mock"),
+        (
+            "shop/pay-prod.yml",
+            "@dev\nmock: 1\n@prod\nmock: 1",
+            "dev:mock",
+            "dev:mock",
+        ),
+        ("shop/pay.yml", "@dev\nmock: 1", "prod:mock", ""),
+        ("shop/pay.yml", "@prod\nmock: 1", "dev:mock", ""),
+    ] {
+        let comparison = paired(name, Some(["dev", "prod"]), source, Some("@prod"));
+        let pattern = KeyPattern::from(pattern.to_owned());
+        let rows = comparison.rows().iter().filter(|row| pattern.matches(name, row));
+        assert_eq!(
+            rows.map(|row| &*row.name).collect::<String>(),
+            expected,
+            "{name} {source}"
+        );
+    }
+}
