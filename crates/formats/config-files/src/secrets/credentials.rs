@@ -14,6 +14,8 @@ const FILTERS: [&str; 5] = [
 /// How a JWT and the API keys of well-known providers begin.
 const TOKEN_STARTS: [&str; 5] = ["eyJ", "sk-", "sk_live_", "ghp_", "glpat-"];
 const TOKEN_BYTES_MIN: usize = 24;
+/// In the address of a chat's bot, the rest of the path is the credential: Feishu and Lark, and Slack.
+const BOT_PATHS: [&str; 3] = ["/bot/v2/hook/", "/bot/hook/", "//hooks.slack.com/services/"];
 /// Prose has these behind "Bearer".
 const PROSE: [&str; 6] = ["token", "tokens", "auth", "authentication", "prefix", "scheme"];
 
@@ -30,9 +32,18 @@ pub(super) fn credentials(line: &str) -> Vec<Range<usize>> {
         if !word.is_empty() && is_credential(&line[..offset], word) {
             found.push(offset..offset + word.len());
         }
+        if let Some(token) = bot_token(word) {
+            found.push(offset + word.len() - token.len()..offset + word.len());
+        }
         offset += piece.len();
     }
     found
+}
+
+/// Returns the end of the address of a bot, unless it is a placeholder.
+fn bot_token(word: &str) -> Option<&str> {
+    let (_, token) = BOT_PATHS.iter().find_map(|path| word.split_once(path))?;
+    (!token.starts_with('$')).then_some(token)
 }
 
 /// Returns the rest of the line behind `NAME,`, if that is the name of a secret.

@@ -361,6 +361,8 @@ mod tests {
             "sa-token.timeout=30\nsa-token.http-basic=§\nurl=http://token.example.com:80/a",
             "db.password=§\rdb.url=a",
             "db: {password: §, url: a}",
+            "a: https://open.feishu.cn/open-apis/bot/v2/hook/§ # ops\nb: https://open.feishu.cn/open-apis/bot/v2/hook/${BOT}",
+            "a: 'https://hooks.slack.com/services/§'\nb: https://shop.example.com/hook/paid",
             "- AddRequestHeader=Authorization, §\n- SetRequestHeader=X-Api-Key,§\n- AddRequestHeader=X-Zone, eu",
             "a: Authorization, Bearer §\nb: 'bearer §'\nallowed-headers: Authorization, Accept\nprefix: Bearer # a Bearer token",
             "apiKeyV3: §\nprivate-key-content: §\nkey-base64: §\nAPI_KEY_2=§\napi-key-eu: §\nprivate-key-path: /a\n_genkey_0: /a",
