@@ -1009,7 +1009,7 @@ test('two of three new keys go to another namespace, one with another value, exa
   for (const name of [/db\.pool/, /hosts/]) await tab.getByRole('checkbox', { name }).check()
   await tab.getByLabel('Value of db.pool').fill('a: b')
   await press(tab, 'Preview')
-  await tab.getByText('db.pool is not one value').waitFor()
+  await tab.locator('#review').getByText('db.pool is not one value').waitFor()
   await tab.getByLabel('Value of db.pool').fill('50')
   await press(tab, 'Preview')
   await tab.locator('.diff').waitFor()

@@ -114,6 +114,63 @@ test('of a dump with several namespaces, only the chosen one brings keys', async
   assert.equal(await tab.locator('.diff .plus td:last-child').textContent(), 'two: 2')
 })
 
+test('the keys that replace a secret or an address need their own tick, and the preview names them', async t => {
+  await publish('own', { 'a-dev.yml': 'password: t\nurl: jdbc:mysql://db/t\npool: 5\n', 'a-prod.yml': 'password: p\nurl: jdbc:mysql://db/p\npool: 9\n' })
+  const tab = await open(t, 'config-keys?ns=own&source=namespace&from_profile=dev&to_profile=prod')
+  await tab.locator('#all-Different').check()
+  assert.deepEqual(await tab.locator('tbody tr:has(:checked) .name').allTextContents(), ['pool'])
+  for (const name of [/password/, /url/]) await tab.getByRole('checkbox', { name }).check()
+  await press(tab, 'Preview')
+  await tab.getByText('get the values of the source: password, url').waitFor()
+})
+
+test('the page of keys and the import name the likely partner of a new file', async t => {
+  await publish('typo', { 'pay-prod.yml': PROD })
+  const tab = await open(t, 'config-keys?ns=test&source=namespace&into=typo&from_profile=dev&to_profile=prd')
+  await tab.getByRole('link', { name: 'Pair dev with prod' }).waitFor()
+  await tickNewKeys(tab)
+  await press(tab, 'Preview')
+  await tab.locator('#review').getByText('has pay-prod.yml, which is probably meant instead of pay-prd.yml').waitFor()
+  await tab.goto(`${root}/ui/import-configs?ns=typo`)
+  await choose(tab, 'test.zip', await exported())
+  await press(tab, 'Preview')
+  await tab.getByText('has pay-prod.yml, which is probably meant instead of pay-dev.yml').waitFor()
+})
+
+test('keys with an alias follow the value that is typed at the anchor, and a refused value marks its row', async t => {
+  await publish('anchors', { 'a-dev.yml': 'main: &db\n  host: localhost\nspare:\n  <<: *db\n', 'rules-dev.json': '{}' })
+  const tab = await open(t, 'config-keys?ns=anchors&source=namespace&from_profile=dev&to_profile=prod')
+  await tab.getByText('rules-prod.json: This file is missing in anchors (prod)').waitFor()
+  await tab.locator('tr', { hasText: 'spare.host' }).getByText('comes from an anchor').waitFor()
+  await tab.locator('#all-NewToCheck').check()
+  await tab.getByLabel('Value of main.host').fill('a: b')
+  await press(tab, 'Preview')
+  await tab.locator('.refused:has(:focus)').getByText('main.host is not one value').waitFor()
+  await tab.getByLabel('Value of main.host').fill('db1')
+  await press(tab, 'Preview')
+  await tab.locator('.diff').getByText('host: db1').waitFor()
+  assert.equal(await tab.locator('.refused, #review > .note').count(), 0)
+})
+
+test('a filter that hides keys with typed values says that they are dropped', async t => {
+  const tab = await open(t, 'config-keys?ns=filtered&source=export')
+  await choose(tab, 'test.zip', await exported())
+  await press(tab, 'Compare')
+  await tab.getByLabel('Value of retries').fill('9')
+  await tab.getByLabel('Only Data IDs').fill('common')
+  await press(tab, 'Compare')
+  await tab.getByText('typed values are dropped').waitFor()
+})
+
+test('a file that only the target has offers no keys, and links to itself', async t => {
+  await publish('extra', { 'a-dev.yml': 'a: 1\n', 'b-prod.yml': 'b: 1\n' })
+  const tab = await open(t, 'compare-configs?ns=extra&with=extra&from_profile=dev&to_profile=prod')
+  const links = tab.locator('tr', { hasText: 'only in extra (prod)' }).getByRole('link')
+  assert.deepEqual(await links.allTextContents(), ['b-prod.yml'])
+  await links.click()
+  await tab.getByRole('heading', { name: 'b-prod.yml' }).waitFor()
+})
+
 for (const [locale, colorScheme] of [['en-US', 'light'], ['zh-CN', 'dark']]) test(`the pages of keys are accessible, with screenshots in ${locale}`, async t => {
   await publish('prod', { 'pay-prod.yml': PROD, 'common.yml': 'a: 9\n' })
   const tab = await open(t, 'compare-configs?ns=test&with=prod', { locale, colorScheme })

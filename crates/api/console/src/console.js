@@ -5,7 +5,7 @@
 //   <button data-copy>       copies the element with this id, which stays selected
 //   <button data-more>       repeats the spare fields before it;  <button data-less> removes the fields beside it
 //   <input data-names>       proposes its text as the field `id`
-//   <input data-all>         ticks the rows of its table;  <input data-ticks> ticks its row when somebody types
+//   <input data-all>         ticks the rows of its table, except data-single;  <input data-ticks> ticks its row when somebody types
 //   <main data-live>         ask again and again whether the page has changed, while somebody sees it
 'use strict'
 const $ = id => document.getElementById(id), text = document.body.dataset
@@ -114,6 +114,8 @@ async function show(url, body, keep, form) {
   if (form && answer.redirected) { form.dataset.sent = ''; return location.assign(answer.url) }
   if (form && page.getElementById('review')) { // The text, the cursor and the chosen file stay.
     morph(form, page.getElementById(idOf(form)))
+    const refused = form.querySelector('.refused [data-ticks]') ?? form.querySelector('.refused .pick')
+    if (refused) { refused.focus(); return refused.scrollIntoView({ block: 'center' }) }
     $('review').focus({ preventScroll: true })
     return $('review').scrollIntoView({ block: 'nearest' })
   }
@@ -195,7 +197,7 @@ addEventListener('input', e => {
   clearTimeout(typing)
   const form = e.target.form
   if (e.target.id === 'all') for (const box of document.querySelectorAll('tbody .pick')) box.checked = e.target.checked
-  if ('all' in e.target.dataset) for (const box of e.target.closest('table').querySelectorAll('.pick')) box.checked = e.target.checked
+  if ('all' in e.target.dataset) for (const box of e.target.closest('table').querySelectorAll(e.target.checked ? '.pick:not([data-single])' : '.pick')) box.checked = e.target.checked
   if ('ticks' in e.target.dataset) e.target.closest('tr').querySelector('.pick').checked = true
   if (e.target.matches('.split')) for (const box of document.querySelectorAll('.split')) kept.split = box.checked = e.target.checked
   if ('names' in e.target.dataset) { // The id follows the name until somebody types another one.

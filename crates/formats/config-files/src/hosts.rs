@@ -9,6 +9,9 @@ const HOST_NAMES: &str = "host hosts hostname addr address addresses endpoint do
 /// Behind these stands the name of a service or a path, which is the same in all environments.
 const SCHEMES_WITHOUT_HOST: [&str; 5] = ["lb://", "lb:ws://", "file://", "classpath://", "forward://"];
 const PRIVATE_DOMAINS: [&str; 4] = [".internal", ".lan", ".svc", ".corp"];
+const PUBLIC_DOMAINS: [&str; 5] = [".com", ".cn", ".net", ".org", ".io"];
+/// Follows `.svc` in every cluster of Kubernetes, so it names no environment.
+const CLUSTER_DOMAIN: &str = ".cluster.local";
 
 /// What is known about the hosts of a target.
 pub(crate) struct Hosts<'a> {
@@ -70,6 +73,18 @@ fn is_ip(word: &str) -> bool {
     word.parse::<Ipv4Addr>().is_ok_and(|it| !it.is_unspecified())
 }
 
+/// Whether a word is a host wherever it stands. Java's packages have the domain in front, as in `com.shop.internal`.
+fn has_domain(word: &str) -> bool {
+    let first_label = word.split('.').next().unwrap_or_default();
+    let is_package = PUBLIC_DOMAINS.iter().any(|it| it[1..] == *first_label);
+    let mut domains = PUBLIC_DOMAINS.iter().chain(&PRIVATE_DOMAINS);
+    !is_package && domains.any(|it| word.ends_with(it))
+}
+
+pub(crate) fn has_host(name: &str, value: &str) -> bool {
+    !hosts_in(name, value).is_empty()
+}
+
 fn hosts_in<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
     let name = name
         .trim_end_matches(|it: char| !it.is_alphabetic())
@@ -93,9 +108,11 @@ fn hosts_in<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
         let follows_scheme = before.ends_with("//") && !SCHEMES_WITHOUT_HOST.iter().any(|it| before.ends_with(it));
         let is_in_place =
             names_host || follows_scheme || before.ends_with('@') && !is_login && (has_port || word.contains('.'));
-        let is_host = is_name && !is_login && (is_in_place || has_port && word.contains(['.', '-']));
+        let host = word.trim_end_matches(CLUSTER_DOMAIN);
+        let has_form_of_host = has_domain(host) || has_port && word.contains(['.', '-']);
+        let is_host = is_name && !is_login && (is_in_place || has_form_of_host);
         if is_host || word == "localhost" || (is_ip(word) && !name.ends_with("version")) {
-            hosts.push(word);
+            hosts.push(host);
         }
     }
     hosts
@@ -112,6 +129,8 @@ mod tests {
             "a: http://localhost:80",
             "a=jdbc:mysql://10.0.0.2/b?c=d",
             "- https://pay-test.example.com",
+            "svc.target: pay-test.example.com",
+            "a: redis.shop.svc.cluster.local",
             "host: ${REDIS:shop-redis}",
             "a: amqp://ann:x@mq:5672",
             "{\"a\":\"kafka.dev.example.com:9092\"}",
@@ -124,6 +143,8 @@ mod tests {
             "uri: lb://orders",
             "host: ${HOST}",
             "a: com.shop.test",
+            "a: com.shop.internal",
+            "a: pay.example.com",
             "version: 1.2.3.4",
             "address: 0.0.0.0",
             "  # a: localhost",

@@ -20,6 +20,8 @@ mod hosts;
 mod keys;
 mod merge;
 mod metadata;
+mod neighbours;
+mod partners;
 mod pasted_mask;
 mod paths;
 mod profiles;
@@ -42,8 +44,10 @@ pub use keys::{
 pub use merge::{MergeError, merge, merge_preferring_theirs, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;
 pub use muster_text::tables::Dialect;
+pub use neighbours::{Layer, Neighbours};
+pub use partners::{Partner, likely_partners};
 pub use pasted_mask::{PastedMask, check_masks, has_mask};
-pub use profiles::{Layer, Neighbours, ProfileError, Profiles, base_file, likely_partners};
+pub use profiles::{ProfileError, Profiles};
 pub use rollback::{
     HistoryRow, Retraction, RollbackError, RollbackStep, RollbackTarget, has_dropped_versions, plan_rollback,
 };

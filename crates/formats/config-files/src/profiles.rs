@@ -8,10 +8,11 @@ const SEPARATORS: [char; 3] = ['-', '_', '.'];
 const PROFILE_BYTES_MAX: usize = 64;
 
 /// A Data ID in three parts: `pay-`, `dev` and `.yml`.
-struct Name<'a> {
+pub(crate) struct Name<'a> {
     stem: &'a str,
-    profile: &'a str,
-    extension: &'a str,
+    /// Empty for `pay.yml`, whose stem is `pay`.
+    pub(crate) profile: &'a str,
+    pub(crate) extension: &'a str,
 }
 
 impl<'a> Name<'a> {
@@ -33,16 +34,42 @@ impl<'a> Name<'a> {
         })
     }
 
-    fn with(&self, profile: &str) -> String {
+    /// Knows the usual profiles, and that of the target in `profiles`.
+    pub(crate) fn of(key: &'a ConfigKey, profiles: Option<&Profiles>) -> Self {
+        let id = key.id.as_str();
+        let paired = profiles.and_then(|it| Self::split(id, |word| word == it.to));
+        paired.or_else(|| Self::with_usual_profile(key)).unwrap_or_else(|| {
+            let (stem, extension) = id.split_at(id.rfind('.').unwrap_or(id.len()));
+            Self {
+                stem,
+                profile: "",
+                extension,
+            }
+        })
+    }
+
+    pub(crate) fn with(&self, profile: &str) -> String {
         [self.stem, profile, self.extension].concat()
     }
 
-    fn without_profile(&self) -> String {
-        [&self.stem[..self.stem.len() - 1], self.extension].concat()
+    /// Returns `pay` for `pay-dev.yml` and for `pay.yml`.
+    pub(crate) fn service(&self) -> &'a str {
+        match self.profile {
+            "" => self.stem,
+            _ => &self.stem[..self.stem.len() - 1],
+        }
+    }
+
+    /// Returns the extension, with one spelling for YAML.
+    pub(crate) fn format(&self) -> &'a str {
+        match self.extension {
+            ".yaml" => ".yml",
+            other => other,
+        }
     }
 }
 
-fn with_id(key: &ConfigKey, id: &str) -> Option<ConfigKey> {
+pub(crate) fn with_id(key: &ConfigKey, id: &str) -> Option<ConfigKey> {
     ConfigKey::parse(key.namespace.as_str(), key.group.as_str(), id).ok()
 }
 
@@ -88,13 +115,14 @@ impl Profiles {
         }
     }
 
-    pub(crate) fn renamed_id(&self, id: &str) -> Option<String> {
+    /// Returns `pay-prod.yml` for `pay-dev.yml`, and `*-prod.yml` for the pattern `*-dev.yml`.
+    pub fn renamed_id(&self, id: &str) -> Option<String> {
         // The longer profile counts: with `prod` and `pre-prod`, `pay-pre-prod.yml` has the latter.
         let name = Name::split(id, |word| word == self.from || word == self.to)?;
         (name.profile == self.from).then(|| name.with(&self.to))
     }
 
-    /// Returns `pay-prod.yml` for `pay-dev.yml`, and `None` for a name without the source's profile.
+    /// Returns `None` for a name without the source's profile.
     pub fn renamed(&self, key: &ConfigKey) -> Option<ConfigKey> {
         with_id(key, &self.renamed_id(key.id.as_str())?)
     }
@@ -198,72 +226,6 @@ impl<'a> Environment<'a> {
     }
 }
 
-/// An application loads `pay.yml` and `pay-prod.yml`, and the values of the latter win.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Layer {
-    Base,
-    Profile,
-}
-
-/// Finds the files that an application loads together with another.
-pub struct Neighbours<'a> {
-    profiles: Option<&'a Profiles>,
-    by_base: BTreeMap<ConfigKey, Vec<&'a ConfigKey>>,
-}
-
-impl<'a> Neighbours<'a> {
-    /// `present` are the files that the target lists.
-    pub fn new(present: &'a BTreeSet<ConfigKey>, profiles: Option<&'a Profiles>) -> Self {
-        let mut by_base = BTreeMap::<_, Vec<_>>::new();
-        for key in present {
-            if let Some(base) = base_file(key, profiles) {
-                by_base.entry(base).or_default().push(key);
-            }
-        }
-        Self { profiles, by_base }
-    }
-
-    /// Returns the base file of `key`, which need not exist, and the files of its profiles.
-    pub fn of(&self, key: &ConfigKey) -> Vec<(Layer, ConfigKey)> {
-        let base = base_file(key, self.profiles).map(|base| (Layer::Base, base));
-        let above = self.by_base.get(key).into_iter().flatten();
-        let above = above.map(|&file| (Layer::Profile, file.clone()));
-        base.into_iter().chain(above).collect()
-    }
-}
-
-/// Returns `pay.yml` for `pay-prod.yml`.
-pub fn base_file(key: &ConfigKey, profiles: Option<&Profiles>) -> Option<ConfigKey> {
-    let named = profiles.and_then(|it| Name::split(key.id.as_str(), |word| word == it.to));
-    with_id(key, &named.or_else(|| Name::with_usual_profile(key))?.without_profile())
-}
-
-/// Finds the pairs that nobody has asked for, by the usual names of profiles. All keys are in the namespace of the target.
-///
-/// Of several candidates, the one that is closest to production counts.
-pub fn likely_partners<'a>(
-    sources: &'a BTreeSet<ConfigKey>,
-    targets: &'a BTreeSet<ConfigKey>,
-    in_place: bool,
-) -> BTreeMap<ConfigKey, Profiles> {
-    let family_of = |key: &'a ConfigKey| {
-        let name = Name::with_usual_profile(key)?;
-        Some(((&key.namespace, &key.group, name.stem, name.extension), name.profile))
-    };
-    let mut candidates: Vec<_> = targets.iter().filter_map(family_of).collect();
-    candidates.sort_by_key(|(_, profile)| stage(profile).unwrap_or(usize::MAX));
-    let mut closest = BTreeMap::new();
-    closest.extend(candidates);
-    let with_partner = |key: &'a ConfigKey| {
-        let (family, profile) = family_of(key)?;
-        let profiles = Profiles::new(profile, closest.get(&family)?).ok()?;
-        // If both sides have both files, each is paired by its name.
-        let is_mirrored = !in_place && targets.contains(key) && sources.contains(&profiles.renamed(key)?);
-        (!is_mirrored).then(|| (key.clone(), profiles))
-    };
-    sources.iter().filter_map(with_partner).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -287,18 +249,5 @@ mod tests {
         );
         assert_eq!(targets(true), "a-prod.yml b_prod c.prod.json");
         assert!(Profiles::new("dve", "prod").unwrap().pair(&sources, false).is_err());
-    }
-
-    #[test]
-    fn only_the_name_of_an_environment_makes_a_likely_partner() {
-        let found = likely_partners(
-            &keys("a-dev.yml b-dev.yml c-api.yml"),
-            &keys("a-prod.yml a-uat.yml b-api.yml c-prod.yml"),
-            false,
-        );
-        assert_eq!(
-            Vec::from_iter(found.into_values()),
-            [Profiles::new("dev", "prod").unwrap()]
-        );
     }
 }

@@ -375,6 +375,27 @@ fn a_pairing_creates_no_file_of_another_test_profile_unasked() {
 }
 
 #[test]
+fn a_new_file_beside_its_likely_partner_gets_a_caution() {
+    let desk = Desk::new(&[]);
+    desk.set("test/G/bill-dev.yml", "a: 1\n");
+    desk.set("prod/G/bill-prod.yml", "b: 1\n");
+    let mistyped = "--from-profile dev --to-profile prd";
+    desk.says(&format!("{ADD} {mistyped} --dry-run"), 0, PAIR);
+    desk.says(&format!("{COMPARE} {mistyped}"), 0, PAIR);
+}
+
+#[test]
+fn a_pattern_names_a_pair_by_either_file() {
+    let desk = Desk::new(&[]);
+    desk.set("test/G/job-dev.yml", "a: 1\n");
+    desk.set("prod/G/job-prod.yml", "b: 1\n");
+    for pattern in ["job-dev.yml", "job-prod.yml", "*-prod.yml"] {
+        desk.says(&format!("{COMPARE} {pattern} {PAIR} --check"), 2, "missing  a");
+        desk.says(&format!("{ADD} {pattern} {PAIR} --dry-run"), 0, "+a: 1");
+    }
+}
+
+#[test]
 fn the_alias_of_a_taken_key_needs_no_option() {
     let desk = Desk::with("url: &u new\nspare: *u\n", "url: old\n");
     desk.run(&format!("{ADD} --yes --take url"), 0);

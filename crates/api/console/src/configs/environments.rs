@@ -58,7 +58,13 @@ pub(crate) async fn compare(call: Visit) -> Result<Reply, Failure> {
         into: other,
         profiles: None,
     };
-    let list = match pairing.pair(&call, &names) {
+    let pairs = pairing.pair(&call, &names);
+    let present = targets.keys().cloned().collect();
+    let suggestions = pairs
+        .iter()
+        .flat_map(|pairs| pairing.suggestions(texts, pairs, &present));
+    let suggestions: Vec<_> = suggestions.collect();
+    let list = match pairs {
         Err(error) => html! { p.note.ill role="alert" { (texts.profile_error(&error)) } },
         Ok(_) if pairing.is_void() => nothing(texts.choose_other_side()),
         Ok(pairs) => long_work(|| table(&call, texts, &pairing, files(&pairing, pairs, &sources, &targets))),
@@ -77,9 +83,11 @@ pub(crate) async fn compare(call: Visit) -> Result<Reply, Failure> {
                 div.acts { button { (texts.compare_verb()) } }
             }
         }
-        @for (profiles, sentence) in pairing.suggestions(texts, &names, &targets.keys().cloned().collect()) { div.note.warn.head {
-            span.grows { (sentence) }
-            a.btn.main href=(pairing.with(Some(&profiles)).link_to_comparison()) { (texts.pair_profiles(&profiles.from, &profiles.to)) }
+        @for suggestion in &suggestions { div.note.warn.head {
+            span.grows { (suggestion.sentence) }
+            @if let Some(profiles) = &suggestion.profiles {
+                a.btn.main href=(pairing.with(Some(profiles)).link_to_comparison()) { (texts.pair_profiles(&profiles.from, &profiles.to)) }
+            }
         } }
         section #list .first { (list) }
     };
@@ -89,7 +97,7 @@ pub(crate) async fn compare(call: Visit) -> Result<Reply, Failure> {
 /// A namespace that has files in two profiles is compared with itself, and any other with the first one that has files.
 fn usual_target<'a>(call: &Visit, own: &'a NamespaceId, all: &'a [NamespaceRow]) -> Result<&'a str, Failure> {
     let names = listed(call, own, own)?.into_keys().collect();
-    let has_two_profiles = !likely_partners(&names, &names, true).is_empty();
+    let has_two_profiles = !likely_partners(&names, &names, None, true).is_empty();
     let other = all.iter().find(|row| row.id != own.as_str() && row.count != Some(0));
     Ok(other.filter(|_| !has_two_profiles).map_or(own.as_str(), |row| &row.id))
 }
@@ -203,16 +211,17 @@ fn row(texts: Texts, pairing: &Pairing, finding: &Finding, [source, target]: &[F
     let other = [("with", pairing.into.as_str()), ("with_id", target.key.id.as_str())];
     html! { tr {
         th scope="row" {
-            @if matches!(finding, Finding::Unreadable(_)) { span.name { (name) } }
-            @else { a.name href=(link_to("config-diff", &source.key, &other)) { (name) } }
+            @match finding {
+                Finding::Unreadable(_) => { span.name { (name) } }
+                Finding::Extra => { a.name href=(link_to("config", &target.key, &[])) { (target.key.id) } }
+                _ => { a.name href=(link_to("config-diff", &source.key, &other)) { (name) } }
+            }
             " " small { (source.key.group) }
         }
         td.(tone) { (state) }
-        td.acts-column { @match finding {
-            Finding::Unreadable(_) => {}
-            Finding::Extra => (actions(texts, &pairing.reversed(), target, source)),
-            _ => (actions(texts, pairing, source, target)),
-        } }
+        td.acts-column {
+            @if !matches!(finding, Finding::Unreadable(_) | Finding::Extra) { (actions(texts, pairing, source, target)) }
+        }
     } }
 }
 

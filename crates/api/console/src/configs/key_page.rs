@@ -1,6 +1,6 @@
 //! The page of keys: the source, the rows in their groups, and the preview.
 
-use super::key_rows::{Group, Row};
+use super::key_rows::Row;
 use super::keys::{KeyPage, Origin};
 use super::options::WriteParams;
 use super::pairs::{moved, profile_fields};
@@ -53,7 +53,10 @@ impl KeyPage {
                         }
                     } }
                 }
-                div #review .first tabindex="-1" { @if !review.0.is_empty() { (self.slips(call, texts)) (review) } }
+                div #review .first tabindex="-1" {
+                    @if self.has_lost_ticks(call) { p.note.warn role="alert" { (texts.ticks_are_lost()) } }
+                    @if !review.0.is_empty() { (self.slips(texts)) (review) }
+                }
             }
         };
         page(frame.around(&title, &content))
@@ -100,12 +103,14 @@ impl KeyPage {
     fn notes(&self, texts: Texts, selection: (&str, &str)) -> Markup {
         let found = &self.found;
         html! { div #notes {
-            @for (profiles, sentence) in &found.suggestions { div.note.warn.head {
-                span.grows { (sentence) }
-                @let label = texts.pair_profiles(&profiles.from, &profiles.to);
-                // A link would lose the chosen file.
-                @if self.is_upload() { button.main name="pair" value={ (profiles.from) ":" (profiles.to) } { (label) } }
-                @else { a.btn.main href=(self.pairing.with(Some(profiles)).link_to_keys(selection)) { (label) } }
+            @for suggestion in &found.suggestions { div.note.warn.head {
+                span.grows { (suggestion.sentence) }
+                @if let Some(profiles) = &suggestion.profiles {
+                    @let label = texts.pair_profiles(&profiles.from, &profiles.to);
+                    // A link would lose the chosen file.
+                    @if self.is_upload() { button.main name="pair" value={ (profiles.from) ":" (profiles.to) } { (label) } }
+                    @else { a.btn.main href=(self.pairing.with(Some(profiles)).link_to_keys(selection)) { (label) } }
+                }
             } }
             @if !found.notes.is_empty() { div.note.warn role="alert" {
                 @for note in found.notes.iter().take(NOTES_MAX) { p { (note) } }
@@ -119,9 +124,9 @@ impl KeyPage {
         let group = rows[0].group;
         let [tone, title, explanation] = group.look(texts);
         let [from, into] = self.pairing.labels(texts);
-        let (all, has_boxes) = (format!("all-{group:?}"), rows.iter().any(|row| row.has_box));
-        let is_open =
-            group.needs_action() || group == self.found.rows[0].group || rows.iter().any(|row| row.choice.is_ticked);
+        let (all, has_boxes) = (format!("all-{group:?}"), rows.iter().any(|row| row.joins_all));
+        let is_in_use = rows.iter().any(|row| row.choice.is_ticked || row.is_refused);
+        let is_open = group.needs_action() || group == self.found.rows[0].group || is_in_use;
         html! { details.card.key-group id=(format!("{group:?}")) open[is_open] {
             summary { b.(tone) { (title) " · " (grouped(rows.len())) } " " small { (explanation) } }
             table {
@@ -148,18 +153,22 @@ impl KeyPage {
         } }
     }
 
+    /// Whether the form has ticked rows that the page no longer has. Typing ticks a row, so this also finds typed values.
+    fn has_lost_ticks(&self, call: &Visit) -> bool {
+        let shown = self.found.rows.iter().filter(|row| row.choice.is_ticked);
+        call.form.all("tick").count() > shown.count()
+    }
+
     /// Names what the visitor has entered in vain, and the doubtful values that go over as they are.
-    fn slips(&self, call: &Visit, texts: Texts) -> Markup {
+    fn slips(&self, texts: Texts) -> Markup {
         let rows = &self.found.rows;
         let names =
             |is_meant: fn(&&Row) -> bool| Vec::from_iter(rows.iter().filter(is_meant).map(|row| &*row.name)).join(", ");
         let unticked = names(|row| !row.choice.is_ticked && row.choice.typed.is_some());
-        let copied = names(|row| row.group == Group::NewToCheck && row.choice.is_ticked && row.choice.typed.is_none());
-        let has_lost_ticks = call.form.all("tick").count() > rows.iter().filter(|row| row.choice.is_ticked).count();
+        let copied = names(|row| row.copies_risky_value);
         html! {
             @if !unticked.is_empty() { p.note.warn role="alert" { (texts.typed_but_unticked(&unticked)) } }
             @if !copied.is_empty() { p.note.warn { (texts.copied_as_they_are(&copied)) } }
-            @if has_lost_ticks { p.note.warn role="alert" { (texts.ticks_are_lost()) } }
         }
     }
 }

@@ -24,9 +24,7 @@ pub(super) enum Group {
 impl Group {
     fn of(row: &KeyRow) -> Self {
         match row.state {
-            KeyState::Missing if row.brings_secret || row.side_effect.is_some() || !row.remarks.is_empty() => {
-                Self::NewToCheck
-            }
+            KeyState::Missing if row.is_risky_to_copy() => Self::NewToCheck,
             KeyState::Missing => Self::New,
             KeyState::Differs if row.remarks.iter().any(|it| matches!(it, Remark::LongerList { .. })) => {
                 Self::LongerList
@@ -100,18 +98,34 @@ pub(super) struct Row {
     pub(super) name: String,
     pub(super) choice: Choice,
     pub(super) has_box: bool,
+    /// Whether "Tick all" ticks it.
+    pub(super) joins_all: bool,
+    /// Whether it is ticked with a value of the source that a person should check.
+    pub(super) copies_risky_value: bool,
+    pub(super) is_refused: bool,
     pub(super) markup: Markup,
 }
 
 impl Row {
-    pub(super) fn new(call: &Visit, texts: Texts, target: &ConfigKey, row: &KeyRow, is_writer: bool) -> Self {
+    /// `refusal` says why the key cannot be changed as the form asks.
+    pub(super) fn new(
+        call: &Visit,
+        texts: Texts,
+        target: &ConfigKey,
+        row: &KeyRow,
+        is_writer: bool,
+        refusal: Option<&str>,
+    ) -> Self {
         let choice = Choice::of(call, target, row);
         let has_box = is_writer && row.state != KeyState::Spelling;
         Self {
             group: Group::of(row),
             target: target.clone(),
             name: row.name.clone(),
-            markup: render(texts, row, &choice, has_box),
+            markup: render(texts, row, &choice, has_box, refusal),
+            joins_all: has_box && !needs_own_tick(row),
+            copies_risky_value: choice.is_ticked && choice.typed.is_none() && row.is_risky_to_copy(),
+            is_refused: refusal.is_some(),
             choice,
             has_box,
         }
@@ -122,7 +136,12 @@ impl Row {
     }
 }
 
-fn render(texts: Texts, row: &KeyRow, choice: &Choice, has_box: bool) -> Markup {
+/// The target's own secrets and addresses are replaced only one by one.
+fn needs_own_tick(row: &KeyRow) -> bool {
+    row.state == KeyState::Differs && row.is_risky_to_copy()
+}
+
+fn render(texts: Texts, row: &KeyRow, choice: &Choice, has_box: bool, refusal: Option<&str>) -> Markup {
     let verb = match row.state {
         KeyState::Missing => texts.add_key(),
         KeyState::Differs | KeyState::Spelling | KeyState::Equal => texts.replace_key(),
@@ -133,19 +152,24 @@ fn render(texts: Texts, row: &KeyRow, choice: &Choice, has_box: bool) -> Markup 
         Some(value) if value.contains('\n') => html! { pre tabindex="0" { (value) } },
         Some(value) => html! { code { (value) } },
     };
-    html! { tr id=(choice.field) {
+    html! { tr .refused[refusal.is_some()] id=(choice.field) {
         td.tick { @if has_box {
-            input.pick type="checkbox" name="tick" value=(choice.field) checked[choice.is_ticked] aria-label=(action_on(verb, &row.name));
+            input.pick type="checkbox" name="tick" value=(choice.field) checked[choice.is_ticked] data-single[needs_own_tick(row)]
+                aria-label=(action_on(verb, &row.name));
         } }
         th scope="row" {
             code.name { (wrappable(&row.name)) }
             @if row.brings_secret { p.reason.warn { (texts.looks_like_secret()) } }
             @if let Some(effect) = &row.side_effect { p.reason.warn { (texts.side_effect(effect)) } }
             @for remark in &row.remarks { p.reason.warn { (texts.key_remark(remark)) } }
+            @if let Some(reason) = refusal { p.reason.ill { (reason) } }
         }
         td.mid .minus[row.state != KeyState::Missing] { (shown(Side::Target)) }
         td .plus[row.state != KeyState::Extra] {
             @if has_box && row.is_editable { (value_field(texts, row, choice)) } @else { (shown(Side::Source)) }
+            @if has_box && !row.is_editable && row.state != KeyState::Extra {
+                p.reason.dim { @if row.is_alias { (texts.value_is_alias()) } @else { (texts.value_has_no_field()) } }
+            }
         }
     } }
 }

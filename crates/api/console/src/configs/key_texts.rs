@@ -25,7 +25,7 @@ texts! {
     other_spellings "Other spellings" "写法不同"
     other_spellings_are "Placeholders and maps can tell them apart. Rename them in the editor." "占位符和 Map 可能会区分这些写法，可在编辑器中改名。"
     different_values "Different values" "值不同"
-    different_values_are "Usually meant. A tick replaces the value." "通常符合预期。勾选后替换目标端的值。"
+    different_values_are "Usually meant. A tick replaces the value. Secrets and addresses need their own tick." "通常符合预期。勾选后替换目标端的值。敏感信息和地址需要逐项勾选。"
     extra_keys "Only in the target" "仅目标端有"
     extra_keys_are "A tick removes the key." "勾选后删除该配置项。"
     is_new_file "new file" "新文件"
@@ -33,7 +33,9 @@ texts! {
     looks_like_test_address "Looks like the address of a test system." "疑似测试环境的地址。"
     counts_in_all_profiles "With bootstrap.yml, it also counts outside of its profile." "使用 bootstrap.yml 时，它在其他 profile 中也会生效。"
     chooses_what_loads "Chooses the profiles or files that an application loads." "它决定应用加载哪些 profile 或文件。"
-    ticks_are_lost "Some ticked keys have changed meanwhile, and are left out. Check the rows again." "部分已勾选的配置项已发生变化，因此未包含在内，请重新检查。"
+    ticks_are_lost "Some ticked keys are no longer on this page, because the selection or the files have changed. Their ticks and typed values are dropped." "由于筛选条件或文件已变化，部分已勾选的配置项不再显示，其勾选和填写的值已丢弃。"
+    value_is_alias "The value comes from an anchor. To change it, type at the key that has the anchor." "该值来自锚点。如需修改，请在定义锚点的配置项处填写。"
+    value_has_no_field "This value is inside braces, or spread over several keys. To give it another value, use the editor." "该值位于花括号内，或分散在多个配置项中。如需使用其他值，请使用编辑器。"
     keys_of_all_files "Keys of all files" "所有文件的配置项"
     keys_from_export "Keys from an export" "从导出文件同步配置项"
     the_export "the export" "导出文件"
@@ -54,9 +56,10 @@ texts! {
 }
 
 sentences! {
-    keys_title(from: &str, into: &str) "Keys from {from} to {into}" "从 {from} 同步配置项到 {into}"
-    value_from(namespace: &str) "From {namespace}" "来自 {namespace}"
-    value_in(namespace: &str) "Now in {namespace}" "{namespace} 的当前值"
+    keys_title(from: &str, into: &str) "Keys from {from} to {into}" "从“{from}”同步配置项到“{into}”"
+    place_with_profile(place: &str, profile: &str) "{place} ({profile})" "{place}（{profile}）"
+    value_from(namespace: &str) "From {namespace}" "来自“{namespace}”"
+    value_in(namespace: &str) "Now in {namespace}" "“{namespace}”的当前值"
     value_of_key(key: &str) "Value of {key}" "{key} 的值"
     more_keys(count: &str) "Further keys, which stay as they are: {count}. Publish these first, or compare fewer files." "另有 {count} 个配置项未显示，将保持不变。请先发布当前的配置项，或减少对比的文件。"
     more_files(count: &str) "Files that were not compared, because there are too many: {count}. Compare fewer at a time." "文件过多，有 {count} 个未对比，请分批对比。"
@@ -67,7 +70,9 @@ sentences! {
     profile_is_not_paired(profile: &str) "The profile {profile} is not paired, so this file is not created. Pair that profile, or compare without profiles." "profile {profile} 未配对，因此不会创建该文件。请配对该 profile，或在不填写 profile 的情况下对比。"
     neighbour_is_unreadable(id: &str) "New keys can change the values of {id}, which you may not read, or whose keys cannot be compared." "新配置项可能改变 {id} 中的值，但无权读取该文件，或无法对比其中的配置项。"
     paired_name_is_too_long(id: &str) "The Data ID {id} would be too long." "Data ID {id} 过长。"
-    likely_partner(source: &str, target: &str) "{source} seems to belong with {target}, but only equal names are compared now." "{source} 似乎对应 {target}，但当前只对比同名的文件。"
+    likely_partner(id: &str, partner: &str) "The target has {partner}, which is probably meant instead of {id}." "目标端已有 {partner}，要修改的可能是它，而不是 {id}。"
+    whole_file_is_missing(target: &str) "This file is missing in {target}. It has no keys to tick, so create it with Import or Clone." "“{target}”缺少该文件。它没有可勾选的配置项，请通过导入或克隆创建。"
+    if_shared_file_is_loaded(effect: &str) "{effect} This applies if the application loads that shared file." "{effect}前提是应用加载了该共享文件。"
     pair_profiles(from: &str, to: &str) "Pair {from} with {to}" "将 {from} 与 {to} 配对"
     typed_but_unticked(keys: &str) "Your values for these keys are not used, because they are not ticked: {keys}" "以下配置项未勾选，填写的值不会生效：{keys}"
     copied_as_they_are(keys: &str) "These keys to check get the values of the source: {keys}" "以下需要确认的配置项将使用源端的值：{keys}"
@@ -76,14 +81,14 @@ sentences! {
     shares_value(key: &str) "Has the source's value of {key} through an alias." "通过别名使用了源端 {key} 的值。"
     list_is_longer(source: usize, target: usize) "{source} items instead of {target}." "源端有 {source} 个元素，目标端有 {target} 个。"
     is_spelled(target: &str) "The target has {target}." "目标端写作 {target}。"
-    lists_are_longer(side: &str, count: usize) "lists that are longer in {side}: {count}" "{side} 有 {count} 个列表新增了元素"
+    lists_are_longer(side: &str, count: usize) "lists that are longer in {side}: {count}" "“{side}”有 {count} 个列表新增了元素"
     test_address_in_line(line: usize) "Line {line} has a new address, which may be that of a test system." "第 {line} 行新增的地址可能属于测试环境。"
     line_breaks_become(name: &str) "Line breaks change to {name}." "换行符变为 {name}。"
-    keys_lack(namespace: &str, count: usize) "keys that {namespace} lacks: {count}" "{namespace} 缺少 {count} 个配置项"
+    keys_lack(namespace: &str, count: usize) "keys that {namespace} lacks: {count}" "“{namespace}”缺少 {count} 个配置项"
     keys_differ(count: usize) "keys that differ: {count}" "{count} 个配置项不同"
     equal_keys(count: usize) "Equal keys: {count}" "{count} 个配置项相同"
     gray_is_ignored(namespace: &str, name: &str) "{namespace} has the gray release {name}. Only the main versions are compared." "{namespace} 存在灰度发布 {name}，此处只对比正式版本。"
-    problem_in_line(namespace: &str, line: usize, problem: &str) "Line {line} in {namespace}: {problem}" "{namespace} 第 {line} 行：{problem}"
+    problem_in_line(namespace: &str, line: usize, problem: &str) "Line {line} in {namespace}: {problem}" "“{namespace}”第 {line} 行：{problem}"
     key_in_anchor(key: &str) "{key} is part of an anchor, an alias or a merge, which other keys can share. Use the editor." "{key} 属于锚点、别名或合并，可能被其他配置项共用。请使用编辑器修改。"
     key_is_inline(key: &str) "{key} is inside braces or behind a question mark. Use the editor." "{key} 位于花括号内或问号之后。请使用编辑器修改。"
     key_has_two_shapes(key: &str) "{key} has a value on one side, and keys below it on the other." "{key} 在一侧是值，在另一侧却包含下级配置项。"
@@ -110,6 +115,7 @@ impl Texts {
         match remark {
             Remark::TestAddress => self.looks_like_test_address().to_owned(),
             Remark::TestProfile => self.counts_in_all_profiles().to_owned(),
+            Remark::SharedFile(effect) => self.if_shared_file_is_loaded(&self.side_effect(effect)),
             Remark::LongerList {
                 source_items,
                 target_items,

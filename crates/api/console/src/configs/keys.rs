@@ -4,7 +4,7 @@
 //! A node keeps no upload. The browser sends an export again with each step.
 
 use super::key_rows::{Choice, Row};
-use super::pairs::{Pairing, listed, moved};
+use super::pairs::{Pairing, Suggestion, listed, moved};
 use super::parts::{frame, link_in};
 use super::proposing::may_change;
 use super::selection::selected_keys;
@@ -13,7 +13,8 @@ use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use muster_config::Entry;
 use muster_config_files::{
-    Dialect, FileComparison, Item, KeyComparison, KeyState, Limits, Neighbours, Profiles, is_dubbo_group, read_as,
+    Dialect, FileComparison, Item, KeyAction, KeyComparison, KeyRow, KeyState, Limits, Neighbours, is_dubbo_group,
+    read_as,
 };
 use muster_http::failure::Failure;
 use muster_model::{ConfigDraft, ConfigKey, HasKind, NamespaceId};
@@ -69,7 +70,7 @@ pub(super) struct Findings {
     pub(super) new_files: BTreeSet<ConfigKey>,
     /// What was not compared, and why.
     pub(super) notes: Vec<String>,
-    pub(super) suggestions: Vec<(Profiles, String)>,
+    pub(super) suggestions: Vec<Suggestion>,
     /// Those of an uploaded SQL dump, if it has several.
     pub(super) namespaces: BTreeSet<NamespaceId>,
 }
@@ -177,7 +178,7 @@ impl KeyPage {
             self.found.notes.push(texts.profile_error(&error));
             BTreeMap::new()
         });
-        self.found.suggestions = self.pairing.suggestions(texts, &sources, &present);
+        self.found.suggestions = self.pairing.suggestions(texts, &pairs, &present);
         if let Some(part) = call.form.optional("only") {
             pairs.retain(|source, target| {
                 [source, &*target]
@@ -244,6 +245,9 @@ impl KeyPage {
         let mut comparison = match FileComparison::new(target, &original, draft.as_ref(), profiles) {
             FileComparison::ByKey(comparison) => comparison,
             _ if !is_only_file && (is_identical || is_dubbo_group(target.group.as_str())) => return Ok(None),
+            FileComparison::Whole { .. } if present.is_none() => {
+                return Ok(Some(texts.whole_file_is_missing(&labels[1])));
+            }
             FileComparison::Whole { .. } => return Ok(Some(texts.has_no_keys().to_owned())),
             FileComparison::Exempt(exemption) => return Ok(Some(texts.exemption(exemption).to_owned())),
             FileComparison::Unreadable(error) => return Ok(Some(texts.key_error(&error, &labels))),
@@ -251,10 +255,10 @@ impl KeyPage {
         self.respect_neighbours(call, texts, target, neighbours, &mut comparison)?;
         self.note_grays(call, texts, source, target)?;
         self.found.new_files.extend(present.is_none().then(|| target.clone()));
-        self.add_rows(call, texts, target, &comparison);
 
         // A new configuration gets the details of the source, and an existing one keeps its own.
         let (revision, details) = present.map_or((0, original), |entry| (entry.revision, ConfigDraft::default()));
+        let mut refused = None;
         if comparison
             .rows()
             .iter()
@@ -265,11 +269,16 @@ impl KeyPage {
                 Ok(Some(content)) => self
                     .writes
                     .push((Item::new(target.clone(), ConfigDraft { content, ..details }), revision)),
-                Err(error) => {
-                    self.refusal = Some(texts.about_file(target.id.as_str(), &texts.key_error(&error, &labels)))
-                }
+                Err(error) => refused = Some((texts.key_error(&error, &labels), error.problem)),
             }
         }
+        if let Some((reason, _)) = &refused {
+            self.refusal.get_or_insert(texts.about_file(target.id.as_str(), reason));
+        }
+        let refused_key = refused
+            .as_ref()
+            .and_then(|(reason, problem)| Some((problem.key()?, &**reason)));
+        self.add_rows(call, texts, target, &comparison, refused_key);
         Ok(None)
     }
 
@@ -319,15 +328,30 @@ impl KeyPage {
         Ok(())
     }
 
-    fn add_rows(&mut self, call: &Visit, texts: Texts, target: &ConfigKey, comparison: &KeyComparison) {
+    /// `refused` has the name of the key whose tick cannot be applied, and the reason.
+    fn add_rows(
+        &mut self,
+        call: &Visit,
+        texts: Texts,
+        target: &ConfigKey,
+        comparison: &KeyComparison,
+        refused: Option<(&str, &str)>,
+    ) {
         let found = &mut self.found;
         let is_writer = may_change(call, target);
         found.compared_files += 1;
-        for row in comparison.rows() {
-            match row.state {
-                KeyState::Equal => found.equal_keys += 1,
-                _ => found.rows.push(Row::new(call, texts, target, row, is_writer)),
+        let is_set = |row: &&KeyRow| matches!(Choice::of(call, target, row).action(row), KeyAction::Set(_));
+        let typed: Vec<_> = comparison.rows().iter().filter(is_set).collect();
+        for key in comparison.rows() {
+            if key.state == KeyState::Equal {
+                found.equal_keys += 1;
+                continue;
             }
+            let refusal = refused.filter(|(name, _)| *name == key.name).map(|(_, reason)| reason);
+            let mut row = Row::new(call, texts, target, key, is_writer, refusal);
+            // An alias gets the value that was typed at its anchor.
+            row.copies_risky_value &= !typed.iter().any(|anchor| key.shares_value_with(anchor));
+            found.rows.push(row);
         }
         found.rows.sort_by_key(|row| row.group);
         found.further_rows += found.rows.len().saturating_sub(ROWS_MAX);

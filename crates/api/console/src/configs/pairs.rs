@@ -2,6 +2,7 @@
 
 use super::parts::link_in;
 use crate::html::Texts;
+use crate::html::number::grouped;
 use crate::request::visit::Visit;
 use maud::{Markup, html};
 use muster_config::{Entry, Search};
@@ -11,6 +12,13 @@ use muster_model::{ConfigKey, NamespaceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SUGGESTIONS_MAX: usize = 5;
+const WARNINGS_MAX: usize = 20;
+
+pub(super) struct Suggestion {
+    pub(super) sentence: String,
+    /// `None` if no profiles pair the two files.
+    pub(super) profiles: Option<Profiles>,
+}
 
 #[derive(Clone)]
 pub(super) struct Pairing {
@@ -51,25 +59,26 @@ impl Pairing {
             .is_none_or(|it| it.is_extra(key, sources, self.is_in_place()))
     }
 
-    /// Returns the profiles that the visitor has probably forgotten, each with a sentence that has an example.
+    /// Returns a sentence with an example for each pairing that the visitor has probably meant, and one for each other likely partner.
     pub(super) fn suggestions(
         &self,
         texts: Texts,
-        sources: &BTreeSet<ConfigKey>,
-        targets: &BTreeSet<ConfigKey>,
-    ) -> Vec<(Profiles, String)> {
-        if self.profiles.is_some() {
-            return Vec::new();
-        }
-        let mut examples = BTreeMap::new();
-        for (key, profiles) in likely_partners(sources, targets, self.is_in_place()) {
-            if let Some(partner) = profiles.renamed(&key) {
-                examples
-                    .entry(profiles)
-                    .or_insert_with(|| texts.likely_partner(key.id.as_str(), partner.id.as_str()));
+        pairs: &BTreeMap<ConfigKey, ConfigKey>,
+        present: &BTreeSet<ConfigKey>,
+    ) -> Vec<Suggestion> {
+        let targets = pairs.values().cloned().collect();
+        let mut suggestions = Vec::<Suggestion>::new();
+        for (key, partner) in likely_partners(&targets, present, self.profiles.as_ref(), self.is_in_place()) {
+            let is_repeated =
+                partner.profiles.is_some() && suggestions.iter().any(|it| it.profiles == partner.profiles);
+            if !is_repeated && suggestions.len() < SUGGESTIONS_MAX {
+                suggestions.push(Suggestion {
+                    sentence: texts.likely_partner(key.id.as_str(), partner.key.id.as_str()),
+                    profiles: partner.profiles,
+                });
             }
         }
-        examples.into_iter().take(SUGGESTIONS_MAX).collect()
+        suggestions
     }
 
     pub(super) fn with(&self, profiles: Option<&Profiles>) -> Self {
@@ -99,7 +108,7 @@ impl Pairing {
             if place == profile {
                 place.to_owned()
             } else {
-                format!("{place} ({profile})")
+                texts.place_with_profile(place, profile)
             }
         };
         match &self.profiles {
@@ -151,6 +160,31 @@ pub(super) fn profile_fields(call: &Visit, texts: Texts) -> Markup {
         // With a new id, the script replaces the field, and with it what was typed.
         label { b { (label) } input id={ (name) "-" (value) } name=(name) value=(value) placeholder=(texts.profile_is(example)) autocomplete="off" spellcheck="false"; }
     } }
+}
+
+/// Names the files that a write would create beside their likely partners. `written` has all its keys.
+pub(super) fn partner_warnings(
+    call: &Visit,
+    texts: Texts,
+    written: &BTreeSet<ConfigKey>,
+    profiles: Option<&Profiles>,
+) -> Result<Markup, Failure> {
+    let mut present = BTreeSet::new();
+    for namespace in BTreeSet::from_iter(written.iter().map(|key| &key.namespace)) {
+        let search = Search::all(namespace.clone());
+        match call.configs.search(&call.context, &search, 0, usize::MAX) {
+            Ok(found) => present.extend(found.entries.into_iter().map(|(key, _)| key)),
+            // The write itself needs only the permissions for its own files.
+            Err(muster_config::Error::Denied(_)) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    let mut partners = likely_partners(written, &present, profiles, false);
+    partners.retain(|key, _| !present.contains(key));
+    Ok(html! { @if !partners.is_empty() { div.note.warn.long role="alert" {
+        @for (key, partner) in partners.iter().take(WARNINGS_MAX) { p { (texts.likely_partner(key.id.as_str(), partner.key.id.as_str())) } }
+        @if partners.len() > WARNINGS_MAX { p { (texts.left_out(&grouped(partners.len() - WARNINGS_MAX))) } }
+    } } })
 }
 
 pub(super) fn moved(key: &ConfigKey, namespace: &NamespaceId) -> ConfigKey {

@@ -3,6 +3,7 @@
 use super::difference::{difference, draft_of, reveal_button};
 use super::keys::{KeyPage, link_to_export_keys};
 use super::options::WriteParams;
+use super::pairs::partner_warnings;
 use super::parts::{frame, link_in, namespaces, page, path};
 use super::proposing::{ConfirmButton, Outcome, check_may_change};
 use super::selection::{selected, selected_keys, selector};
@@ -253,13 +254,32 @@ impl TransferParams {
         let lacks_consent = exceeds_history && !self.options.exceed_history;
         if self.confirmed() != Some(&*digest) || plan.is_refused() || lacks_consent {
             let texts = frame(call).texts();
+            let partners = long_work(|| self.partner_warnings(call, texts, source, &batch))?;
             let shown = html! {
                 @if exceeds_history { (self.options.history_warning(texts)) }
+                (partners)
                 (long_work(|| self.plan(call, texts, source, &batch, &plan, &digest)))
             };
             return Ok(self.render(call, source, &shown)?.with_status(self.status_of_plan()));
         }
         self.write(call, &store, batch, &plan).await
+    }
+
+    fn partner_warnings(
+        &self,
+        call: &Visit,
+        texts: Texts,
+        source: Source<'_>,
+        batch: &Batch,
+    ) -> Result<Markup, Failure> {
+        let profiles = match source {
+            Source::Keys(keys) => keys.pairing.profiles.as_ref(),
+            // The visitor has chosen the name of this copy.
+            Source::Namespace if !self.id.trim().is_empty() => return Ok(html! {}),
+            Source::Namespace | Source::File => None,
+        };
+        let written = batch.items.iter().map(|(key, _)| key.clone()).collect();
+        partner_warnings(call, texts, &written, profiles)
     }
 
     /// A plan in the place of a confirmed write is a conflict.

@@ -5,11 +5,13 @@ use super::edit::{Edit, with_profile, with_values};
 use super::error::{KeyError, Side};
 use super::listing::{Key, KeyFormat, Listing, Path};
 use super::names::Twins;
+use super::outline::Entry;
 use super::remarks::{Remark, about_copy, longer_list, other_spelling};
 use super::side_effects::{InEffect, Release, SideEffect, short_label};
 use crate::difference::Secrets;
 use crate::hosts::Hosts;
-use crate::profiles::{Environment, Layer};
+use crate::neighbours::Layer;
+use crate::profiles::Environment;
 use crate::secrets::MASK;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -35,6 +37,8 @@ pub struct KeyRow {
     pub is_secret: bool,
     /// Whether [`KeyAction::Set`] can give it another value.
     pub is_editable: bool,
+    /// Whether the source has its value through an alias or a merge. A value that is set at the anchor reaches it.
+    pub is_alias: bool,
     /// Only a missing key has one.
     pub side_effect: Option<SideEffect>,
     pub remarks: Vec<Remark>,
@@ -58,6 +62,21 @@ impl KeyRow {
     /// Whether it is new, and changes no value of the target as far as is known.
     fn only_adds(&self) -> bool {
         self.state == KeyState::Missing && matches!(self.side_effect, None | Some(SideEffect::Shares(_)))
+    }
+
+    /// Whether a person should look at the source's value before it is copied.
+    pub fn is_risky_to_copy(&self) -> bool {
+        let has_caution = self.side_effect.is_some() || self.remarks.iter().any(Remark::is_about_copy);
+        match self.state {
+            KeyState::Missing => has_caution || self.brings_secret,
+            KeyState::Differs => has_caution || self.is_secret,
+            KeyState::Extra | KeyState::Spelling | KeyState::Equal => false,
+        }
+    }
+
+    /// Whether one anchor of the source gives both keys a value that the target does not have.
+    pub fn shares_value_with(&self, other: &Self) -> bool {
+        self.origins.iter().any(|origin| other.origins.contains(origin))
     }
 
     /// Returns the profiles that name its document.
@@ -167,8 +186,12 @@ impl KeyComparison {
         };
         let in_effect = InEffect::of_neighbour(&neighbour, layer, id);
         for row in self.rows.iter_mut().filter(|row| row.only_adds()) {
-            if let Some(effect) = self.source.key(&row.path).and_then(|key| in_effect.effect_of(key)) {
-                row.side_effect = Some(effect);
+            let effect = self.source.key(&row.path).and_then(|key| in_effect.effect_of(key));
+            match (layer, effect) {
+                // A shared file does not show that the service has values already, which an import could change.
+                (_, None) | (Layer::Shared, Some(SideEffect::Loads)) => {}
+                (Layer::Shared, Some(effect)) => row.remarks.push(Remark::SharedFile(effect)),
+                (Layer::Base | Layer::Profile, effect) => row.side_effect = effect,
             }
         }
         true
@@ -271,7 +294,8 @@ fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>
             None => row.side_effect = side_effect(key),
         }
         if matches!(row.state, KeyState::Missing | KeyState::Differs) {
-            row.remarks.extend(about_copy(key, &hosts));
+            row.remarks
+                .extend(about_copy(key, row.state == KeyState::Differs, &hosts));
         }
         rows.push(row);
     }
@@ -341,7 +365,8 @@ fn missing_row(source: &Listing, key: &Key) -> KeyRow {
         shared_name: None,
         suffixes: key.values.keys().cloned().collect(),
         twins: Arc::clone(&source.twins),
-        is_editable: source.whole_entry(key).is_some_and(|entry| entry.lock.is_none()),
+        is_editable: source.whole_entry(key).is_some_and(Entry::has_own_value),
+        is_alias: source.whole_entry(key).is_some_and(Entry::is_alias),
         path: key.path.clone(),
         source: Some(source.written(key)),
         target: None,

@@ -306,13 +306,16 @@ pub(super) fn with_profile(format: KeyFormat, content: &str, from: &str, to: &st
     Some(listing.mark.clone() + &apply(&listing.lines, splices.collect())?)
 }
 
-/// Returns a text with values that a person has typed in its syntax. Each must be read back whole, and change no other key.
+/// Returns a text with values that a person has typed in its syntax. Each must be read back whole, and change no other key
+/// than its aliases.
 pub(super) fn with_values(original: &Listing, typed: &[(&Key, &str)]) -> Result<Listing, KeyError> {
     let refusal = |key: &Key| original.error(key.entries[0], KeyProblem::NotOneValue { key: key.label() });
     let mut splices = Vec::new();
     for (key, value) in typed {
         let entry = original.whole_entry(key).ok_or_else(|| refusal(key))?;
-        original.check_unlocked(entry, key)?;
+        if !entry.has_own_value() {
+            original.check_unlocked(entry, key)?;
+        }
         splices.push(new_value(entry, value));
     }
     let text = apply(&original.lines, splices).ok_or_else(|| refusal(typed[0].0))?;
@@ -335,7 +338,12 @@ pub(super) fn with_values(original: &Listing, typed: &[(&Key, &str)]) -> Result<
         }
     }
     let changed: HashSet<&Path> = typed.iter().map(|(key, _)| &key.path).collect();
-    let mut others = original.keys.iter().filter(|key| !changed.contains(&key.path));
+    let origins: HashSet<_> = typed.iter().flat_map(|(key, _)| key.origins.values()).collect();
+    let follows = |key: &Key| key.origins.values().any(|it| origins.contains(it)) && result.key(&key.path).is_some();
+    let mut others = original
+        .keys
+        .iter()
+        .filter(|key| !changed.contains(&key.path) && !follows(key));
     match others.find(|key| same_key(&result, key).is_none()) {
         Some(damaged) => Err(unverified(original, damaged)),
         None => Ok(result),

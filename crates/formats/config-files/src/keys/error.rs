@@ -54,3 +54,20 @@ pub enum KeyProblem {
     #[error("after the edit, {key} would not have the intended value")]
     Unverified { key: String },
 }
+
+impl KeyProblem {
+    /// Returns the name of the key that it is about, as its row has it.
+    pub fn key(&self) -> Option<&str> {
+        match self {
+            Self::Anchor { key }
+            | Self::Inline { key }
+            | Self::Shape { key }
+            | Self::Overrides { key }
+            | Self::Misread { key }
+            | Self::NotOneValue { key }
+            | Self::Unmasked { key }
+            | Self::Unverified { key } => Some(key),
+            Self::Syntax(_) | Self::LineBreak | Self::NoKeys | Self::TooLarge | Self::Unpaired { .. } => None,
+        }
+    }
+}

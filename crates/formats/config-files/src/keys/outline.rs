@@ -43,6 +43,21 @@ pub(super) struct Entry {
     pub(super) origins: Vec<usize>,
 }
 
+impl Entry {
+    /// Whether its value is written behind its own key, outside of braces. Aliases elsewhere can share that value.
+    pub(super) fn has_own_value(&self) -> bool {
+        match self.lock {
+            None => true,
+            Some(Lock::Anchor) => self.has_own_lines && !self.is_inherited,
+            Some(Lock::Inline) => false,
+        }
+    }
+
+    pub(super) fn is_alias(&self) -> bool {
+        self.is_inherited || (matches!(self.lock, Some(Lock::Anchor)) && self.value.end < self.key.start)
+    }
+}
+
 pub(super) enum Content {
     /// Further entries, whose keys begin in this column.
     Section { column: usize },

@@ -1,7 +1,8 @@
 //! What a person should know about a key, although it stops nothing.
 
 use super::listing::Key;
-use crate::hosts::Hosts;
+use super::side_effects::SideEffect;
+use crate::hosts::{Hosts, has_host};
 use std::collections::BTreeMap;
 
 /// It follows the name of its key, and quotes no value.
@@ -11,6 +12,8 @@ pub enum Remark {
     TestAddress,
     #[error("also counts outside of its profile for applications with bootstrap.yml")]
     TestProfile,
+    #[error("{0}, if the application loads that shared file")]
+    SharedFile(SideEffect),
     #[error("has a longer list in the source: {source_items} items instead of {target_items}")]
     LongerList { source_items: usize, target_items: usize },
     #[error(
@@ -22,14 +25,16 @@ pub enum Remark {
 impl Remark {
     /// Whether it matters when the key gets the value of the source. The others matter when the target stays as it is.
     pub fn is_about_copy(&self) -> bool {
-        matches!(self, Self::TestAddress | Self::TestProfile)
+        matches!(self, Self::TestAddress | Self::TestProfile | Self::SharedFile(_))
     }
 }
 
-pub(super) fn about_copy(key: &Key, hosts: &Hosts<'_>) -> impl Iterator<Item = Remark> + use<> {
-    let has_address = key
-        .properties()
-        .any(|(name, value)| hosts.has_test_address(name, value));
+/// `differs` says that the target has another value for the key.
+pub(super) fn about_copy(key: &Key, differs: bool, hosts: &Hosts<'_>) -> impl Iterator<Item = Remark> + use<> {
+    // Even on the same host, the target's address can name another database.
+    let replaces_address = differs && key.values.get("").is_some_and(|value| has_host(&key.name, value));
+    let mut properties = key.properties();
+    let has_address = replaces_address || properties.any(|(name, value)| hosts.has_test_address(name, value));
     let profile = (key.is_for_tests() && !key.is_activation()).then_some(Remark::TestProfile);
     has_address.then_some(Remark::TestAddress).into_iter().chain(profile)
 }

@@ -7,7 +7,8 @@
 use super::listing::{Key, Listing};
 use super::namesakes::Namesakes;
 use super::placeholders::Placeholders;
-use crate::profiles::{Environment, Layer};
+use crate::neighbours::Layer;
+use crate::profiles::Environment;
 
 /// A key with more namesakes counts as overriding, because comparing all with all would be quadratic.
 const NAMESAKES_MAX: usize = 100;
@@ -81,7 +82,7 @@ impl<'a> InEffect<'a> {
                     comes_later && has_all_names(present, new)
                 })
             }
-            Some(Layer::Base) => self.overridden_by(new, |_| false),
+            Some(Layer::Shared | Layer::Base) => self.overridden_by(new, |_| false),
             Some(Layer::Profile) => None,
         };
         let label = |key: &Key| format!("{}{}", self.prefix, short_label(&key.label()));

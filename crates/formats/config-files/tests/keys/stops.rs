@@ -2,7 +2,7 @@
 
 use crate::cases::brought;
 use muster_config_files::KeyFormat::Yaml;
-use muster_config_files::{FileComparison, KeyComparison, KeyPattern, KeyRules, Layer, Profiles};
+use muster_config_files::{FileComparison, KeyAction, KeyComparison, KeyPattern, KeyRules, Layer, Profiles};
 use muster_model::{ConfigDraft, ConfigKey};
 
 /// `@` begins the document of a profile.
@@ -248,5 +248,53 @@ fn only_a_renamed_document_answers_to_both_profiles() {
             expected,
             "{name} {source}"
         );
+    }
+}
+
+#[test]
+fn a_key_that_overrides_a_shared_file_gets_a_remark_and_stops_nothing() {
+    let mut comparison = compared("pool: 5\nsame: 1\nspring.config.import: b.yml", None);
+    assert!(comparison.respect(Layer::Shared, "application.yml", Some("pool: 9\nsame: 1")));
+    assert_eq!(stops(&comparison), "");
+    let remarks = comparison.rows().iter().flat_map(|row| &row.remarks);
+    assert_eq!(
+        Vec::from_iter(remarks.map(ToString::to_string)),
+        ["can override application.yml/pool, if the application loads that shared file"]
+    );
+}
+
+#[test]
+fn it_is_risky_to_replace_a_secret_or_an_address_even_on_the_same_host() {
+    let comparison = compared(
+        "password: t\nurl: jdbc:mysql://db/a\npool: 5",
+        Some("password: p\nurl: jdbc:mysql://db/b\npool: 9"),
+    );
+    let risky = comparison.rows().iter().filter(|row| row.is_risky_to_copy());
+    assert_eq!(Vec::from_iter(risky.map(|row| &*row.name)), ["password", "url"]);
+}
+
+#[test]
+fn a_value_that_is_typed_at_an_anchor_reaches_its_aliases() {
+    for (source, target, expected) in [
+        ("a: &x t\nb: *x\n", None, "a: &x p\nb: *x\n"),
+        ("a: &x t\nb: *x\n", Some("z: 1\n"), "z: 1\na: &x p\nb: p\n"),
+        (
+            "a: &x\n  password: t\nb:\n  <<: *x\n",
+            None,
+            "a: &x\n  password: p\nb:\n  <<: *x\n",
+        ),
+    ] {
+        let comparison = compared(source, target);
+        let [anchor, alias, ..] = comparison.rows() else {
+            panic!("{source}");
+        };
+        assert!(anchor.is_editable && !anchor.is_alias, "{source}");
+        assert!(alias.is_alias && !alias.is_editable, "{source}");
+        assert!(alias.shares_value_with(anchor), "{source}");
+        let result = comparison.apply(|row| match row.is_editable {
+            true => KeyAction::Set("p".to_owned()),
+            false => KeyAction::Copy,
+        });
+        assert_eq!(result.unwrap().unwrap(), expected);
     }
 }

@@ -130,11 +130,12 @@ async fn plan(items: Vec<Item>, options: &ImportArgs, client: &Client) -> anyhow
     let mut targets = Configurations::new();
     complete(&mut targets, keys.clone(), client).await?;
     let profiles = options.profiles.parse()?;
-    let present = pairing::names_beside(&keys.iter().cloned().collect(), client).await?;
+    let names = keys.iter().cloned().collect();
+    let present = pairing::names_beside(&names, client).await?;
     let neighbours = Neighbours::new(&present, profiles.as_ref());
     let beside = keys.iter().flat_map(|key| neighbours.of(key));
     complete(&mut targets, beside.map(|(_, key)| key).collect(), client).await?;
-    let mut hints = pairing::hints(&pairing::unpaired(keys.iter(), profiles.as_ref()), &present);
+    let mut hints = pairing::hints(&names, &present, profiles.as_ref());
 
     let mut planner = Planner::new(options, profiles.as_ref(), &targets, &neighbours);
     let mut progress = Progress::new("compared", items.len());

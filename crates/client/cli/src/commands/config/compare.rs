@@ -42,6 +42,7 @@ pub(super) async fn run(
     };
     let (namespace, filter) = scope_of(selection, false, connection, client).await?;
     let namespace = namespace.context("name one namespace to compare")?;
+    let filter = pairing::renamed_filter(&filter, profiles.as_ref().map(Profiles::reversed));
     let destination = Destination::open(&arguments.to, Intent::Read, connection).await?;
     let mut report = Report::default();
     let sides = match folder {
@@ -77,10 +78,10 @@ pub(super) async fn run(
         "the source has no configuration to compare"
     );
 
-    let present = sides.source.iter().filter(|(_, stored)| stored.main().is_some());
-    let unpaired = pairing::unpaired(present.map(|(key, _)| key), profiles.as_ref());
-    let names = pairing::names_beside(&unpaired, &destination.client).await;
-    let hints = pairing::hints(&unpaired, &destination.explained(names).await?);
+    let compared = sides.source.iter().filter(|(_, stored)| stored.main().is_some());
+    let names = compared.map(|(key, _)| key.clone()).collect();
+    let present = pairing::names_beside(&names, &destination.client).await;
+    let hints = pairing::hints(&names, &destination.explained(present).await?, profiles.as_ref());
     let mut progress = Progress::new("compared", sides.target.len());
     for (key, target) in &sides.target {
         if let Some(main) = target.main() {
@@ -219,9 +220,10 @@ async fn with_target(
     filter: &ConfigFilter,
     client: &Client,
 ) -> anyhow::Result<Sides> {
+    let filter = pairing::renamed_filter(filter, profiles.cloned());
     let mut target = Configurations::new();
     for namespace in source.keys().map(|key| &key.namespace).collect::<BTreeSet<_>>() {
-        target.extend(list(namespace, filter, client).await?);
+        target.extend(list(namespace, &filter, client).await?);
     }
     if let Some(profiles) = profiles {
         let names = source.keys().cloned().collect();

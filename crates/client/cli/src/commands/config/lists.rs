@@ -3,7 +3,7 @@
 use super::command::{ImportArgs, Policy, Selection};
 use super::environments::Destination;
 use super::paging::listed;
-use super::pairing::rename_items;
+use super::pairing::{rename_items, renamed_filter};
 use super::target::described;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
@@ -163,6 +163,7 @@ pub(super) async fn copies(
 ) -> anyhow::Result<Bundle> {
     let (source, filter) = scope_of(selection, false, connection, client).await?;
     let source = source.context("name one namespace to copy from")?;
+    let filter = renamed_filter(&filter, options.profiles.parse()?.map(|it| it.reversed()));
     let namespace = destination.namespace.as_ref().unwrap_or(&source);
     let is_same_namespace = destination.is_source(connection, &source);
     let pairs_in_place = is_same_namespace && group.is_none() && options.profiles.to_profile.is_some();

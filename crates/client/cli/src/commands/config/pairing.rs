@@ -3,7 +3,7 @@
 use super::command::{ImportArgs, Policy, ProfileArgs};
 use super::environments::{Configurations, list};
 use anyhow::ensure;
-use muster_config_files::{Bundle, Item, ProfileError, Profiles, base_file, likely_partners};
+use muster_config_files::{Bundle, Item, Partner, ProfileError, Profiles, likely_partners};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_sdk::{Client, ConfigFilter};
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,6 +12,15 @@ impl ProfileArgs {
     pub(super) fn parse(&self) -> Result<Option<Profiles>, ProfileError> {
         let both = self.from_profile.as_ref().zip(self.to_profile.as_ref());
         both.map(|(from, to)| Profiles::new(from, to)).transpose()
+    }
+}
+
+/// A pattern can name a pair by either file. This returns the filter for the side that has the profile `to`.
+pub(super) fn renamed_filter(filter: &ConfigFilter, profiles: Option<Profiles>) -> ConfigFilter {
+    let renamed = profiles.and_then(|it| it.renamed_id(&filter.id));
+    ConfigFilter {
+        id: renamed.unwrap_or_else(|| filter.id.clone()),
+        ..filter.clone()
     }
 }
 
@@ -64,24 +73,19 @@ pub(super) async fn names_beside(keys: &BTreeSet<ConfigKey>, client: &Client) ->
     Ok(present)
 }
 
-/// Returns the sources that are named after a profile which the options do not pair. All have the names of their targets.
-pub(super) fn unpaired<'a>(
-    sources: impl Iterator<Item = &'a ConfigKey>,
+/// Returns a sentence for each of `targets` in whose place another file was probably meant.
+pub(super) fn hints(
+    targets: &BTreeSet<ConfigKey>,
+    present: &BTreeSet<ConfigKey>,
     profiles: Option<&Profiles>,
-) -> BTreeSet<ConfigKey> {
-    let is_unpaired = |key: &&ConfigKey| match profiles {
-        Some(profiles) => profiles.unpaired_profile(key).is_some(),
-        None => base_file(key, None).is_some(),
+) -> BTreeMap<ConfigKey, String> {
+    let sentence = |partner: Partner| {
+        let remedy = match partner.profiles {
+            Some(Profiles { from, to }) => format!("to pair them, use --from-profile {from} --to-profile {to}"),
+            None => "to pair them, give the source's file the same extension and separator".to_owned(),
+        };
+        format!("its partner in the target seems to be {}; {remedy}", partner.key.id)
     };
-    sources.filter(is_unpaired).cloned().collect()
-}
-
-/// Returns a sentence for each source that the target seems to have under another profile.
-pub(super) fn hints(unpaired: &BTreeSet<ConfigKey>, present: &BTreeSet<ConfigKey>) -> BTreeMap<ConfigKey, String> {
-    let sentences = likely_partners(unpaired, present, false).into_iter().filter_map(|(key, profiles)| {
-        let partner = profiles.renamed(&key)?.id;
-        let Profiles { from, to } = profiles;
-        Some((key, format!("its partner in the target seems to be {partner}; to pair them, add --from-profile {from} --to-profile {to}")))
-    });
-    sentences.collect()
+    let partners = likely_partners(targets, present, profiles, false).into_iter();
+    partners.map(|(key, partner)| (key, sentence(partner))).collect()
 }
