@@ -1,11 +1,13 @@
 //! Finds the files that an application loads together, by their names.
 
 use crate::profiles::{Name, Profiles, with_id};
-use muster_model::ConfigKey;
+use muster_model::{ConfigKey, NamespaceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// By Spring's convention, all services load the files with this name.
 const SHARED_NAME: &str = "application";
+/// With more services in a group, one search for the whole group is cheaper than one for each.
+const SEARCHES_MAX: usize = 20;
 
 /// Where a neighbour stands. An application loads `pay`, `pay.yml` and `pay-prod.yml`, and the later ones win.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,6 +27,24 @@ pub struct Neighbours<'a> {
 }
 
 impl<'a> Neighbours<'a> {
+    /// Returns searches that find all neighbours and likely partners of `keys`: a namespace, a group and a pattern for the Data ID.
+    pub fn searches(keys: &BTreeSet<ConfigKey>, profiles: Option<&Profiles>) -> Vec<(NamespaceId, String, String)> {
+        let mut groups = BTreeMap::<_, BTreeSet<_>>::new();
+        for key in keys {
+            let services = groups.entry((&key.namespace, &key.group)).or_default();
+            services.extend([Name::of(key, profiles).service(), SHARED_NAME]);
+        }
+        let mut searches = Vec::new();
+        for ((namespace, group), services) in groups {
+            let patterns = match services.len() > SEARCHES_MAX {
+                true => vec!["*".to_owned()],
+                false => services.iter().map(|service| format!("{service}*")).collect(),
+            };
+            searches.extend(patterns.into_iter().map(|id| (namespace.clone(), group.to_string(), id)));
+        }
+        searches
+    }
+
     /// `present` are the files that the target lists.
     pub fn new(present: &'a BTreeSet<ConfigKey>, profiles: Option<&'a Profiles>) -> Self {
         let mut by_base = BTreeMap::<_, Vec<_>>::new();
@@ -86,6 +106,20 @@ fn bases(key: &ConfigKey, name: &Name<'_>) -> impl Iterator<Item = ConfigKey> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_few_files_need_only_the_names_of_their_services_and_many_those_of_their_group() {
+        let searches = |ids: Vec<String>| {
+            let keys = ids.iter().map(|id| ConfigKey::parse("shop", "G", id).unwrap());
+            let found = Neighbours::searches(&keys.collect(), None).into_iter();
+            Vec::from_iter(found.map(|(namespace, group, id)| format!("{namespace}/{group}/{id}")))
+        };
+        assert_eq!(
+            searches(vec!["pay-dev.yml".into(), "pay.yml".into()]),
+            ["shop/G/application*", "shop/G/pay*"]
+        );
+        assert_eq!(searches((0..100).map(|it| format!("s{it}.yml")).collect()), ["shop/G/*"]);
+    }
 
     #[test]
     fn an_application_loads_its_bare_name_its_base_file_and_the_shared_files() {

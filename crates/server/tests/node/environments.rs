@@ -2,8 +2,10 @@
 
 use crate::process::{Process, muster};
 use std::fs;
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
+use std::net::{TcpListener, TcpStream};
 use std::process::{Command, Stdio};
+use std::thread;
 use tempfile::TempDir;
 
 const ADD: &str = "config clone -n test --to-namespace prod --policy add-keys";
@@ -382,6 +384,43 @@ fn a_new_file_beside_its_likely_partner_gets_a_caution() {
     let mistyped = "--from-profile dev --to-profile prd";
     desk.says(&format!("{ADD} {mistyped} --dry-run"), 0, PAIR);
     desk.says(&format!("{COMPARE} {mistyped}"), 0, PAIR);
+}
+
+/// Returns the address of a proxy that forwards everything to `node`, except the searches for `application*`.
+fn proxy_with_failing_search(node: String) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    thread::spawn(move || {
+        for mut client in listener.incoming().flatten() {
+            let mut server = TcpStream::connect(&node).unwrap();
+            let (mut answers, mut back) = (server.try_clone().unwrap(), client.try_clone().unwrap());
+            thread::spawn(move || io::copy(&mut answers, &mut back));
+            thread::spawn(move || -> io::Result<()> {
+                let mut buffer = [0; 8192];
+                loop {
+                    let length = client.read(&mut buffer)?;
+                    match &buffer[..length] {
+                        [] => return Ok(()),
+                        request if String::from_utf8_lossy(request).contains("dataId=application") => {
+                            client.write_all(b"HTTP/1.1 400 Bad Request\r\ncontent-length: 0\r\n\r\n")?;
+                        }
+                        request => server.write_all(request)?,
+                    }
+                }
+            });
+        }
+    });
+    address
+}
+
+#[test]
+fn a_failed_search_for_the_files_beside_a_target_is_only_a_caution() {
+    let desk = Desk::with("a: 1\nb: 2\n", "a: 1\n");
+    let proxy = proxy_with_failing_search(desk.node.http.to_string());
+    desk.run(&format!("context add far --server {proxy}"), 0);
+    desk.says(&format!("{COMPARE} --to-context far"), 0, "may be overlooked");
+    desk.says(&format!("{ADD} --to-context far --yes"), 0, "may be overlooked");
+    assert_eq!(desk.get("prod/G/a.yaml"), "a: 1\nb: 2\n");
 }
 
 #[test]

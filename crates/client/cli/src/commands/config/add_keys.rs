@@ -131,7 +131,7 @@ async fn plan(items: Vec<Item>, options: &ImportArgs, client: &Client) -> anyhow
     complete(&mut targets, keys.clone(), client).await?;
     let profiles = options.profiles.parse()?;
     let names = keys.iter().cloned().collect();
-    let present = pairing::names_beside(&names, client).await?;
+    let present = pairing::names_beside(&names, profiles.as_ref(), client).await;
     let neighbours = Neighbours::new(&present, profiles.as_ref());
     let beside = keys.iter().flat_map(|key| neighbours.of(key));
     complete(&mut targets, beside.map(|(_, key)| key).collect(), client).await?;

@@ -80,8 +80,8 @@ pub(super) async fn run(
 
     let compared = sides.source.iter().filter(|(_, stored)| stored.main().is_some());
     let names = compared.map(|(key, _)| key.clone()).collect();
-    let present = pairing::names_beside(&names, &destination.client).await;
-    let hints = pairing::hints(&names, &destination.explained(present).await?, profiles.as_ref());
+    let present = pairing::names_beside(&names, profiles.as_ref(), &destination.client).await;
+    let hints = pairing::hints(&names, &present, profiles.as_ref());
     let mut progress = Progress::new("compared", sides.target.len());
     for (key, target) in &sides.target {
         if let Some(main) = target.main() {

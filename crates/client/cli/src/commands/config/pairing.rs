@@ -2,8 +2,9 @@
 
 use super::command::{ImportArgs, Policy, ProfileArgs};
 use super::environments::{Configurations, list};
+use crate::output::note;
 use anyhow::ensure;
-use muster_config_files::{Bundle, Item, Partner, ProfileError, Profiles, likely_partners};
+use muster_config_files::{Bundle, Item, Neighbours, Partner, ProfileError, Profiles, likely_partners};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_sdk::{Client, ConfigFilter};
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,18 +60,36 @@ pub(super) fn renamed(
         .collect())
 }
 
-/// Returns the names that the target lists in the namespaces of `keys`. The user's pattern must not hide a partner or a neighbour.
-pub(super) async fn names_beside(keys: &BTreeSet<ConfigKey>, client: &Client) -> anyhow::Result<BTreeSet<ConfigKey>> {
+/// Returns the target's names that can be a partner or a neighbour of `keys`. The user's pattern must not hide those.
+///
+/// The command can do its work without them, so a failed search is only a caution.
+pub(super) async fn names_beside(
+    keys: &BTreeSet<ConfigKey>,
+    profiles: Option<&Profiles>,
+    client: &Client,
+) -> BTreeSet<ConfigKey> {
     let mut present = BTreeSet::new();
-    for namespace in keys.iter().map(|key| &key.namespace).collect::<BTreeSet<_>>() {
-        match list(namespace, &ConfigFilter::default(), client).await {
+    for (namespace, group, id) in Neighbours::searches(keys, profiles) {
+        let filter = ConfigFilter {
+            group,
+            id,
+            with_contents: false,
+            ..ConfigFilter::default()
+        };
+        match list(&namespace, &filter, client).await {
             Ok(found) => present.extend(found.into_keys()),
             // The command itself needs only the permissions for its own files.
             Err(error) if error.downcast_ref().is_some_and(muster_sdk::Error::is_denied) => {}
-            Err(error) => return Err(error),
+            Err(error) => {
+                note(format!(
+                    "caution: likely partners and files that are loaded together may be overlooked, because the target's {namespace} cannot be listed: {error:#}"
+                ));
+                // Each further search could wait for the same timeout.
+                break;
+            }
         }
     }
-    Ok(present)
+    present
 }
 
 /// Returns a sentence for each of `targets` in whose place another file was probably meant.
