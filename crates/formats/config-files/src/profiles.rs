@@ -1,6 +1,6 @@
 //! Configurations that are named after a profile of Spring, such as `pay-dev.yml` and `pay-prod.yml`.
 
-use crate::stages::{is_test_stage, stage};
+use crate::stages::{is_same_stage, is_test_stage, stage};
 use muster_model::ConfigKey;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -181,6 +181,15 @@ impl Profiles {
     }
 }
 
+/// Whether an imported file belongs to the environment of the target. The worst comes last.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Fit {
+    Fits,
+    /// It can be a file of another environment, but the names do not tell.
+    Doubtful,
+    Foreign,
+}
+
 /// What names say about the environment of a target.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Environment<'a> {
@@ -202,27 +211,57 @@ impl<'a> Environment<'a> {
             .filter(|it| self.target.is_some_and(|key| it.is_target(key)))
     }
 
-    /// Returns the profiles of test that a location of `spring.config.import` names, without those of the target itself.
-    /// `nacos:db-dev.yml?group=TEST_GROUP` names `dev` and `test`.
-    pub(crate) fn foreign_profiles_in(self, location: &str) -> impl Iterator<Item = String> {
-        location.split([':', '?', '&', '=']).filter_map(move |part| {
-            // With a separator in front, the whole name can be the profile.
-            let name = format!("-{}", part.to_ascii_lowercase().trim_end_matches("_group"));
-            let profile = Name::split(&name, |word| self.is_for_tests(word) || self.is_own(word))?.profile;
-            (!self.is_own(profile)).then(|| profile.to_owned())
-        })
+    /// Returns the profiles that a location of `spring.config.import` names. `nacos:db-dev.yml?group=TEST_GROUP` names `dev` and `test`.
+    pub(crate) fn profiles_in(self, location: &str) -> Vec<String> {
+        let location = location.to_ascii_lowercase();
+        let (path, query) = location.split_once('?').unwrap_or((&location, ""));
+        let file = path.rsplit([':', '/']).next().unwrap_or(path);
+        let group = query.split('&').find_map(|it| it.strip_prefix("group="));
+        let group = group.map(|it| it.trim_end_matches("_group"));
+        let names = [file].into_iter().chain(group);
+        names.filter_map(|name| self.profile_of(name)).map(str::to_owned).collect()
     }
 
-    fn is_for_tests(self, profile: &str) -> bool {
-        is_test_stage(profile) || self.profiles.is_some_and(|it| it.from.eq_ignore_ascii_case(profile))
+    /// Returns `dev` for `db-dev.yml`, `dev.yml` and `dev`.
+    fn profile_of(self, name: &str) -> Option<&str> {
+        let is_paired = |word: &str| {
+            let mut paired = self.profiles.into_iter().flat_map(|it| [&it.from, &it.to]);
+            paired.any(|it| it.eq_ignore_ascii_case(word))
+        };
+        let is_profile = |word: &str| is_paired(word) || stage(word).is_some();
+        let without_extension = name.rsplit_once('.').map_or(name, |(stem, _)| stem);
+        if is_profile(without_extension) {
+            return Some(without_extension);
+        }
+        Name::split(name, is_profile).map(|it| it.profile)
     }
 
-    fn is_own(self, profile: &str) -> bool {
-        let paired = self.profiles.map(|it| &*it.to);
-        let in_name = self.target.and_then(Name::with_usual_profile).map(|it| it.profile);
-        let namespace = self.target.map(|key| key.namespace.as_str());
-        let mut own = [paired, in_name, namespace].into_iter().flatten();
-        own.any(|it| it.eq_ignore_ascii_case(profile))
+    /// Judges the import of a file that has `profile` in its name or its group.
+    pub(crate) fn fit_of(self, profile: &str) -> Fit {
+        if self.profiles.is_some_and(|it| it.from.eq_ignore_ascii_case(profile)) {
+            return Fit::Foreign;
+        }
+        let own = self.own_profiles();
+        if !is_test_stage(profile) || own.iter().any(|it| is_same_stage(it, profile)) {
+            return Fit::Fits;
+        }
+        // A namespace can have the name `dev` also in the cluster for tests. So only a later stage proves that the file is foreign.
+        let is_later = own.iter().any(|it| stage(it) > stage(profile));
+        match self.profiles.is_some() || is_later {
+            true => Fit::Foreign,
+            false => Fit::Doubtful,
+        }
+    }
+
+    /// Returns the paired profile, that in the Data ID, and the stages among the words of the namespace: `test` for `shop-test`.
+    fn own_profiles(self) -> Vec<&'a str> {
+        let mut own = Vec::from_iter(self.profiles.map(|it| &*it.to));
+        if let Some(key) = self.target {
+            own.extend(Name::with_usual_profile(key).map(|it| it.profile));
+            let words = key.namespace.as_str().split(SEPARATORS);
+            own.extend(words.filter(|word| stage(word).is_some()));
+        }
+        own
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::texts::{sentences, texts};
-use muster_config_files::{Exemption, KeyError, KeyProblem, ProfileError, Remark, Side, SideEffect};
+use muster_config_files::{Doubt, Exemption, KeyError, KeyProblem, ProfileError, Remark, Side, SideEffect};
 
 texts! {
     config_key "Key" "配置项"
@@ -33,6 +33,7 @@ texts! {
     looks_like_test_address "Looks like the address of a test system." "疑似测试环境的地址。"
     counts_in_all_profiles "With bootstrap.yml, it also counts outside of its profile." "使用 bootstrap.yml 时，它在其他 profile 中也会生效。"
     chooses_what_loads "Chooses the profiles or files that an application loads." "它决定应用加载哪些 profile 或文件。"
+    import_may_be_foreign "Imports a file that may not be meant for the target." "导入的文件可能不适用于目标环境。"
     ticks_are_lost "Some ticked keys are no longer on this page, because the selection or the files have changed. Their ticks and typed values are dropped." "由于筛选条件或文件已变化，部分已勾选的配置项不再显示，其勾选和填写的值已丢弃。"
     value_is_alias "The value comes from an anchor. To change it, type at the key that has the anchor." "该值来自锚点。如需修改，请在定义锚点的配置项处填写。"
     value_has_no_field "This value is inside braces, or spread over several keys. To give it another value, use the editor." "该值位于花括号内，或分散在多个配置项中。如需使用其他值，请使用编辑器。"
@@ -116,6 +117,7 @@ impl Texts {
             Remark::TestAddress => self.looks_like_test_address().to_owned(),
             Remark::TestProfile => self.counts_in_all_profiles().to_owned(),
             Remark::SharedFile(effect) => self.if_shared_file_is_loaded(&self.side_effect(effect)),
+            Remark::Doubt(Doubt::Import) => self.import_may_be_foreign().to_owned(),
             Remark::LongerList {
                 source_items,
                 target_items,

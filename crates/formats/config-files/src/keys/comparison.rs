@@ -7,7 +7,7 @@ use super::listing::{Key, KeyFormat, Listing, Path};
 use super::names::Twins;
 use super::outline::Entry;
 use super::remarks::{Remark, about_copy, longer_list, other_spelling};
-use super::side_effects::{InEffect, Release, SideEffect, short_label};
+use super::side_effects::{Doubt, InEffect, Release, SideEffect, short_label};
 use crate::difference::Secrets;
 use crate::hosts::Hosts;
 use crate::neighbours::Layer;
@@ -62,6 +62,12 @@ impl KeyRow {
     /// Whether it is new, and changes no value of the target as far as is known.
     fn only_adds(&self) -> bool {
         self.state == KeyState::Missing && matches!(self.side_effect, None | Some(SideEffect::Shares(_)))
+    }
+
+    /// Several files can raise the same doubt.
+    fn note_doubt(&mut self, doubt: Option<Doubt>) {
+        let remark = doubt.map(Remark::Doubt).filter(|it| !self.remarks.contains(it));
+        self.remarks.extend(remark);
     }
 
     /// Whether a person should look at the source's value before it is copied.
@@ -186,10 +192,13 @@ impl KeyComparison {
         };
         let in_effect = InEffect::of_neighbour(&neighbour, layer, id);
         for row in self.rows.iter_mut().filter(|row| row.only_adds()) {
-            let effect = self.source.key(&row.path).and_then(|key| in_effect.effect_of(key));
-            match (layer, effect) {
+            let Some(key) = self.source.key(&row.path) else {
+                continue;
+            };
+            match (layer, in_effect.effect_of(key)) {
+                (_, None) => row.note_doubt(in_effect.doubt_about(key)),
                 // A shared file does not show that the service has values already, which an import could change.
-                (_, None) | (Layer::Shared, Some(SideEffect::Loads)) => {}
+                (Layer::Shared, Some(SideEffect::Loads)) => {}
                 (Layer::Shared, Some(effect)) => row.remarks.push(Remark::SharedFile(effect)),
                 (Layer::Base | Layer::Profile, effect) => row.side_effect = effect,
             }
@@ -292,6 +301,10 @@ fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>
             Some((target, present)) => row = paired_row(row, key, target, present),
             None if target.is_some_and(|it| is_placeholder(key, source, it)) => continue,
             None => row.side_effect = side_effect(key),
+        }
+        if row.only_adds() {
+            row.note_doubt(in_target.as_ref().and_then(|it| it.doubt_about(key)));
+            row.note_doubt(release.doubt_about(key));
         }
         if matches!(row.state, KeyState::Missing | KeyState::Differs) {
             row.remarks

@@ -123,6 +123,12 @@ impl Key {
         self.path.id.starts_with("spring.config.import")
     }
 
+    /// Returns what it imports, as it is written.
+    pub(super) fn imports(&self) -> impl Iterator<Item = &str> {
+        let values = self.values.values().filter(|_| self.is_import());
+        values.flat_map(|value| value.split(',')).map(str::trim)
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.values
             .iter()

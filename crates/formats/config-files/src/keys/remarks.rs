@@ -1,7 +1,7 @@
 //! What a person should know about a key, although it stops nothing.
 
 use super::listing::Key;
-use super::side_effects::SideEffect;
+use super::side_effects::{Doubt, SideEffect};
 use crate::hosts::{Hosts, has_host};
 use std::collections::BTreeMap;
 
@@ -14,6 +14,8 @@ pub enum Remark {
     TestProfile,
     #[error("{0}, if the application loads that shared file")]
     SharedFile(SideEffect),
+    #[error("{0}")]
+    Doubt(Doubt),
     #[error("has a longer list in the source: {source_items} items instead of {target_items}")]
     LongerList { source_items: usize, target_items: usize },
     #[error(
@@ -25,7 +27,7 @@ pub enum Remark {
 impl Remark {
     /// Whether it matters when the key gets the value of the source. The others matter when the target stays as it is.
     pub fn is_about_copy(&self) -> bool {
-        matches!(self, Self::TestAddress | Self::TestProfile | Self::SharedFile(_))
+        matches!(self, Self::TestAddress | Self::TestProfile | Self::SharedFile(_) | Self::Doubt(_))
     }
 }
 

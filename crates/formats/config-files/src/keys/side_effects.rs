@@ -8,7 +8,7 @@ use super::listing::{Key, Listing};
 use super::namesakes::Namesakes;
 use super::placeholders::Placeholders;
 use crate::neighbours::Layer;
-use crate::profiles::Environment;
+use crate::profiles::{Environment, Fit};
 
 /// A key with more namesakes counts as overriding, because comparing all with all would be quadratic.
 const NAMESAKES_MAX: usize = 100;
@@ -26,9 +26,21 @@ pub enum SideEffect {
     Loads,
 }
 
+/// A side effect that can be neither shown nor ruled out. It stops nothing.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum Doubt {
+    #[error("imports a file that may not be meant for the target")]
+    Import,
+}
+
 /// Thousands of new keys can name the same other key, so its name must be short.
 pub(super) fn short_label(label: &str) -> String {
     label.chars().take(200).collect()
+}
+
+/// Such a file comes from the machine of the application, so it brings nothing of the source.
+fn is_local_file(location: &str) -> bool {
+    location.trim_start_matches("optional:").starts_with("file:")
 }
 
 /// The values that a file of the target gives to applications.
@@ -69,7 +81,7 @@ impl<'a> InEffect<'a> {
 
     /// Returns what a new key of the target would do to these values.
     pub(super) fn effect_of(&self, new: &Key) -> Option<SideEffect> {
-        if new.is_import() {
+        if !new.imports().all(is_local_file) {
             return Some(SideEffect::Loads);
         }
         let overridden = match self.layer {
@@ -93,6 +105,11 @@ impl<'a> InEffect<'a> {
                 .changed_by(new)
                 .map(|key| SideEffect::Fills(label(key))),
         }
+    }
+
+    /// Returns what a new key without a side effect may still do to these values.
+    pub(super) fn doubt_about(&self, new: &Key) -> Option<Doubt> {
+        (new.is_import() && self.layer != Some(Layer::Shared)).then_some(Doubt::Import)
     }
 
     /// `hides` says whether a present key wins over every value of the new one.
@@ -126,24 +143,31 @@ impl<'a> Release<'a> {
 
     pub(super) fn effect_of(&self, new: &Key) -> Option<SideEffect> {
         // The profiles that the source chooses are those of test, whatever their names.
-        if new.chooses_profiles() || self.imports_foreign_file(new) {
+        if new.chooses_profiles() || self.fit_of_imports(new) == Fit::Foreign {
             return Some(SideEffect::Loads);
         }
         let loser = self.overridden_by(new)?;
         Some(SideEffect::Overrides(short_label(&loser.label())))
     }
 
-    fn imports_foreign_file(&self, new: &Key) -> bool {
-        if !new.is_import() {
-            return false;
+    /// Returns what a new key without a side effect may still bring.
+    pub(super) fn doubt_about(&self, new: &Key) -> Option<Doubt> {
+        (self.fit_of_imports(new) != Fit::Fits).then_some(Doubt::Import)
+    }
+
+    fn fit_of_imports(&self, new: &Key) -> Fit {
+        let mut worst = Fit::Fits;
+        for written in new.imports() {
+            let locations = self.namesakes.resolved(written, new);
+            for location in locations.iter().filter(|it| !is_local_file(it)) {
+                let profiles = self.environment.profiles_in(location);
+                // A document imports only while its own profile is active.
+                for profile in profiles.iter().filter(|it| **it != new.path.profile) {
+                    worst = worst.max(self.environment.fit_of(profile));
+                }
+            }
         }
-        let written = new.values.values().flat_map(|value| value.split(','));
-        let mut locations = written.flat_map(|it| self.namesakes.resolved(it.trim(), new));
-        locations.any(|location| {
-            // A document imports only while its own profile is active.
-            let mut profiles = self.environment.foreign_profiles_in(&location);
-            profiles.any(|profile| profile != new.path.profile)
-        })
+        worst
     }
 
     /// If the release gives production another value, that of test must not win over it.

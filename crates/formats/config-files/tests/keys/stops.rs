@@ -2,7 +2,7 @@
 
 use crate::cases::brought;
 use muster_config_files::KeyFormat::Yaml;
-use muster_config_files::{FileComparison, KeyAction, KeyComparison, KeyPattern, KeyRules, Layer, Profiles};
+use muster_config_files::{FileComparison, KeyAction, KeyComparison, KeyPattern, KeyRules, Layer, Profiles, Remark};
 use muster_model::{ConfigDraft, ConfigKey};
 
 /// `@` begins the document of a profile.
@@ -37,6 +37,17 @@ fn patterns(words: &str) -> Vec<KeyPattern> {
 fn stops(comparison: &KeyComparison) -> String {
     let rows = comparison.rows().iter().filter(|row| row.side_effect.is_some());
     Vec::from_iter(rows.map(|row| &*row.name)).join(" ")
+}
+
+/// Says what the first key does to a run.
+fn verdict(comparison: &KeyComparison) -> &'static str {
+    let row = &comparison.rows()[0];
+    let has_doubt = row.remarks.iter().any(|it| matches!(it, Remark::Doubt(_)));
+    match (&row.side_effect, has_doubt) {
+        (Some(_), _) => "stops",
+        (None, true) => "cautions",
+        (None, false) => "passes",
+    }
 }
 
 #[test]
@@ -78,7 +89,7 @@ fn the_first_file_of_a_service_may_import_shared_files_but_not_those_of_test() {
         ("§: nacos:common-${ENV:dev}.yml", true),
         ("@dev,prod\n§: nacos:common-dev.yml", true),
     ] {
-        let comparison = compared(&source.replace('§', "spring.config.import"), None);
+        let comparison = paired("prod/pay.yml", None, &source.replace('§', "spring.config.import"), None);
         assert_eq!(!stops(&comparison).is_empty(), is_stopped, "{source}");
     }
 }
@@ -168,6 +179,37 @@ fn a_new_file_may_import_the_files_of_its_own_environment() {
         );
         assert_eq!(!stops(&comparison).is_empty(), is_stopped, "{name} {source}");
     }
+}
+
+#[test]
+fn an_import_stops_only_a_target_that_is_known_to_be_another_stage() {
+    let uuid = "0b9f2c1e-7a44-4d0e-9c55-3e1f6a8b2d70";
+    for (namespace, location, expected) in [
+        ("shop-test", "nacos:common-test.yml", "passes"),
+        ("shop-test", "nacos:db.yml?refresh=true&group=TEST_GROUP", "passes"),
+        ("testing2", "nacos:common-test.yml", "passes"),
+        ("shop-test", "nacos:common-dev.yml", "stops"),
+        ("shop_prod", "nacos:test.yml", "stops"),
+        (uuid, "nacos:common-test.yml", "cautions"),
+        (uuid, "nacos:common.yml", "passes"),
+        ("public", "nacos:db.yml?group=TEST_GROUP", "cautions"),
+        ("dev", "nacos:common-test.yml", "cautions"),
+        ("prod", "optional:file:./application-local.yml", "passes"),
+    ] {
+        let source = format!("spring.config.import: {location}");
+        let comparison = paired(&format!("{namespace}/pay.yml"), None, &source, None);
+        assert_eq!(verdict(&comparison), expected, "{namespace} {location}");
+    }
+}
+
+#[test]
+fn the_import_of_a_local_file_into_a_service_with_values_is_only_a_caution() {
+    let local = "spring.config.import: optional:file:./application-local.yml";
+    assert_eq!(verdict(&compared(local, Some("a: 1"))), "cautions");
+    assert_eq!(verdict(&compared(&format!("{local},nacos:b.yml"), Some("a: 1"))), "stops");
+    let mut comparison = compared(local, None);
+    assert!(comparison.respect(Layer::Base, "pay.yml", Some("a: 1")));
+    assert_eq!(verdict(&comparison), "cautions");
 }
 
 #[test]
