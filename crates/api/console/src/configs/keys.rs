@@ -13,7 +13,7 @@ use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use muster_config::Entry;
 use muster_config_files::{
-    Dialect, FileComparison, Item, KeyAction, KeyComparison, KeyRow, KeyState, Limits, Neighbours, is_dubbo_group,
+    Dialect, FileComparison, Item, KeyAction, KeyComparison, KeyRow, KeyState, Limits, Neighbours, TypedValues, is_dubbo_group,
     read_as,
 };
 use muster_http::failure::Failure;
@@ -341,7 +341,7 @@ impl KeyPage {
         let is_writer = may_change(call, target);
         found.compared_files += 1;
         let is_set = |row: &&KeyRow| matches!(Choice::of(call, target, row).action(row), KeyAction::Set(_));
-        let typed: Vec<_> = comparison.rows().iter().filter(is_set).collect();
+        let typed = TypedValues::of(comparison.rows().iter().filter(is_set));
         for key in comparison.rows() {
             if key.state == KeyState::Equal {
                 found.equal_keys += 1;
@@ -350,7 +350,7 @@ impl KeyPage {
             let refusal = refused.filter(|(name, _)| *name == key.name).map(|(_, reason)| reason);
             let mut row = Row::new(call, texts, target, key, is_writer, refusal);
             // An alias gets the value that was typed at its anchor.
-            row.copies_risky_value &= !typed.iter().any(|anchor| key.shares_value_with(anchor));
+            row.copies_risky_value &= !typed.cover(key);
             found.rows.push(row);
         }
         found.rows.sort_by_key(|row| row.group);

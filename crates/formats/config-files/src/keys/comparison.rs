@@ -80,11 +80,6 @@ impl KeyRow {
         }
     }
 
-    /// Whether one anchor of the source gives both keys a value that the target does not have.
-    pub fn shares_value_with(&self, other: &Self) -> bool {
-        self.origins.iter().any(|origin| other.origins.contains(origin))
-    }
-
     /// Returns the profiles that name its document.
     pub(super) fn profiles(&self) -> impl Iterator<Item = &str> {
         let own = Some(&*self.path.profile).filter(|it| !it.is_empty());
@@ -102,6 +97,25 @@ impl KeyRow {
         } else {
             written
         })
+    }
+}
+
+/// The values of the source that [`KeyAction::Set`] replaces, also where aliases repeat them.
+pub struct TypedValues {
+    origins: HashSet<usize>,
+}
+
+impl TypedValues {
+    pub fn of<'a>(typed: impl IntoIterator<Item = &'a KeyRow>) -> Self {
+        let origins = typed.into_iter().flat_map(|row| &row.origins);
+        Self {
+            origins: origins.copied().collect(),
+        }
+    }
+
+    /// Whether they replace every value that a copy of `row` would bring. A list can have an alias beside a value of its own.
+    pub fn cover(&self, row: &KeyRow) -> bool {
+        !row.origins.is_empty() && row.origins.iter().all(|origin| self.origins.contains(origin))
     }
 }
 

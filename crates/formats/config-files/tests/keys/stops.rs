@@ -2,7 +2,7 @@
 
 use crate::cases::brought;
 use muster_config_files::KeyFormat::Yaml;
-use muster_config_files::{FileComparison, KeyAction, KeyComparison, KeyPattern, KeyRules, Layer, Profiles, Remark};
+use muster_config_files::{FileComparison, KeyAction, KeyComparison, KeyPattern, KeyRules, Layer, Profiles, Remark, TypedValues};
 use muster_model::{ConfigDraft, ConfigKey};
 
 /// `@` begins the document of a profile.
@@ -332,11 +332,22 @@ fn a_value_that_is_typed_at_an_anchor_reaches_its_aliases() {
         };
         assert!(anchor.is_editable && !anchor.is_alias, "{source}");
         assert!(alias.is_alias && !alias.is_editable, "{source}");
-        assert!(alias.shares_value_with(anchor), "{source}");
+        assert!(TypedValues::of([anchor]).cover(alias), "{source}");
         let result = comparison.apply(|row| match row.is_editable {
             true => KeyAction::Set("p".to_owned()),
             false => KeyAction::Copy,
         });
         assert_eq!(result.unwrap().unwrap(), expected);
+    }
+}
+
+#[test]
+fn a_typed_anchor_covers_a_list_only_if_the_list_has_no_other_value() {
+    for (list, is_covered) in [("[*primary, *primary]", true), ("[*primary, db-test.example.com]", false)] {
+        let comparison = compared(&format!("primary: &primary t\nhosts: {list}"), None);
+        let [anchor, hosts] = comparison.rows() else {
+            panic!("{list}");
+        };
+        assert_eq!(TypedValues::of([anchor]).cover(hosts), is_covered, "{list}");
     }
 }
