@@ -79,6 +79,7 @@ sentences! {
     copied_as_they_are(keys: &str) "These keys to check get the values of the source: {keys}" "以下需要确认的配置项将使用源端的值：{keys}"
     can_override(key: &str) "Can override {key}." "可能覆盖 {key}。"
     fills_placeholder(key: &str) "Changes {key} through a placeholder." "会通过占位符改变 {key}。"
+    may_fill_placeholder(key: &str) "May change {key}, whose placeholders are too many or too complex to check." "可能改变 {key}：其占位符过多或过于复杂，无法检查。"
     shares_value(key: &str) "Has the source's value of {key} through an alias." "通过别名使用了源端 {key} 的值。"
     list_is_longer(source: usize, target: usize) "{source} items instead of {target}." "源端有 {source} 个元素，目标端有 {target} 个。"
     is_spelled(target: &str) "The target has {target}." "目标端写作 {target}。"
@@ -118,6 +119,7 @@ impl Texts {
             Remark::TestProfile => self.counts_in_all_profiles().to_owned(),
             Remark::SharedFile(effect) => self.if_shared_file_is_loaded(&self.side_effect(effect)),
             Remark::Doubt(Doubt::Import) => self.import_may_be_foreign().to_owned(),
+            Remark::Doubt(Doubt::Placeholder(key)) => self.may_fill_placeholder(key),
             Remark::LongerList {
                 source_items,
                 target_items,

@@ -14,6 +14,14 @@ const REPLACEMENTS_MAX: usize = 1_000;
 /// With more values, that of a placeholder counts as unknown.
 const VALUES_MAX: usize = 8;
 
+/// What a text with placeholders can become.
+#[derive(Default)]
+pub(super) struct Resolution {
+    pub(super) texts: Vec<String>,
+    /// Whether a limit has ended the work. An [`UNKNOWN`] can then stand for a value that the text does have.
+    pub(super) is_cut_short: bool,
+}
+
 pub(super) struct Namesakes<'a> {
     /// By canonical name, because Spring can bind a twin in the place of the other.
     keys: HashMap<String, Vec<&'a Key>>,
@@ -37,25 +45,26 @@ impl<'a> Namesakes<'a> {
     }
 
     /// Returns what a text in the value of `user` can become. `db.${region}` becomes `db.eu` with `region: eu`, and else `db.*`.
-    pub(super) fn resolved(&self, text: &str, user: &Key) -> Vec<String> {
-        let mut results = Vec::new();
+    pub(super) fn resolved(&self, text: &str, user: &Key) -> Resolution {
+        let mut resolution = Resolution::default();
         let mut pending = vec![text.to_owned()];
         while let Some(text) = pending.pop() {
             let Some((before, placeholder, after)) = innermost_placeholder(&text) else {
-                results.push(text);
+                resolution.texts.push(text);
                 continue;
             };
             let left = self.replacements_left.get();
             if left == 0 || text.len() > PLACEHOLDER_BYTES_MAX {
                 let known_start = text.split("${").next().unwrap_or_default();
-                results.push([known_start, UNKNOWN].concat());
+                resolution.texts.push([known_start, UNKNOWN].concat());
+                resolution.is_cut_short = true;
                 continue;
             }
             self.replacements_left.set(left - 1);
             let values = self.values_of(placeholder, user);
             pending.extend(values.into_iter().map(|value| [before, value, after].concat()));
         }
-        results
+        resolution
     }
 
     /// `placeholder` is `name` or `name:default`.

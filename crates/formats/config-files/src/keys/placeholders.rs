@@ -4,7 +4,7 @@ use super::listing::{Key, Listing};
 use super::names::{canonical, is_relaxed};
 use super::namesakes::{Namesakes, PLACEHOLDER_BYTES_MAX, UNKNOWN};
 use muster_model::matches_wildcards;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 /// Each new key is compared with each pattern.
 const PATTERNS_MAX: usize = 100;
@@ -16,7 +16,9 @@ pub(super) struct Placeholders<'a> {
     /// It finds only the same spelling for `${maxSize}`.
     exact: HashMap<String, Reference<'a>>,
     /// `db.*.url` for `${db.${region}.url}`, if the text does not say which region it is.
-    patterns: Vec<(String, Reference<'a>)>,
+    patterns: BTreeMap<String, Reference<'a>>,
+    /// A key with a placeholder that a limit has kept out of these maps. It can name any key.
+    pub(super) unfollowed: Option<&'a Key>,
 }
 
 struct Reference<'a> {
@@ -32,7 +34,10 @@ impl<'a> Placeholders<'a> {
         for user in &listing.keys {
             for (written, default) in user.values.values().flat_map(|value| placeholders_in(value)) {
                 let names = namesakes.resolved(written, user);
-                for name in names.into_iter().filter(|name| is_open(name, user)) {
+                if names.is_cut_short && names.texts.iter().any(|name| name == UNKNOWN) {
+                    found.unfollowed.get_or_insert(user);
+                }
+                for name in names.texts.into_iter().filter(|name| is_open(name, user)) {
                     found.add(name, Reference { user, default });
                 }
             }
@@ -45,18 +50,19 @@ impl<'a> Placeholders<'a> {
         if name == UNKNOWN {
             return;
         }
-        if name.contains(UNKNOWN) {
-            if self.patterns.len() < PATTERNS_MAX {
-                self.patterns.push((canonical(&name), reference));
-            }
-            return;
-        }
-        let slot = match is_relaxed(&name) {
-            true => self.relaxed.entry(canonical(&name)),
-            false => self.exact.entry(name),
-        };
         let default = reference.default;
-        let known = slot.or_insert(reference);
+        let known = if name.contains(UNKNOWN) {
+            let pattern = canonical(&name);
+            if self.patterns.len() >= PATTERNS_MAX && !self.patterns.contains_key(&pattern) {
+                self.unfollowed.get_or_insert(reference.user);
+                return;
+            }
+            self.patterns.entry(pattern).or_insert(reference)
+        } else if is_relaxed(&name) {
+            self.relaxed.entry(canonical(&name)).or_insert(reference)
+        } else {
+            self.exact.entry(name).or_insert(reference)
+        };
         if known.default != default {
             known.default = None;
         }

@@ -31,6 +31,8 @@ pub enum SideEffect {
 pub enum Doubt {
     #[error("imports a file that may not be meant for the target")]
     Import,
+    #[error("may change {0}, whose placeholders are too many or too complex to check")]
+    Placeholder(String),
 }
 
 /// Thousands of new keys can name the same other key, so its name must be short.
@@ -97,19 +99,26 @@ impl<'a> InEffect<'a> {
             Some(Layer::Shared | Layer::Base) => self.overridden_by(new, |_| false),
             Some(Layer::Profile) => None,
         };
-        let label = |key: &Key| format!("{}{}", self.prefix, short_label(&key.label()));
         match overridden {
-            Some(key) => Some(SideEffect::Overrides(label(key))),
+            Some(key) => Some(SideEffect::Overrides(self.label(key))),
             None => self
                 .placeholders
                 .changed_by(new)
-                .map(|key| SideEffect::Fills(label(key))),
+                .map(|key| SideEffect::Fills(self.label(key))),
         }
     }
 
     /// Returns what a new key without a side effect may still do to these values.
     pub(super) fn doubt_about(&self, new: &Key) -> Option<Doubt> {
-        (new.is_import() && self.layer != Some(Layer::Shared)).then_some(Doubt::Import)
+        if new.is_import() && self.layer != Some(Layer::Shared) {
+            return Some(Doubt::Import);
+        }
+        let user = self.placeholders.unfollowed?;
+        Some(Doubt::Placeholder(self.label(user)))
+    }
+
+    fn label(&self, key: &Key) -> String {
+        format!("{}{}", self.prefix, short_label(&key.label()))
     }
 
     /// `hides` says whether a present key wins over every value of the new one.
@@ -159,7 +168,10 @@ impl<'a> Release<'a> {
         let mut worst = Fit::Fits;
         for written in new.imports() {
             let locations = self.namesakes.resolved(written, new);
-            for location in locations.iter().filter(|it| !is_local_file(it)) {
+            if locations.is_cut_short {
+                worst = worst.max(Fit::Doubtful);
+            }
+            for location in locations.texts.iter().filter(|it| !is_local_file(it)) {
                 let profiles = self.environment.profiles_in(location);
                 // A document imports only while its own profile is active.
                 for profile in profiles.iter().filter(|it| **it != new.path.profile) {

@@ -144,6 +144,26 @@ fn a_computed_placeholder_stops_only_the_keys_that_it_can_name() {
 }
 
 #[test]
+fn a_placeholder_that_a_limit_leaves_unchecked_gets_a_caution() {
+    // The cycle uses up all replacements.
+    let cycle = "a: ${x.${loop}}\nloop: ${loop}\n";
+    let computed = "b: ${${name}:x}\nname: pool";
+    assert_eq!(verdict(&compared("pool: 5", Some(computed))), "stops");
+    assert_eq!(verdict(&compared("pool: 5", Some(cycle))), "passes");
+    assert_eq!(verdict(&compared("pool: 5", Some(&[cycle, computed].concat()))), "cautions");
+
+    let many = |name: fn(usize) -> usize| {
+        let lines = (0..200).map(|it| format!("k{it}: ${{db{}.${{REGION}}}}", name(it)));
+        Vec::from_iter(lines).join("\n")
+    };
+    assert_eq!(verdict(&compared("db199.eu: t", Some(&many(|it| it)))), "cautions");
+    assert_eq!(verdict(&compared("db199.eu: t", Some(&many(|_| 0)))), "passes");
+
+    let imports = "spring.config.import: ['nacos:${loop}', 'nacos:db-${env}.yml']\nloop: ${loop}\nenv: dev";
+    assert_eq!(verdict(&paired("prod/pay.yml", None, imports, None)), "cautions");
+}
+
+#[test]
 fn a_remove_finds_a_key_in_another_case() {
     for (source, target, rules) in [
         ("db.url: 1", "db.url: 1\nz: 1\n", "remove=DB.URL"),
