@@ -443,13 +443,13 @@ fn the_alias_of_a_taken_key_needs_no_option() {
 
 #[test]
 fn the_removal_of_a_twin_in_case_warns_of_a_second_run() {
-    let desk = Desk::with("Mb: 1\n", "Mb: 1\nMB: 8\n");
+    let desk = Desk::with("z: 1\n", "z: 1\nMb: 1\nMB: 8\n");
     desk.says(
         &format!("{ADD} --yes --remove MB"),
         0,
         "Mb differs from MB only in case",
     );
-    assert_eq!(desk.get("prod/G/a.yaml"), "Mb: 1\n");
+    assert_eq!(desk.get("prod/G/a.yaml"), "z: 1\nMb: 1\n");
 }
 
 #[test]

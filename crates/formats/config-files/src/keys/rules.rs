@@ -41,14 +41,15 @@ impl KeyPattern {
         })
     }
 
-    /// Whether it names this key with the same words. Otherwise a second run of `--remove t_order1` would remove `t_order_1`.
+    /// Whether it names this key with the same words. That is the reach of `--remove`. A key that both sides have also needs the
+    /// target's case. Otherwise a second run of `--remove t_order1` would remove `t_order_1`, and one of `--remove MB` would remove `Mb`.
     pub fn matches_words(&self, file: &str, row: &KeyRow) -> bool {
         let words = |name: &str| dashed(&dotted(&joined("", name)));
         let without_profile = row.name[row.path.profile.len()..].trim_start_matches(':');
         self.keys_in(file, row).any(|key| {
             let has_same_words = matches_wildcards(&words(key), &words(without_profile));
-            let names_other_unit = row.shared_name.as_ref().is_some_and(|name| is_other_unit(key, name));
-            names(key, row) && has_same_words && !names_other_unit
+            let is_other_case = row.shared_name.as_ref().is_some_and(|name| has_other_case(key, name));
+            names(key, row) && has_same_words && !is_other_case
         })
     }
 
@@ -124,11 +125,12 @@ fn value_names(id: &str, row: &KeyRow) -> impl Iterator<Item = String> {
         .map(move |suffix| format!("{id}{suffix}"))
 }
 
-/// Whether two names differ only in the case of a last part with one letter, as `units.m` and `units.M`. These are two entries of a
-/// map, so a second run of `--remove units.M` must not remove the other.
-fn is_other_unit(one: &str, other: &str) -> bool {
-    let [one, other] = [one, other].map(|name| name.rsplit_once('.').unwrap_or(("", name)));
-    one.0 == other.0 && one.1.len() == 1 && one.1 != other.1 && one.1.eq_ignore_ascii_case(other.1)
+/// Whether `name` has a part of `pattern` only in another case, as `units.Mb` has for `units.MB`. `maxSize` and `max-size` differ in more.
+fn has_other_case(pattern: &str, name: &str) -> bool {
+    let (pattern, name) = (dotted(pattern), dotted(name));
+    let parts: Vec<_> = name.split('.').collect();
+    let mut absent = pattern.split('.').filter(|wanted| !parts.contains(wanted));
+    absent.any(|wanted| parts.iter().any(|part| part.eq_ignore_ascii_case(wanted)))
 }
 
 /// Returns a pattern and the id of a row in the same spelling. A part with a wildcard cannot tell twins apart.
@@ -186,7 +188,9 @@ impl KeyRules {
 
     /// Returns `None` for a new key that needs a rule: a secret, or one with a side effect. `leave` beats `remove`, which beats `take`.
     ///
-    /// Applied to their own result, the same rules change nothing. So a key that `remove` names is not added either.
+    /// A key that `remove` names is not added either, so a second run of the same rules changes nothing. The exception is a target that
+    /// has had two spellings of a removed key. The second run takes the remaining one for that key if they differ as `maxSize` and
+    /// `max-size` do, or if they differ in case and the source has neither.
     pub fn action(&self, file: &str, row: &KeyRow) -> Option<KeyAction> {
         if self.leave.iter().any(|it| it.touches(file, row)) {
             return Some(KeyAction::Keep);

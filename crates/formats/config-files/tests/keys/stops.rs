@@ -164,11 +164,23 @@ fn a_placeholder_that_a_limit_leaves_unchecked_gets_a_caution() {
 }
 
 #[test]
-fn a_remove_finds_a_key_in_another_case() {
+fn a_second_remove_spares_the_twin_in_case_that_the_source_has() {
+    for (source, target, rules, expected) in [
+        ("Mb: 1", "Mb: 1\nMB: 8\n", "remove=MB", "Mb: 1\n"),
+        ("MB: 8", "Mb: 1\nMB: 8\n", "remove=MB", "Mb: 1\n"),
+        ("a.maxMb: 1", "a.maxMb: 1\na.maxMB: 8\n", "remove=*.maxMB", "a.maxMb: 1\n"),
+    ] {
+        assert_eq!(brought(Yaml, source, target, rules).unwrap(), expected, "{source}");
+        assert_eq!(brought(Yaml, source, expected, rules).unwrap(), expected, "{source}");
+    }
+}
+
+#[test]
+fn a_remove_finds_a_key_with_other_separators_and_in_another_case_only_on_one_side() {
     for (source, target, rules) in [
-        ("db.url: 1", "db.url: 1\nz: 1\n", "remove=DB.URL"),
-        ("db.url: 1", "db.url: 2\nz: 1\n", "remove=db.URL"),
-        ("a.b: 1", "a.b: 1\nz: 1\n", "remove=A.B"),
+        ("z: 1", "db.url: 1\nz: 1\n", "remove=DB.URL"),
+        ("maxSize: 1", "maxSize: 2\nz: 1\n", "remove=max-size"),
+        ("use-ssl: 1", "use_ssl: 1\nz: 1\n", "remove=useSSL"),
         ("m: 1", "M: 2\nz: 1\n", "remove=M"),
         ("mock: 1", "z: 1\n", "remove=Mock"),
     ] {

@@ -284,10 +284,10 @@ impl<'a> Planner<'a> {
     }
 }
 
-/// Once `MB` is gone, nothing shows that it was not just another spelling of `Mb`.
+/// Once `MB` is gone, nothing shows that it was not just another spelling of `Mb`. Only a key that the source has too is safe.
 fn note_twins(comparison: &KeyComparison, plan: &mut FilePlan) {
     let removed: HashMap<_, _> = plan.removed.iter().map(|it| (it.to_ascii_lowercase(), it)).collect();
-    for KeyRow { name, .. } in comparison.rows() {
+    for KeyRow { name, .. } in comparison.rows().iter().filter(|row| row.state == KeyState::Extra) {
         if let Some(twin) = removed.get(&name.to_ascii_lowercase()).filter(|it| **it != name)
             && !plan.removed.contains(name)
         {
