@@ -153,9 +153,13 @@ impl Profiles {
         Ok(targets)
     }
 
-    /// Whether a file of the target that has no source counts as extra. Those of other profiles do not.
+    /// Whether a file of the target that has no source counts as extra. Those of other profiles do not, nor does one that the other side
+    /// has under the same name.
     pub fn is_extra(&self, key: &ConfigKey, sources: &BTreeSet<ConfigKey>, in_place: bool) -> bool {
-        self.is_target(key) || !(in_place || self.has_sibling(key, sources))
+        if in_place {
+            return self.is_target(key);
+        }
+        !sources.contains(key) && (self.is_target(key) || !self.has_sibling(key, sources))
     }
 
     /// Returns `test` for `pay-test.yml`, if the target has another profile. To create that file would bring the addresses of test, and
@@ -273,6 +277,15 @@ mod tests {
         ids.split(' ')
             .map(|id| ConfigKey::parse("shop", "G", id).unwrap())
             .collect()
+    }
+
+    #[test]
+    fn a_file_that_both_sides_have_is_not_extra() {
+        let profiles = Profiles::new("dev", "prod").unwrap();
+        let key = ConfigKey::parse("shop", "G", "d-prod.yml").unwrap();
+        assert!(!profiles.is_extra(&key, &keys("a-dev.yml d-prod.yml"), false));
+        assert!(profiles.is_extra(&key, &keys("a-dev.yml"), false));
+        assert!(profiles.is_extra(&key, &keys("a-dev.yml d-prod.yml"), true));
     }
 
     #[test]

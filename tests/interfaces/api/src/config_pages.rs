@@ -206,6 +206,23 @@ async fn the_page_of_keys_names_what_new_keys_can_do_to_the_other_files_of_a_ser
 }
 
 #[tokio::test]
+async fn a_paired_copy_that_still_has_the_profile_of_its_source_lacks_keys() {
+    let rig = Rig::enforced().await;
+    let admin = signed_in(rig.admin_token().await);
+    for file in [
+        "id=pay-dev.yml&content=spring.profiles:+dev%0Apool:+5",
+        "id=pay-prod.yml&content=spring.profiles:+dev%0Apool:+5",
+        "id=mail-dev.yml&content=sender:+dev",
+        "id=mail-prod.yml&content=sender:+dev",
+    ] {
+        confirm(&rig, "edit-config", &admin, file).await;
+    }
+    let shown = body(&rig, "compare-configs?with=public&from_profile=dev&to_profile=prod", &admin).await;
+    assert!(shown.contains("pay-dev.yml → pay-prod.yml"), "{shown}");
+    assert!(!shown.contains("mail-dev.yml → mail-prod.yml"), "{shown}");
+}
+
+#[tokio::test]
 async fn visitors_see_and_change_only_the_configurations_that_they_may() {
     let rig = Rig::enforced().await;
     let admin = signed_in(rig.admin_token().await);

@@ -168,19 +168,30 @@ fn finding(call: &Visit, pairing: &Pairing, [source, target]: &[File<'_>; 2], en
         Ok(_) => finding,
         Err(_) => Finding::Unreadable(absent.key.namespace.clone()),
     };
-    Some(match (source.entry, target.entry) {
-        (_, None) => unless_hidden(target, Finding::Missing),
-        (None, _) => unless_hidden(source, Finding::Extra),
-        (Some(here), Some(there)) if here.md5 == there.md5 && here.format == there.format => return None,
-        _ if call.server.clock.wall_ms() > ends_ms => Finding::Differs,
-        (Some(here), Some(there)) => {
-            let profiles = pairing.profiles.as_ref();
-            match FileComparison::new(&target.key, &here.draft(), Some(&there.draft()), profiles) {
-                FileComparison::ByKey(comparison) => finding_in(comparison.rows()),
-                _ => Finding::Differs,
-            }
-        }
-    })
+    let (here, there) = match (source.entry, target.entry) {
+        (_, None) => return Some(unless_hidden(target, Finding::Missing)),
+        (None, _) => return Some(unless_hidden(source, Finding::Extra)),
+        (Some(here), Some(there)) => (here, there),
+    };
+    let profiles = pairing.profiles.as_ref();
+    let is_identical = here.md5 == there.md5 && here.format == there.format;
+    // A pairing renames the document of the source's profile, so that equal texts can have different keys.
+    let can_be_renamed =
+        source.key.id != target.key.id && profiles.is_some_and(|it| here.content.as_str().contains(&it.from));
+    if is_identical && !can_be_renamed {
+        return None;
+    }
+    if call.server.clock.wall_ms() > ends_ms {
+        return Some(Finding::Differs);
+    }
+    match FileComparison::new(&target.key, &here.draft(), Some(&there.draft()), profiles) {
+        FileComparison::ByKey(comparison) => match finding_in(comparison.rows()) {
+            Finding::SameKeys if is_identical => None,
+            finding => Some(finding),
+        },
+        _ if is_identical => None,
+        _ => Some(Finding::Differs),
+    }
 }
 
 fn finding_in(rows: &[KeyRow]) -> Finding {
