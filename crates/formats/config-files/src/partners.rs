@@ -25,37 +25,75 @@ pub fn likely_partners(
 ) -> BTreeMap<ConfigKey, Partner> {
     let mut families = BTreeMap::<_, Vec<_>>::new();
     for key in present {
-        let name = Name::of(key, profiles);
-        families.entry(family(key, &name)).or_default().push((key, name));
+        let file = File::of(key, profiles);
+        families.entry(family(key, &file.name)).or_default().push(file);
     }
-    let partner_of = |key: &ConfigKey| {
-        let name = Name::of(key, profiles);
+    let mut partners = BTreeMap::new();
+    for key in targets {
+        let target = File::of(key, profiles);
+        // The pairing counts only for the names that it has made.
         let pairing = profiles.filter(|it| it.is_target(key));
         let is_present = present.contains(key);
         if is_present && pairing.is_some() {
-            return None;
+            // The user has named this profile, and the file exists.
+            continue;
         }
-        let candidates = families.get(&family(key, &name))?.iter();
-        let (partner, other) = candidates
-            .filter(|(_, other)| pairing.is_none_or(|it| may_be_meant(it, other.profile)))
-            .max_by_key(|(file, other)| {
-                let closeness = stage(other.profile).unwrap_or(usize::MAX);
-                (closeness, *file == key, other.extension == name.extension)
-            })?;
+        let relatives = families.get(&family(key, &target.name)).into_iter().flatten();
+        let candidates = relatives.filter(|file| pairing.is_none_or(|it| may_be_meant(it, file.name.profile)));
+        let Some(best) = candidates.max_by_key(|file| Rank::of(file, &target)) else {
+            continue;
+        };
         // If both sides have both files, each is paired by its name.
-        let is_mirrored = !in_place && is_present && targets.contains(partner);
-        if *partner == key || is_mirrored {
-            return None;
+        let is_mirrored = !in_place && is_present && targets.contains(best.key);
+        if best.key != key && !is_mirrored {
+            partners.insert(key.clone(), best.as_partner_of(&target, pairing));
         }
-        let from = pairing.map_or(name.profile, |it| &it.from);
-        let is_pairable = name.with(other.profile) == partner.id.as_str();
-        Some(Partner {
-            key: (*partner).clone(),
-            profiles: Profiles::new(from, other.profile).ok().filter(|_| is_pairable),
-        })
-    };
-    let pairs = targets.iter().map(|key| Some((key.clone(), partner_of(key)?)));
-    pairs.flatten().collect()
+    }
+    partners
+}
+
+struct File<'a> {
+    key: &'a ConfigKey,
+    name: Name<'a>,
+}
+
+impl<'a> File<'a> {
+    fn of(key: &'a ConfigKey, profiles: Option<&Profiles>) -> Self {
+        Self {
+            key,
+            name: Name::of(key, profiles),
+        }
+    }
+
+    fn as_partner_of(&self, target: &File<'_>, pairing: Option<&Profiles>) -> Partner {
+        let source_profile = pairing.map_or(target.name.profile, |it| &it.from);
+        let differs_only_in_profile = target.name.with(self.name.profile) == self.key.id.as_str();
+        let profiles = Profiles::new(source_profile, self.name.profile).ok();
+        Partner {
+            key: self.key.clone(),
+            profiles: profiles.filter(|_| differs_only_in_profile),
+        }
+    }
+}
+
+/// The greatest is the likely partner. The fields count in their order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// Grows towards production. A profile that is no usual stage is the namespace's or the user's own, and beats all.
+    stage: usize,
+    /// At the same stage, a target that exists needs no partner.
+    is_target: bool,
+    has_same_extension: bool,
+}
+
+impl Rank {
+    fn of(file: &File<'_>, target: &File<'_>) -> Self {
+        Self {
+            stage: stage(file.name.profile).unwrap_or(usize::MAX),
+            is_target: file.key == target.key,
+            has_same_extension: file.name.extension == target.name.extension,
+        }
+    }
 }
 
 /// `pay.yml` is not in the family of `pay-prod.yml`, because an application loads both.
