@@ -20,6 +20,8 @@ mod hosts;
 mod keys;
 mod merge;
 mod metadata;
+mod neighbours;
+mod partners;
 mod pasted_mask;
 mod paths;
 mod profiles;
@@ -35,15 +37,17 @@ pub use bundle::{Bundle, CONTENT_BYTES_MAX, Error, Item, Limits, Namespace, Skip
 pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
 pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
 pub use hosts::lines_with_test_addresses;
-pub use keys::{
+pub use keys::{TypedValues, Doubt, 
     Exemption, FileComparison, KeyAction, KeyComparison, KeyError, KeyFormat, KeyPattern, KeyProblem, KeyRow, KeyRules,
     KeyState, Remark, Side, SideEffect, is_dubbo_group,
 };
 pub use merge::{MergeError, merge, merge_keeping_additions, merge_preferring_theirs, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;
 pub use muster_text::tables::Dialect;
+pub use neighbours::{Layer, Neighbours};
+pub use partners::{Partner, likely_partners};
 pub use pasted_mask::{PastedMask, check_masks, has_mask};
-pub use profiles::{ProfileError, Profiles, base_file, likely_partners};
+pub use profiles::{ProfileError, Profiles};
 pub use rollback::{
     HistoryRow, Retraction, RollbackError, RollbackStep, RollbackTarget, has_dropped_versions, plan_rollback,
 };

@@ -4,7 +4,7 @@
 //! A node keeps no upload. The browser sends an export again with each step.
 
 use super::key_rows::{Choice, Row};
-use super::pairs::{Pairing, listed, moved};
+use super::pairs::{Pairing, Suggestion, listed, moved};
 use super::parts::{frame, link_in};
 use super::proposing::may_change;
 use super::selection::selected_keys;
@@ -13,7 +13,8 @@ use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use muster_config::Entry;
 use muster_config_files::{
-    Dialect, FileComparison, Item, KeyComparison, KeyState, Limits, Profiles, base_file, is_dubbo_group, read_as,
+    Dialect, FileComparison, Item, KeyAction, KeyComparison, KeyRow, KeyState, Limits, Neighbours, TypedValues, is_dubbo_group,
+    read_as,
 };
 use muster_http::failure::Failure;
 use muster_model::{ConfigDraft, ConfigKey, HasKind, NamespaceId};
@@ -69,7 +70,7 @@ pub(super) struct Findings {
     pub(super) new_files: BTreeSet<ConfigKey>,
     /// What was not compared, and why.
     pub(super) notes: Vec<String>,
-    pub(super) suggestions: Vec<(Profiles, String)>,
+    pub(super) suggestions: Vec<Suggestion>,
     /// Those of an uploaded SQL dump, if it has several.
     pub(super) namespaces: BTreeSet<NamespaceId>,
 }
@@ -177,7 +178,7 @@ impl KeyPage {
             self.found.notes.push(texts.profile_error(&error));
             BTreeMap::new()
         });
-        self.found.suggestions = self.pairing.suggestions(texts, &sources, &present);
+        self.found.suggestions = self.pairing.suggestions(texts, &pairs, &present);
         if let Some(part) = call.form.optional("only") {
             pairs.retain(|source, target| {
                 [source, &*target]
@@ -189,20 +190,19 @@ impl KeyPage {
                 .extend(pairs.is_empty().then(|| texts.no_file_has(part)));
         }
 
+        let profiles = self.pairing.profiles.clone();
+        let neighbours = Neighbours::new(&present, profiles.as_ref());
         let ends_ms = call.server.clock.wall_ms() + COMPARING_MS_MAX;
         for (done, (source, target)) in pairs.iter().enumerate() {
             if call.server.clock.wall_ms() > ends_ms || self.held_bytes() > HELD_BYTES_MAX {
                 self.found.further_files = pairs.len() - done;
                 break;
             }
-            let mut draft = match &originals[source] {
+            let draft = match &originals[source] {
                 Original::Stored(entry) => entry.draft(),
                 Original::Uploaded(draft) => ConfigDraft::clone(draft),
             };
-            if let Some(profiles) = &self.pairing.profiles {
-                profiles.translate(source, &mut draft);
-            }
-            if let Some(reason) = self.compare(call, texts, [source, target], draft)? {
+            if let Some(reason) = self.compare(call, texts, [source, target], draft, &neighbours)? {
                 self.found.notes.push(texts.about_file(target.id.as_str(), &reason));
             }
         }
@@ -221,6 +221,7 @@ impl KeyPage {
         texts: Texts,
         [source, target]: [&ConfigKey; 2],
         original: ConfigDraft,
+        neighbours: &Neighbours<'_>,
     ) -> Result<Option<String>, Failure> {
         let is_only_file = matches!(self.origin, Origin::File(_));
         let present = match call.configs.query(&call.context, target) {
@@ -230,28 +231,34 @@ impl KeyPage {
             }
             Err(error) => return Err(error.into()),
         };
+        let profiles = self.pairing.profiles.as_ref();
+        if present.is_none()
+            && let Some(profile) = profiles.and_then(|it| it.unpaired_profile(target))
+        {
+            return Ok(Some(texts.profile_is_not_paired(profile)));
+        }
         let labels = self.pairing.labels(texts);
         let is_identical = present
             .as_ref()
             .is_some_and(|it| it.content.as_str() == original.content);
-        let mut comparison = match FileComparison::new(target, &original, present.as_ref().map(Entry::draft).as_ref()) {
+        let draft = present.as_ref().map(Entry::draft);
+        let mut comparison = match FileComparison::new(target, &original, draft.as_ref(), profiles) {
             FileComparison::ByKey(comparison) => comparison,
             _ if !is_only_file && (is_identical || is_dubbo_group(target.group.as_str())) => return Ok(None),
+            FileComparison::Whole { .. } if present.is_none() => {
+                return Ok(Some(texts.whole_file_is_missing(&labels[1])));
+            }
             FileComparison::Whole { .. } => return Ok(Some(texts.has_no_keys().to_owned())),
             FileComparison::Exempt(exemption) => return Ok(Some(texts.exemption(exemption).to_owned())),
             FileComparison::Unreadable(error) => return Ok(Some(texts.key_error(&error, &labels))),
         };
-        if let Some(base) = base_file(target, self.pairing.profiles.as_ref())
-            && let Ok(Some(entry)) = call.configs.query(&call.context, &base)
-        {
-            comparison.respect_base(base.id.as_str(), entry.content.as_str());
-        }
+        self.respect_neighbours(call, texts, target, neighbours, &mut comparison)?;
         self.note_grays(call, texts, source, target)?;
         self.found.new_files.extend(present.is_none().then(|| target.clone()));
-        self.add_rows(call, texts, target, &comparison);
 
         // A new configuration gets the details of the source, and an existing one keeps its own.
         let (revision, details) = present.map_or((0, original), |entry| (entry.revision, ConfigDraft::default()));
+        let mut refused = None;
         if comparison
             .rows()
             .iter()
@@ -262,12 +269,41 @@ impl KeyPage {
                 Ok(Some(content)) => self
                     .writes
                     .push((Item::new(target.clone(), ConfigDraft { content, ..details }), revision)),
-                Err(error) => {
-                    self.refusal = Some(texts.about_file(target.id.as_str(), &texts.key_error(&error, &labels)))
-                }
+                Err(error) => refused = Some((texts.key_error(&error, &labels), error.problem)),
             }
         }
+        if let Some((reason, _)) = &refused {
+            self.refusal.get_or_insert(texts.about_file(target.id.as_str(), reason));
+        }
+        let refused_key = refused
+            .as_ref()
+            .and_then(|(reason, problem)| Some((problem.key()?, &**reason)));
+        self.add_rows(call, texts, target, &comparison, refused_key);
         Ok(None)
+    }
+
+    fn respect_neighbours(
+        &mut self,
+        call: &Visit,
+        texts: Texts,
+        target: &ConfigKey,
+        neighbours: &Neighbours<'_>,
+        comparison: &mut KeyComparison,
+    ) -> Result<(), Failure> {
+        for (layer, neighbour) in neighbours.of(target) {
+            let entry = match call.configs.query(&call.context, &neighbour) {
+                Ok(Some(entry)) => Some(entry),
+                Err(muster_config::Error::Denied(_)) => None,
+                Ok(None) => continue,
+                Err(error) => return Err(error.into()),
+            };
+            let id = neighbour.id.as_str();
+            if !comparison.respect(layer, id, entry.as_ref().map(|it| it.content.as_str())) {
+                let sentence = texts.neighbour_is_unreadable(id);
+                self.found.notes.push(texts.about_file(target.id.as_str(), &sentence));
+            }
+        }
+        Ok(())
     }
 
     fn note_grays(
@@ -292,15 +328,30 @@ impl KeyPage {
         Ok(())
     }
 
-    fn add_rows(&mut self, call: &Visit, texts: Texts, target: &ConfigKey, comparison: &KeyComparison) {
+    /// `refused` has the name of the key whose tick cannot be applied, and the reason.
+    fn add_rows(
+        &mut self,
+        call: &Visit,
+        texts: Texts,
+        target: &ConfigKey,
+        comparison: &KeyComparison,
+        refused: Option<(&str, &str)>,
+    ) {
         let found = &mut self.found;
         let is_writer = may_change(call, target);
         found.compared_files += 1;
-        for row in comparison.rows() {
-            match row.state {
-                KeyState::Equal => found.equal_keys += 1,
-                _ => found.rows.push(Row::new(call, texts, target, row, is_writer)),
+        let is_set = |row: &&KeyRow| matches!(Choice::of(call, target, row).action(row), KeyAction::Set(_));
+        let typed = TypedValues::of(comparison.rows().iter().filter(is_set));
+        for key in comparison.rows() {
+            if key.state == KeyState::Equal {
+                found.equal_keys += 1;
+                continue;
             }
+            let refusal = refused.filter(|(name, _)| *name == key.name).map(|(_, reason)| reason);
+            let mut row = Row::new(call, texts, target, key, is_writer, refusal);
+            // An alias gets the value that was typed at its anchor.
+            row.copies_risky_value &= !typed.cover(key);
+            found.rows.push(row);
         }
         found.rows.sort_by_key(|row| row.group);
         found.further_rows += found.rows.len().saturating_sub(ROWS_MAX);

@@ -32,7 +32,7 @@ pub(super) async fn run(
     let folder = take_folder(&mut arguments)?;
     let profiles = arguments.profiles.parse()?;
     if let Some(profiles) = &profiles {
-        arguments.leave.iter_mut().for_each(|it| profiles.translate_pattern(it));
+        arguments.leave.iter_mut().for_each(|it| it.rename_file(profiles));
     }
     let selection = Selection {
         pattern: arguments.pattern.clone(),
@@ -42,6 +42,7 @@ pub(super) async fn run(
     };
     let (namespace, filter) = scope_of(selection, false, connection, client).await?;
     let namespace = namespace.context("name one namespace to compare")?;
+    let filter = pairing::renamed_filter(&filter, profiles.as_ref().map(Profiles::reversed));
     let destination = Destination::open(&arguments.to, Intent::Read, connection).await?;
     let mut report = Report::default();
     let sides = match folder {
@@ -77,23 +78,17 @@ pub(super) async fn run(
         "the source has no configuration to compare"
     );
 
-    let present = sides.source.iter().filter(|(_, stored)| stored.main().is_some());
-    let names = present.map(|(key, _)| key.clone()).collect();
-    let hints = match profiles {
-        Some(_) => BTreeMap::new(),
-        None => {
-            destination
-                .explained(pairing::hints(&names, &destination.client).await)
-                .await?
-        }
-    };
+    let compared = sides.source.iter().filter(|(_, stored)| stored.main().is_some());
+    let names = compared.map(|(key, _)| key.clone()).collect();
+    let present = pairing::names_beside(&names, profiles.as_ref(), &destination.client).await;
+    let hints = pairing::hints(&names, &present, profiles.as_ref());
     let mut progress = Progress::new("compared", sides.target.len());
     for (key, target) in &sides.target {
         if let Some(main) = target.main() {
             note_ignored_grays(Side::Target, key, &main.grays);
         }
         let source = sides.source.get(key).unwrap_or(&Stored::Absent);
-        report.add(FileReport::new(key, source, target, &arguments));
+        report.add(FileReport::new(key, source, target, profiles.as_ref(), &arguments));
         progress.advance();
     }
     output.show(&report, |report, output| report.print(arguments.values, output))?;
@@ -225,9 +220,10 @@ async fn with_target(
     filter: &ConfigFilter,
     client: &Client,
 ) -> anyhow::Result<Sides> {
+    let filter = pairing::renamed_filter(filter, profiles.cloned());
     let mut target = Configurations::new();
     for namespace in source.keys().map(|key| &key.namespace).collect::<BTreeSet<_>>() {
-        target.extend(list(namespace, filter, client).await?);
+        target.extend(list(namespace, &filter, client).await?);
     }
     if let Some(profiles) = profiles {
         let names = source.keys().cloned().collect();

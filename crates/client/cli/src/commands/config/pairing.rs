@@ -1,9 +1,10 @@
 //! `--from-profile` and `--to-profile`, and the hint for those who seem to need them.
 
 use super::command::{ImportArgs, Policy, ProfileArgs};
-use super::environments::{Configurations, Stored, list};
+use super::environments::{Configurations, list};
+use crate::output::note;
 use anyhow::ensure;
-use muster_config_files::{Bundle, Item, ProfileError, Profiles, base_file, likely_partners};
+use muster_config_files::{Bundle, Item, Neighbours, Partner, ProfileError, Profiles, likely_partners};
 use muster_model::{ConfigKey, NamespaceId};
 use muster_sdk::{Client, ConfigFilter};
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,6 +13,15 @@ impl ProfileArgs {
     pub(super) fn parse(&self) -> Result<Option<Profiles>, ProfileError> {
         let both = self.from_profile.as_ref().zip(self.to_profile.as_ref());
         both.map(|(from, to)| Profiles::new(from, to)).transpose()
+    }
+}
+
+/// A pattern can name a pair by either file. This returns the filter for the side that has the profile `to`.
+pub(super) fn renamed_filter(filter: &ConfigFilter, profiles: Option<Profiles>) -> ConfigFilter {
+    let renamed = profiles.and_then(|it| it.renamed_id(&filter.id));
+    ConfigFilter {
+        id: renamed.unwrap_or_else(|| filter.id.clone()),
+        ..filter.clone()
     }
 }
 
@@ -27,66 +37,74 @@ pub(super) fn rename_items(bundle: &mut Bundle, options: &mut ImportArgs, in_pla
     let key_of = |item: &Item| item.key(&NamespaceId::public());
     let targets = profiles.pair(&bundle.items.iter().map(key_of).collect(), in_place)?;
     bundle.items.retain(|item| targets.contains_key(&key_of(item)));
-    let mut has_renamed_document = false;
     for item in &mut bundle.items {
-        let source = key_of(item);
-        let before = item.draft.content.clone();
-        profiles.translate(&source, &mut item.draft);
-        has_renamed_document |= item.draft.content != before;
-        item.id = targets[&source].id.clone();
+        item.id = targets[&key_of(item)].id.clone();
     }
     let keys = &mut options.keys;
     for pattern in keys.take.iter_mut().chain(&mut keys.leave).chain(&mut keys.remove) {
-        profiles.translate_pattern(pattern);
-    }
-    if has_renamed_document {
-        let renamed: Vec<_> = keys
-            .leave
-            .iter()
-            .filter_map(|it| profiles.for_renamed_document(it))
-            .collect();
-        keys.leave.extend(renamed);
+        pattern.rename_file(&profiles);
     }
     Ok(())
 }
 
 /// The same for the source of a comparison.
 pub(super) fn renamed(
-    mut source: Configurations,
+    source: Configurations,
     profiles: &Profiles,
     in_place: bool,
 ) -> Result<Configurations, ProfileError> {
     let targets = profiles.pair(&source.keys().cloned().collect(), in_place)?;
-    for (key, stored) in &mut source {
-        if let Stored::Present(main) = stored {
-            profiles.translate(key, &mut main.draft);
-        }
-    }
     Ok(source
         .into_iter()
         .filter_map(|(key, stored)| Some((targets.get(&key)?.clone(), stored)))
         .collect())
 }
 
-/// Returns a sentence for each source that the target seems to have under another profile. The user's pattern must not hide that file.
-pub(super) async fn hints(
-    sources: &BTreeSet<ConfigKey>,
+/// Returns the target's names that can be a partner or a neighbour of `keys`. The user's pattern must not hide those.
+///
+/// The command can do its work without them, so a failed search is only a caution.
+pub(super) async fn names_beside(
+    keys: &BTreeSet<ConfigKey>,
+    profiles: Option<&Profiles>,
     client: &Client,
-) -> anyhow::Result<BTreeMap<ConfigKey, String>> {
-    let with_profile = sources.iter().filter(|key| base_file(key, None).is_some());
+) -> BTreeSet<ConfigKey> {
     let mut present = BTreeSet::new();
-    for namespace in with_profile.map(|key| &key.namespace).collect::<BTreeSet<_>>() {
-        match list(namespace, &ConfigFilter::default(), client).await {
+    for (namespace, group, id) in Neighbours::searches(keys, profiles) {
+        let filter = ConfigFilter {
+            group,
+            id,
+            with_contents: false,
+            ..ConfigFilter::default()
+        };
+        match list(&namespace, &filter, client).await {
             Ok(found) => present.extend(found.into_keys()),
-            // A hint needs no permission that the command itself does not need.
+            // The command itself needs only the permissions for its own files.
             Err(error) if error.downcast_ref().is_some_and(muster_sdk::Error::is_denied) => {}
-            Err(error) => return Err(error),
+            Err(error) => {
+                note(format!(
+                    "caution: likely partners and files that are loaded together may be overlooked, because the target's {namespace} cannot be listed: {error:#}"
+                ));
+                // Each further search could wait for the same timeout.
+                break;
+            }
         }
     }
-    let sentences = likely_partners(sources, &present, false).into_iter().filter_map(|(key, profiles)| {
-        let partner = profiles.renamed(&key)?.id;
-        let Profiles { from, to } = profiles;
-        Some((key, format!("its partner in the target seems to be {partner}; to pair them, add --from-profile {from} --to-profile {to}")))
-    });
-    Ok(sentences.collect())
+    present
+}
+
+/// Returns a sentence for each of `targets` in whose place another file was probably meant.
+pub(super) fn hints(
+    targets: &BTreeSet<ConfigKey>,
+    present: &BTreeSet<ConfigKey>,
+    profiles: Option<&Profiles>,
+) -> BTreeMap<ConfigKey, String> {
+    let sentence = |partner: Partner| {
+        let remedy = match partner.profiles {
+            Some(Profiles { from, to }) => format!("to pair them, use --from-profile {from} --to-profile {to}"),
+            None => "to pair them, give the source's file the same extension and separator".to_owned(),
+        };
+        format!("its partner in the target seems to be {}; {remedy}", partner.key.id)
+    };
+    let partners = likely_partners(targets, present, profiles, false).into_iter();
+    partners.map(|(key, partner)| (key, sentence(partner))).collect()
 }
