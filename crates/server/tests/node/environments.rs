@@ -478,7 +478,24 @@ fn a_key_that_was_meant_to_be_left_stops_the_run_and_doubtful_keys_are_named() {
     }
     desk.run(&format!("{ADD} --yes --take routes"), 0);
     desk.run(&format!("{COMPARE} --check"), 0);
-    desk.says(&format!("{COMPARE} --check --values"), 2, "spelling maxSize");
+    desk.says(
+        &format!("{COMPARE} --check --values"),
+        0,
+        "spelled max-size in the target",
+    );
+}
+
+#[test]
+fn another_spelling_fails_the_check_only_if_a_placeholder_tells_the_spellings_apart() {
+    for (placeholder, code) in [("app.maxSize", 2), ("app.max-size", 0)] {
+        let file = |name: &str| format!("app:\n  {name}: 1\nlimit: ${{{placeholder}}}\n");
+        let desk = Desk::with(&file("maxSize"), &file("max-size"));
+        desk.says(
+            &format!("{COMPARE} --check --values"),
+            code,
+            "spelled app.max-size in the target",
+        );
+    }
 }
 
 #[test]

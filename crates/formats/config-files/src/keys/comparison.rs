@@ -6,7 +6,8 @@ use super::error::{KeyError, Side};
 use super::listing::{Key, KeyFormat, Listing, Path};
 use super::names::Twins;
 use super::outline::Entry;
-use super::remarks::{Remark, about_copy, longer_list, other_spelling};
+use super::placeholders::exact_names;
+use super::remarks::{Remark, about_copy, differing_spellings, longer_list, other_spelling};
 use super::side_effects::{Doubt, InEffect, Release, SideEffect, short_label};
 use crate::difference::Secrets;
 use crate::hosts::Hosts;
@@ -42,6 +43,8 @@ pub struct KeyRow {
     /// Only a missing key has one.
     pub side_effect: Option<SideEffect>,
     pub remarks: Vec<Remark>,
+    /// Whether the sides spell it differently, and a placeholder of either side finds only one of these spellings.
+    pub misses_placeholder: bool,
     /// Whether the value of the source can really be a secret.
     pub brings_secret: bool,
     /// Where those values of the source are written that the target does not have. Aliases have the places of their anchors.
@@ -308,11 +311,16 @@ fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>
         on_target.or_else(|| release.effect_of(key))
     };
     let hosts = hosts(source, target);
+    let exact_names: HashSet<_> = [source].into_iter().chain(target).flat_map(exact_names).collect();
     let mut rows = Vec::new();
     for key in &source.keys {
         let mut row = missing_row(source, key);
         match target.and_then(|it| Some((it, it.key(&key.path)?))) {
-            Some((target, present)) => row = paired_row(row, key, target, present),
+            Some((target, present)) => {
+                row = paired_row(row, key, target, present);
+                let mut spellings = differing_spellings(key, present).flat_map(<[_; 2]>::from);
+                row.misses_placeholder = spellings.any(|name| exact_names.contains(name.as_str()));
+            }
             None if target.is_some_and(|it| is_placeholder(key, source, it)) => continue,
             None => row.side_effect = side_effect(key),
         }
@@ -387,6 +395,7 @@ fn missing_row(source: &Listing, key: &Key) -> KeyRow {
         brings_secret: source.is_secret(key),
         side_effect: None,
         remarks: Vec::new(),
+        misses_placeholder: false,
         origins: key.origins.values().copied().collect(),
         source_profile: None,
         shared_name: None,

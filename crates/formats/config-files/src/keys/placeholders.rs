@@ -80,6 +80,13 @@ impl<'a> Placeholders<'a> {
     }
 }
 
+/// Returns the names of the placeholders that find only their own spelling of a key, such as `${maxSize}`.
+pub(super) fn exact_names(listing: &Listing) -> impl Iterator<Item = &str> {
+    let values = listing.keys.iter().flat_map(|key| key.values.values());
+    let names = values.flat_map(|value| placeholders_in(value)).map(|(name, _)| name);
+    names.filter(|name| !is_relaxed(name))
+}
+
 /// Returns the name and the default of each placeholder as they are written, also of those inside others.
 fn placeholders_in(value: &str) -> impl Iterator<Item = (&str, Option<&str>)> {
     value.match_indices("${").filter_map(|(at, _)| parse(&value[at + 2..]))

@@ -27,7 +27,10 @@ pub enum Remark {
 impl Remark {
     /// Whether it matters when the key gets the value of the source. The others matter when the target stays as it is.
     pub fn is_about_copy(&self) -> bool {
-        matches!(self, Self::TestAddress | Self::TestProfile | Self::SharedFile(_) | Self::Doubt(_))
+        matches!(
+            self,
+            Self::TestAddress | Self::TestProfile | Self::SharedFile(_) | Self::Doubt(_)
+        )
     }
 }
 
@@ -41,13 +44,23 @@ pub(super) fn about_copy(key: &Key, differs: bool, hosts: &Hosts<'_>) -> impl It
     has_address.then_some(Remark::TestAddress).into_iter().chain(profile)
 }
 
+/// Returns the names of the values that the source and the target spell differently.
+pub(super) fn differing_spellings<'k>(
+    source: &'k Key,
+    target: &'k Key,
+) -> impl Iterator<Item = (&'k String, &'k String)> {
+    let pairs = source
+        .spellings
+        .iter()
+        .filter_map(|(suffix, own)| Some((own, target.spellings.get(suffix)?)));
+    pairs.filter(|(own, other)| own != other)
+}
+
 pub(super) fn other_spelling(source: &Key, target: &Key) -> Option<Remark> {
-    source.spellings.iter().find_map(|(suffix, own)| {
-        let other = target.spellings.get(suffix).filter(|other| *other != own)?;
-        Some(Remark::Spelling {
-            in_source: own.clone(),
-            in_target: other.clone(),
-        })
+    let (own, other) = differing_spellings(source, target).next()?;
+    Some(Remark::Spelling {
+        in_source: own.clone(),
+        in_target: other.clone(),
     })
 }
 

@@ -4,7 +4,7 @@ use super::command::CompareArgs;
 use super::environments::Stored;
 use super::key_plan::ALL_KEYS_LEFT;
 use crate::frame::CheckFailed;
-use crate::output::{Output, counted};
+use crate::output::{Output, counted, note};
 use anyhow::ensure;
 use muster_config_files::{Exemption, FileComparison, KeyRow, KeyState, Profiles, Side, is_dubbo_group, unified_diff};
 use muster_model::{ConfigDraft, ConfigKey};
@@ -39,6 +39,9 @@ pub(super) struct FileReport {
     /// The contents differ, and nobody knows whether the target lacks a key.
     #[serde(skip)]
     has_unknown_keys: bool,
+    /// The keys that differ only in a spelling that Spring binds alike. They leave a file equal.
+    #[serde(skip)]
+    respelled: Vec<KeyReport>,
 }
 
 #[derive(Serialize)]
@@ -115,7 +118,10 @@ impl FileReport {
                     .rows()
                     .iter()
                     .filter(|row| row.state != KeyState::Equal && !is_left(key, row, arguments));
-                let keys: Vec<_> = rows.map(|row| KeyReport::new(row, arguments)).collect();
+                let (respelled, differing): (Vec<_>, Vec<_>) =
+                    rows.partition(|row| row.state == KeyState::Spelling && !row.misses_placeholder);
+                let reports = |rows: Vec<_>| Vec::from_iter(rows.into_iter().map(|row| KeyReport::new(row, arguments)));
+                let keys = reports(differing);
                 let state = if keys.is_empty() {
                     FileState::Equal
                 } else {
@@ -123,6 +129,7 @@ impl FileReport {
                 };
                 Self {
                     keys,
+                    respelled: reports(respelled),
                     ..Self::with_state(key, state)
                 }
             }
@@ -137,6 +144,7 @@ impl FileReport {
             keys: Vec::new(),
             diff: None,
             has_unknown_keys: false,
+            respelled: Vec::new(),
         }
     }
 
@@ -241,6 +249,9 @@ pub(super) struct Report {
 
 impl Report {
     pub(super) fn add(&mut self, file: FileReport) {
+        for KeyReport { key, remarks, .. } in &file.respelled {
+            note(format!("{}: {key} {}", file.name, remarks.join(", and ")));
+        }
         match file.state {
             FileState::Equal => self.equal += 1,
             _ => self.files.push(file),
