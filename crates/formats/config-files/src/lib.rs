@@ -37,9 +37,9 @@ pub use bundle::{Bundle, CONTENT_BYTES_MAX, Error, Item, Limits, Namespace, Skip
 pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
 pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
 pub use hosts::lines_with_test_addresses;
-pub use keys::{TypedValues, Doubt, 
-    Exemption, FileComparison, KeyAction, KeyComparison, KeyError, KeyFormat, KeyPattern, KeyProblem, KeyRow, KeyRules,
-    KeyState, Remark, Side, SideEffect, is_dubbo_group,
+pub use keys::{
+    Doubt, Exemption, FileComparison, KeyAction, KeyComparison, KeyError, KeyFormat, KeyPattern, KeyProblem, KeyRow,
+    KeyRules, KeyState, Remark, Side, SideEffect, TypedValues, is_dubbo_group,
 };
 pub use merge::{MergeError, merge, merge_preferring_theirs, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;

@@ -40,7 +40,11 @@ impl<'a> Neighbours<'a> {
                 true => vec!["*".to_owned()],
                 false => services.iter().map(|service| format!("{service}*")).collect(),
             };
-            searches.extend(patterns.into_iter().map(|id| (namespace.clone(), group.to_string(), id)));
+            searches.extend(
+                patterns
+                    .into_iter()
+                    .map(|id| (namespace.clone(), group.to_string(), id)),
+            );
         }
         searches
     }
@@ -118,7 +122,10 @@ mod tests {
             searches(vec!["pay-dev.yml".into(), "pay.yml".into()]),
             ["shop/G/application*", "shop/G/pay*"]
         );
-        assert_eq!(searches((0..100).map(|it| format!("s{it}.yml")).collect()), ["shop/G/*"]);
+        assert_eq!(
+            searches((0..100).map(|it| format!("s{it}.yml")).collect()),
+            ["shop/G/*"]
+        );
     }
 
     #[test]

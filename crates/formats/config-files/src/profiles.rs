@@ -223,7 +223,10 @@ impl<'a> Environment<'a> {
         let group = query.split('&').find_map(|it| it.strip_prefix("group="));
         let group = group.map(|it| it.trim_end_matches("_group"));
         let names = [file].into_iter().chain(group);
-        names.filter_map(|name| self.profile_of(name)).map(str::to_owned).collect()
+        names
+            .filter_map(|name| self.profile_of(name))
+            .map(str::to_owned)
+            .collect()
     }
 
     /// Returns `dev` for `db-dev.yml`, `dev.yml` and `dev`.

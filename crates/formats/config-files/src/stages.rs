@@ -4,7 +4,12 @@
 const TEST_STAGES: &str =
     "local dev develop development daily sandbox test testing qa fat sit uat stg stage staging pre preprod";
 /// Each entry has the names of one stage of test.
-const SYNONYMS: [&str; 4] = ["dev develop development", "test testing", "stg stage staging", "pre preprod"];
+const SYNONYMS: [&str; 4] = [
+    "dev develop development",
+    "test testing",
+    "stg stage staging",
+    "pre preprod",
+];
 const PRODUCTION_STAGES: &str = "release live online pro prd production prod";
 
 /// Whether a word such as `dev` or `test2` names an environment before production.

@@ -217,7 +217,12 @@ async fn a_paired_copy_that_still_has_the_profile_of_its_source_lacks_keys() {
     ] {
         confirm(&rig, "edit-config", &admin, file).await;
     }
-    let shown = body(&rig, "compare-configs?with=public&from_profile=dev&to_profile=prod", &admin).await;
+    let shown = body(
+        &rig,
+        "compare-configs?with=public&from_profile=dev&to_profile=prod",
+        &admin,
+    )
+    .await;
     assert!(shown.contains("pay-dev.yml → pay-prod.yml"), "{shown}");
     assert!(!shown.contains("mail-dev.yml → mail-prod.yml"), "{shown}");
 }

@@ -13,8 +13,8 @@ use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use muster_config::Entry;
 use muster_config_files::{
-    Dialect, FileComparison, Item, KeyAction, KeyComparison, KeyRow, KeyState, Limits, Neighbours, TypedValues, is_dubbo_group,
-    read_as,
+    Dialect, FileComparison, Item, KeyAction, KeyComparison, KeyRow, KeyState, Limits, Neighbours, TypedValues,
+    is_dubbo_group, read_as,
 };
 use muster_http::failure::Failure;
 use muster_model::{ConfigDraft, ConfigKey, HasKind, NamespaceId};

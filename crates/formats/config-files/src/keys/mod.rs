@@ -26,7 +26,7 @@ mod side_effects;
 mod splices;
 mod yaml;
 
-pub use comparison::{TypedValues, KeyAction, KeyComparison, KeyRow, KeyState};
+pub use comparison::{KeyAction, KeyComparison, KeyRow, KeyState, TypedValues};
 pub use error::{KeyError, KeyProblem, Side};
 pub use files::{Exemption, FileComparison, is_dubbo_group};
 pub use listing::KeyFormat;

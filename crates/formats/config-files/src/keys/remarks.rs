@@ -27,7 +27,10 @@ pub enum Remark {
 impl Remark {
     /// Whether it matters when the key gets the value of the source. The others matter when the target stays as it is.
     pub fn is_about_copy(&self) -> bool {
-        matches!(self, Self::TestAddress | Self::TestProfile | Self::SharedFile(_) | Self::Doubt(_))
+        matches!(
+            self,
+            Self::TestAddress | Self::TestProfile | Self::SharedFile(_) | Self::Doubt(_)
+        )
     }
 }
 

@@ -2,7 +2,9 @@
 
 use crate::cases::brought;
 use muster_config_files::KeyFormat::Yaml;
-use muster_config_files::{FileComparison, KeyAction, KeyComparison, KeyPattern, KeyRules, Layer, Profiles, Remark, TypedValues};
+use muster_config_files::{
+    FileComparison, KeyAction, KeyComparison, KeyPattern, KeyRules, Layer, Profiles, Remark, TypedValues,
+};
 use muster_model::{ConfigDraft, ConfigKey};
 
 /// `@` begins the document of a profile.
@@ -150,7 +152,10 @@ fn a_placeholder_that_a_limit_leaves_unchecked_gets_a_caution() {
     let computed = "b: ${${name}:x}\nname: pool";
     assert_eq!(verdict(&compared("pool: 5", Some(computed))), "stops");
     assert_eq!(verdict(&compared("pool: 5", Some(cycle))), "passes");
-    assert_eq!(verdict(&compared("pool: 5", Some(&[cycle, computed].concat()))), "cautions");
+    assert_eq!(
+        verdict(&compared("pool: 5", Some(&[cycle, computed].concat()))),
+        "cautions"
+    );
 
     let many = |name: fn(usize) -> usize| {
         let lines = (0..200).map(|it| format!("k{it}: ${{db{}.${{REGION}}}}", name(it)));
@@ -168,7 +173,12 @@ fn a_second_remove_spares_the_twin_in_case_that_the_source_has() {
     for (source, target, rules, expected) in [
         ("Mb: 1", "Mb: 1\nMB: 8\n", "remove=MB", "Mb: 1\n"),
         ("MB: 8", "Mb: 1\nMB: 8\n", "remove=MB", "Mb: 1\n"),
-        ("a.maxMb: 1", "a.maxMb: 1\na.maxMB: 8\n", "remove=*.maxMB", "a.maxMb: 1\n"),
+        (
+            "a.maxMb: 1",
+            "a.maxMb: 1\na.maxMB: 8\n",
+            "remove=*.maxMB",
+            "a.maxMb: 1\n",
+        ),
     ] {
         assert_eq!(brought(Yaml, source, target, rules).unwrap(), expected, "{source}");
         assert_eq!(brought(Yaml, source, expected, rules).unwrap(), expected, "{source}");
@@ -238,7 +248,10 @@ fn an_import_stops_only_a_target_that_is_known_to_be_another_stage() {
 fn the_import_of_a_local_file_into_a_service_with_values_is_only_a_caution() {
     let local = "spring.config.import: optional:file:./application-local.yml";
     assert_eq!(verdict(&compared(local, Some("a: 1"))), "cautions");
-    assert_eq!(verdict(&compared(&format!("{local},nacos:b.yml"), Some("a: 1"))), "stops");
+    assert_eq!(
+        verdict(&compared(&format!("{local},nacos:b.yml"), Some("a: 1"))),
+        "stops"
+    );
     let mut comparison = compared(local, None);
     assert!(comparison.respect(Layer::Base, "pay.yml", Some("a: 1")));
     assert_eq!(verdict(&comparison), "cautions");
@@ -375,7 +388,10 @@ fn a_value_that_is_typed_at_an_anchor_reaches_its_aliases() {
 
 #[test]
 fn a_typed_anchor_covers_a_list_only_if_the_list_has_no_other_value() {
-    for (list, is_covered) in [("[*primary, *primary]", true), ("[*primary, db-test.example.com]", false)] {
+    for (list, is_covered) in [
+        ("[*primary, *primary]", true),
+        ("[*primary, db-test.example.com]", false),
+    ] {
         let comparison = compared(&format!("primary: &primary t\nhosts: {list}"), None);
         let [anchor, hosts] = comparison.rows() else {
             panic!("{list}");
