@@ -73,20 +73,31 @@ impl Eq for Weight {}
 
 /// A weight is not a number from 0 to 10000.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a weight must be a number from 0 to 10000")]
+#[error("a weight must be a number from 0 to {}", Weight::MAX)]
 pub struct WeightError;
 
 impl Weight {
+    /// The highest weight, as in Nacos.
+    pub const MAX: u16 = 10_000;
+
     /// Checks a weight. Unlike Nacos, this refuses `NaN`.
     ///
     /// # Errors
     /// [`WeightError`]: not from 0 to 10000.
     pub fn new(value: f64) -> Result<Self, WeightError> {
-        if (0.0..=10_000.0).contains(&value) {
+        if (0.0..=Self::MAX.into()).contains(&value) {
             Ok(Self(value))
         } else {
             Err(WeightError)
         }
+    }
+
+    /// Returns the valid weight that is nearest to `value`.
+    ///
+    /// # Errors
+    /// [`WeightError`]: `NaN`.
+    pub fn clamped(value: f64) -> Result<Self, WeightError> {
+        Self::new(value.clamp(0.0, Self::MAX.into()))
     }
 
     pub fn get(self) -> f64 {

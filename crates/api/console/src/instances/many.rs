@@ -21,7 +21,7 @@ use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
-use muster_model::{InstanceEdit, MetadataEdit, Resource};
+use muster_model::{InstanceEdit, MetadataEdit, Resource, Weight};
 use muster_operations::selection::{preview, select};
 use muster_wire::Refusal;
 use schemars::JsonSchema;
@@ -255,7 +255,7 @@ impl BatchQuestion {
             @if self.act == BatchAction::Deregister { p { (texts.deregister_them()) } }
             @if self.act == BatchAction::Weight {
                 label { b { (texts.weight()) }
-                    input type="number" name="weight" min="0" max="10000" step="any" required value=(self.weight) autofocus;
+                    input type="number" name="weight" min="0" max=(Weight::MAX) step="any" required value=(self.weight) autofocus;
                     small { (texts.weight_is()) }
                 }
             }

@@ -309,7 +309,7 @@ impl InstanceQuestion {
         let (weight, typed) = self.typed.clone().unwrap_or_else(held);
         html! {
             label { b { (texts.weight()) }
-                input type="number" name="weight" min="0" max="10000" step="any" required value=(weight) autofocus;
+                input type="number" name="weight" min="0" max=(Weight::MAX) step="any" required value=(weight) autofocus;
                 small { (texts.weight_is()) }
             }
             (metadata::field(texts, &typed))

@@ -2,6 +2,7 @@
 
 use crate::endpoint::Endpoint;
 use crate::schema::cluster_names;
+use muster_model::Weight;
 use muster_naming::Switches;
 use muster_wire::{Parameter, ParameterKind};
 use serde_json::{Value, json};
@@ -31,7 +32,7 @@ pub fn limits(endpoint: &Endpoint, parameter: &Parameter) -> Value {
         "clusterName" | "cluster" => json!({ "maxLength": 64, "pattern": "^[0-9A-Za-z-]+$" }),
         "ip" if parameter.required => json!({ "minLength": 1, "maxLength": 128, "pattern": "^[^#\\s]+$" }),
         "port" | "udpPort" | "checkPort" => json!({ "minimum": 0, "maximum": 65_535 }),
-        "weight" => json!({ "minimum": 0, "maximum": 10_000 }),
+        "weight" => json!({ "minimum": 0, "maximum": Weight::MAX }),
         "protectThreshold" => json!({ "minimum": 0, "maximum": 1 }),
         "pageNo" => json!({ "minimum": 1, "maximum": i32::MAX }),
         "pageSize" => json!({ "minimum": 1, "maximum": i32::MAX }),

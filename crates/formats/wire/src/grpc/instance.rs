@@ -46,7 +46,7 @@ impl InstanceJson<'_> {
         }
         if let Some(weight) = self.weight.number()? {
             // Nacos checks the range only over HTTP. An application must not fail to start for its weight.
-            instance.weight = Weight::new(weight.clamp(0.0, 10_000.0)).map_err(|_| Refusal::Weight)?;
+            instance.weight = Weight::clamped(weight).map_err(|_| Refusal::Weight)?;
         }
         instance.healthy = self.healthy.flag()?.unwrap_or(true);
         instance.enabled = self.enabled.flag()?.unwrap_or(true);
