@@ -80,4 +80,4 @@ pub use site::SiteRule;
 pub use snapshot::{RenderKey, Renders, ServiceSnapshot};
 pub use timings::{BeatTimings, TimingsError};
 pub use token_scope::TokenScope;
-pub use translation::Translation;
+pub use translation::{NacosVersion, Translation};

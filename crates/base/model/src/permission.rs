@@ -87,14 +87,14 @@ pub struct Permission {
 impl Permission {
     /// Parses a resource such as `public:DEFAULT_GROUP:naming/orders` and an action: `r`, `w` or `rw`.
     ///
-    /// An empty namespace is `public`. `cluster` stands for the cluster itself.
+    /// An empty namespace is `public`. `cluster` stands for the cluster itself. As in Nacos, `wr` and `r,w` are `rw`.
     pub fn parse(resource: &str, action: &str) -> Result<Self, PermissionError> {
-        let (read, write) = match action {
-            "r" => (true, false),
-            "w" => (false, true),
-            "rw" => (true, true),
-            _ => return Err(PermissionError::Action),
-        };
+        // Otherwise `write` would also allow reading.
+        let has_other_letters = action.contains(|c: char| c.is_alphabetic() && !matches!(c, 'r' | 'w'));
+        let action = Self::plain_action(action)
+            .filter(|_| !has_other_letters)
+            .ok_or(PermissionError::Action)?;
+        let (read, write) = (action != "w", action != "r");
         let scope = Scope::parse(resource).ok_or(PermissionError::Resource)?;
         Ok(Self { scope, read, write })
     }
@@ -102,12 +102,30 @@ impl Permission {
     /// Whether members below feature level 7 would ignore a permission with this resource.
     pub fn needs_level_7(resource: &str) -> bool {
         let has_slash = |scope| matches!(scope, Scope::Data { group, .. } if group.as_str().contains('/'));
-        long_form(resource) != resource || Scope::parse(resource).is_some_and(has_slash)
+        Self::long_form(resource) != resource || Scope::parse(resource).is_some_and(has_slash)
     }
 
-    /// Returns a resource with all its parts, as every version understands it.
+    /// Adds the parts that a resource leaves out. As in Nacos, a `*` covers them: `dev:*` is `dev:*:*`.
     pub fn long_form(resource: &str) -> Cow<'_, str> {
-        long_form(resource)
+        let has_kind = |part: &str| part.starts_with("config/") || part.starts_with("naming/");
+        match resource.splitn(3, ':').collect::<Vec<_>>()[..] {
+            [namespace] if namespace.ends_with('*') && !namespace.contains('/') => format!("{namespace}:*:*").into(),
+            [namespace, data] if has_kind(data) && namespace.ends_with('*') => format!("{namespace}:*:{data}").into(),
+            [_, group] if group.ends_with('*') && !has_kind(group) => format!("{resource}:*").into(),
+            [namespace, group, "config*"] => format!("{namespace}:{group}:config/*").into(),
+            [namespace, group, "naming*"] => format!("{namespace}:{group}:naming/*").into(),
+            _ => resource.into(),
+        }
+    }
+
+    /// Returns `r`, `w` or `rw` for the letters that an action contains, as Nacos reads it. `None` if it has neither.
+    pub fn plain_action(action: &str) -> Option<&'static str> {
+        match (action.contains('r'), action.contains('w')) {
+            (true, true) => Some("rw"),
+            (true, false) => Some("r"),
+            (false, true) => Some("w"),
+            (false, false) => None,
+        }
     }
 
     /// Returns the patterns for namespace, group, kind and name. `None` for the cluster.
@@ -149,26 +167,13 @@ impl fmt::Display for Permission {
     }
 }
 
-/// Adds the parts that a resource leaves out. As in Nacos, a `*` covers them: `dev:*` is `dev:*:*`.
-fn long_form(resource: &str) -> Cow<'_, str> {
-    let has_kind = |part: &str| part.starts_with("config/") || part.starts_with("naming/");
-    match resource.splitn(3, ':').collect::<Vec<_>>()[..] {
-        [namespace] if namespace.ends_with('*') && !namespace.contains('/') => format!("{namespace}:*:*").into(),
-        [namespace, data] if has_kind(data) && namespace.ends_with('*') => format!("{namespace}:*:{data}").into(),
-        [_, group] if group.ends_with('*') && !has_kind(group) => format!("{resource}:*").into(),
-        [namespace, group, "config*"] => format!("{namespace}:{group}:config/*").into(),
-        [namespace, group, "naming*"] => format!("{namespace}:{group}:naming/*").into(),
-        _ => resource.into(),
-    }
-}
-
 impl Scope {
     fn parse(resource: &str) -> Option<Self> {
         if resource == CLUSTER {
             return Some(Scope::Cluster);
         }
         let is_regex = resource.contains(".*") || resource.contains(['|', '(', '[', '\\']);
-        let resource = match long_form(resource) {
+        let resource = match Permission::long_form(resource) {
             // It would be stored, and match nothing that its author means.
             Cow::Owned(_) if is_regex => return None,
             long => long,
@@ -394,7 +399,13 @@ mod tests {
     #[test]
     fn each_action_is_allowed_on_its_own() {
         let service = key("n", "g", "s");
-        for (action, read, write) in [("r", true, false), ("w", false, true), ("rw", true, true)] {
+        for (action, read, write) in [
+            ("r", true, false),
+            ("w", false, true),
+            ("rw", true, true),
+            ("wr", true, true),
+            ("r,w", true, true),
+        ] {
             let permission = Permission::parse("n:g:naming/s", action).unwrap();
             let permissions = Permissions::new(false, vec![permission]);
             assert_eq!(permissions.allow(Action::Read, Resource::Service(&service)), read);
@@ -477,7 +488,7 @@ mod tests {
                 "{resource}"
             );
         }
-        for action in ["", "R", "wr", "rw ", "x"] {
+        for action in ["", "R", "*", "write", "x"] {
             assert_eq!(
                 Permission::parse("n:g:*", action),
                 Err(PermissionError::Action),

@@ -1,4 +1,4 @@
-//! Translates the resource of one of Nacos's permissions.
+//! Translates one of Nacos's permissions.
 //!
 //! Nacos replaces each `*` by `.*`, and uses the result as a regular expression. An expression with a finite number of choices becomes
 //! one resource for each choice. The invariant: no resource matches a name that the expression does not match.
@@ -18,27 +18,46 @@ const IRREGULAR: &str =
     "it is a regular expression that muster cannot translate; grant it again with * as the only wildcard";
 const NO_DATA: &str = "it names no services or configurations; a resource is `namespace:group:naming/service`, \
                        `namespace:group:config/id` or `namespace:group:*`";
-const ALSO_PUBLIC: &str = "its wildcard would also match the namespace public, which has no name at Nacos 2; grant each namespace by its name";
+const NO_CLUSTER: &str =
+    "at Nacos, this resource grants nothing; if the role is meant to have it, use `muster permission add`";
+const NO_ACTION: &str = "its action has neither `r` nor `w` in lower case, so it grants nothing at Nacos";
+const ALSO_PUBLIC: &str = "its wildcard would also match the namespace public, whose id is empty before Nacos 3; grant each namespace by its name";
+const MAYBE_PUBLIC: &str = "its wildcard also matches the namespace public, as in Nacos 3; if it comes from an older Nacos, \
+                            remove it and grant each namespace by its name";
 const ONLY_DOT: &str =
     "the dot before * matches only a dot, and at Nacos any character; if that is too little, grant it without the dot";
 
-/// What a resource of Nacos becomes.
+/// The version of the Nacos that a permission comes from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NacosVersion {
+    /// The id of the default namespace is empty, so `p*` does not match it.
+    Before3,
+    /// The id of the default namespace is `public`.
+    From3,
+    /// Read as [`NacosVersion::From3`], with a caveat where the versions differ.
+    Unknown,
+}
+
+/// What a permission of Nacos becomes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Translation {
     /// With all their parts. Never empty.
     pub resources: Vec<String>,
-    /// Why they may allow less than their author has meant.
+    /// `r`, `w` or `rw`.
+    pub action: &'static str,
+    /// Why the resources may differ from what their author has meant.
     pub caveat: Option<&'static str>,
 }
 
 impl Translation {
-    /// Translates a resource. A single dot is taken for the dot of a name, as in `app.yml`.
+    /// Translates a permission. A single dot is taken for the dot of a name, as in `app.yml`.
     ///
     /// # Errors
     /// The reason why there is no translation.
-    pub fn of(resource: &str) -> Result<Self, &'static str> {
+    pub fn of(resource: &str, action: &str, version: NacosVersion) -> Result<Self, &'static str> {
         let mut translation = Self {
             resources: Vec::new(),
+            action: Permission::plain_action(action).ok_or(NO_ACTION)?,
             caveat: None,
         };
         for choice in choices(resource).ok_or(IRREGULAR)? {
@@ -48,14 +67,17 @@ impl Translation {
                 if !choice[..at].ends_with(char::is_alphanumeric) {
                     return Err(IRREGULAR);
                 }
-                translation.caveat = Some(ONLY_DOT);
+                translation.caveat.get_or_insert(ONLY_DOT);
             }
             let resource = Permission::long_form(&choice.replace(SOME_TEXT, ".*")).into_owned();
-            if !Permission::parse(&resource, "r").is_ok_and(|permission| permission.parts().is_some()) {
-                return Err(NO_DATA);
-            }
-            if matches_public_by_chance(&resource) {
-                return Err(ALSO_PUBLIC);
+            let permission = Permission::parse(&resource, translation.action).map_err(|_| NO_DATA)?;
+            let [namespace, ..] = permission.parts().ok_or(NO_CLUSTER)?;
+            if matches_public_only_from_3(namespace) {
+                match version {
+                    NacosVersion::Before3 => return Err(ALSO_PUBLIC),
+                    NacosVersion::From3 => {}
+                    NacosVersion::Unknown => translation.caveat = Some(MAYBE_PUBLIC),
+                }
             }
             if !translation.resources.contains(&resource) {
                 translation.resources.push(resource);
@@ -65,10 +87,11 @@ impl Translation {
     }
 }
 
-/// Whoever writes `public` or `*` means the default namespace. `p*` is meant for `prod` and `pre`.
-fn matches_public_by_chance(resource: &str) -> bool {
-    let namespace = resource.split(':').next().unwrap_or_default();
-    matches_wildcards(namespace, "public") && !matches!(namespace.trim_matches('*'), "" | "public")
+/// Whether a wildcard matches `public`, but not the empty id.
+///
+/// `public` without a wildcard names the default namespace in all versions: Nacos 2.2 asks for it when gRPC clients register there.
+fn matches_public_only_from_3(namespace: &str) -> bool {
+    namespace.contains('*') && matches_wildcards(namespace, "public") && !matches_wildcards(namespace, "")
 }
 
 /// Groups and names are never empty, so `.*` in place of one is `*`. The default namespace is empty at Nacos 2.
@@ -162,6 +185,10 @@ fn class(input: &mut Input<'_>) -> Option<Vec<String>> {
 mod tests {
     use super::*;
 
+    fn translate(resource: &str) -> Result<Translation, &'static str> {
+        Translation::of(resource, "r", NacosVersion::Before3)
+    }
+
     #[test]
     fn an_expression_becomes_one_resource_for_each_choice() {
         for (expression, expected) in [
@@ -174,7 +201,7 @@ mod tests {
             (".*", "*:*:*"),
             ("n:g:config/app.yml", "n:g:config/app.yml"),
         ] {
-            let translation = Translation::of(expression).unwrap();
+            let translation = translate(expression).unwrap();
             assert_eq!(translation.resources.join(" "), expected);
             assert_eq!(translation.caveat, None, "{expression}");
         }
@@ -199,28 +226,49 @@ mod tests {
             "a.*?",
             r"\d\d\d",
         ] {
-            assert_eq!(Translation::of(&format!("n:g:naming/{name}")), Err(IRREGULAR), "{name}");
+            assert_eq!(translate(&format!("n:g:naming/{name}")), Err(IRREGULAR), "{name}");
         }
-        assert_eq!(Translation::of(".*:*:*"), Err(IRREGULAR));
-        assert_eq!(Translation::of(&"(".repeat(100_000)), Err(IRREGULAR));
-        for resource in ["cluster", "console/users", "dev"] {
-            assert_eq!(Translation::of(resource), Err(NO_DATA));
+        assert_eq!(translate(".*:*:*"), Err(IRREGULAR));
+        assert_eq!(translate("cluster"), Err(NO_CLUSTER));
+        assert_eq!(translate(&"(".repeat(100_000)), Err(IRREGULAR));
+        for resource in ["console/users", "dev"] {
+            assert_eq!(translate(resource), Err(NO_DATA));
         }
     }
 
     #[test]
-    fn a_wildcard_for_other_namespaces_does_not_open_the_default_one() {
-        for resource in ["p*:*", "p*", "*c:*:*", "(dev|pu)*:*:*"] {
-            assert_eq!(Translation::of(resource), Err(ALSO_PUBLIC), "{resource}");
+    fn a_wildcard_for_namespaces_opens_the_default_one_only_where_nacos_does() {
+        let caveat = |resource, version| Translation::of(resource, "r", version).map(|it| it.caveat);
+        for resource in ["p*:*:*", "p*", "*c:*:*", "(dev|pu)*:*:*", "public*:*", "*public:*"] {
+            assert_eq!(caveat(resource, NacosVersion::Before3), Err(ALSO_PUBLIC), "{resource}");
+            assert_eq!(caveat(resource, NacosVersion::From3), Ok(None), "{resource}");
+            assert_eq!(
+                caveat(resource, NacosVersion::Unknown),
+                Ok(Some(MAYBE_PUBLIC)),
+                "{resource}"
+            );
         }
         for resource in ["pr*:*", "*:*", ":*", "(dev|public):*"] {
-            assert!(Translation::of(resource).is_ok(), "{resource}");
+            for version in [NacosVersion::Before3, NacosVersion::From3, NacosVersion::Unknown] {
+                assert_eq!(caveat(resource, version), Ok(None), "{resource}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_action_grants_the_letters_that_it_contains() {
+        let translated = |action| Translation::of("n:*:*", action, NacosVersion::From3).map(|it| it.action);
+        for (action, expected) in [("wr", "rw"), ("r,w", "rw"), ("read", "r"), ("write", "rw"), ("Rw", "w")] {
+            assert_eq!(translated(action), Ok(expected), "{action}");
+        }
+        for action in ["R", "RW", "*"] {
+            assert_eq!(translated(action), Err(NO_ACTION), "{action}");
         }
     }
 
     #[test]
     fn a_dot_before_a_star_stays_a_dot_and_is_named() {
-        let translation = Translation::of("n:g:naming/com.acme.*").unwrap();
+        let translation = translate("n:g:naming/com.acme.*").unwrap();
         assert_eq!(translation.resources, ["n:g:naming/com.acme.*"]);
         assert_eq!(translation.caveat, Some(ONLY_DOT));
     }

@@ -290,7 +290,7 @@ fn an_import_names_each_row_and_enables_no_disabled_user() {
          ('off1','{HASH}',FALSE),('off2','{HASH}','f'),('off3','{HASH}',b'0'),\n\
          ('plain','hunter2',1),('unclear','{HASH}',2),('short',1);\n\
          INSERT INTO roles VALUES ('ann','dev'),('off1','old');\n\
-         INSERT INTO permissions VALUES ('dev','public:*:*','R'),('old','public:*:*','r');"
+         INSERT INTO permissions VALUES ('dev','public:*:*','r'),('old','public:*:*','r');"
     );
     let names = || {
         admin
@@ -698,5 +698,52 @@ fn an_import_translates_the_expressions_of_nacos_and_names_the_rest() {
     }
     for command in ["permission add dev *:* w", "permission remove dev *:* w"] {
         assert_eq!(admin.runs(command).0, Some(0), "{command}");
+    }
+}
+
+#[test]
+fn an_import_grants_what_the_version_of_nacos_has_granted() {
+    let node = start("enforced");
+    let admin = administrator(&node);
+    let accounts = format!("INSERT INTO users VALUES ('ann','{HASH}',1); INSERT INTO roles VALUES ('ann','dev');");
+    let (old_row, wildcard) = (",('dev',':*:*','r')", "('dev','p*:*:*','r')");
+    let configs = |rows| format!("INSERT INTO config_info (data_id, tenant_id) VALUES {rows};");
+    let (of_2, upgraded) = (
+        configs("('a',''),('b',''),('c','public')"),
+        configs("('a',''),('a','public')"),
+    );
+    for (permissions, configs, code, expected) in [
+        (wildcard, "", 0, "if it comes from an older Nacos"),
+        (wildcard, &*of_2, 1, "would also match the namespace public"),
+        (
+            &format!("{wildcard}{old_row}"),
+            "",
+            1,
+            "would also match the namespace public",
+        ),
+        (
+            &format!("{wildcard}{old_row}"),
+            &upgraded,
+            0,
+            "permission dev p*:*:* r\n",
+        ),
+        (
+            "('dev','public*:*:*','r')",
+            &of_2,
+            1,
+            "would also match the namespace public",
+        ),
+        ("('dev','n:*:*','wr')", "", 0, "dev n:*:* rw, for n:*:* wr"),
+        ("('dev','n:*:*','R')", "", 1, "grants nothing at Nacos"),
+        (
+            "('dev','cluster','rw')",
+            "",
+            1,
+            "at Nacos, this resource grants nothing",
+        ),
+    ] {
+        let dump = format!("{accounts}\nINSERT INTO permissions VALUES {permissions};\n{configs}");
+        let (ended, said) = admin.runs_with("access import --dry-run -", &dump);
+        assert!(ended == Some(code) && said.contains(expected), "{dump}: {said}");
     }
 }

@@ -6,7 +6,7 @@ use crate::Error;
 use hyper::Method;
 use muster_admin_model::migration::MigrationClient;
 use muster_auth::{Grant, ImportedUser};
-use muster_model::{Host, InstanceKey, ServiceKey, Translation};
+use muster_model::{Host, InstanceKey, NacosVersion, ServiceKey, Translation};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,9 +26,9 @@ pub(crate) struct Accounts {
 }
 
 impl Accounts {
-    fn add_permission(&mut self, role: &str, resource: &str, action: &str) {
+    fn add_permission(&mut self, role: &str, resource: &str, action: &str, version: NacosVersion) {
         let what = format!("permission {role} {resource} {action}");
-        let translation = match Translation::of(resource) {
+        let translation = match Translation::of(resource, action, version) {
             Ok(translation) => translation,
             Err(why) => return self.notes.push(format!("{what} is not copied: {why}")),
         };
@@ -38,7 +38,7 @@ impl Accounts {
             let grant = Grant {
                 role: role.to_owned(),
                 resource,
-                action: action.to_owned(),
+                action: translation.action.to_owned(),
             };
             match grant.check() {
                 Ok(()) => self.grants.push(grant),
@@ -187,8 +187,17 @@ impl Nacos {
             users,
             ..Accounts::default()
         };
+        let version = match self.is_v3() {
+            true => NacosVersion::From3,
+            false => NacosVersion::Before3,
+        };
         for row in self.account_rows("permission").await? {
-            accounts.add_permission(text(&row["role"]), text(&row["resource"]), text(&row["action"]));
+            accounts.add_permission(
+                text(&row["role"]),
+                text(&row["resource"]),
+                text(&row["action"]),
+                version,
+            );
         }
         // Two resources can have the same translation.
         let mut seen = BTreeSet::new();

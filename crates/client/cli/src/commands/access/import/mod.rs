@@ -8,6 +8,7 @@ mod permissions;
 mod report;
 mod rows;
 mod users;
+mod version;
 
 use crate::output::Output;
 use anyhow::ensure;

@@ -3,7 +3,8 @@
 use super::report::Outcome;
 use super::rows::{Import, name};
 use super::users::Roles;
-use muster_model::Translation;
+use super::version;
+use muster_model::{NacosVersion, Translation};
 use muster_sdk::answers::Permission;
 use muster_text::tables::{Problem, Row, Table};
 use std::collections::BTreeSet;
@@ -25,9 +26,12 @@ pub(super) async fn import(import: &mut Import<'_>, roles: &Roles) -> anyhow::Re
     let mut known_roles: BTreeSet<_> = of_clients.chain(roles.held.iter().cloned()).collect();
     known_roles.extend(existing.iter().map(|permission| permission.role.clone()));
     let mut known: BTreeSet<_> = existing.iter().map(text_of).collect();
-    let rows = import.parse(&TABLE, parse).into_iter();
+    let rows = import.parse(&TABLE, parse);
+    let configs: Vec<_> = import.files.iter().map(|file| file.default_configs).collect();
+    let version = version::of(&configs, rows.iter().map(|(_, row)| &*row.resource));
     let translated: Vec<_> = rows
-        .flat_map(|(place, row)| translate(row).into_iter().map(move |it| (place, it)))
+        .into_iter()
+        .flat_map(|(place, row)| translate(row, version).into_iter().map(move |it| (place, it)))
         .collect();
     for (
         place,
@@ -54,8 +58,6 @@ pub(super) async fn import(import: &mut Import<'_>, roles: &Roles) -> anyhow::Re
             continue;
         } else if let Some(why) = obstacle {
             Some(why.to_owned())
-        } else if let Err(error) = muster_model::Permission::parse(&permission.resource, &permission.action) {
-            Some(error.to_string())
         } else if !is_role_known && import.report.dry_run {
             // Otherwise the cluster decides, which also knows the roles of external issuers.
             Some("no user or client has the role".to_owned())
@@ -80,28 +82,32 @@ struct Translated {
     obstacle: Option<&'static str>,
 }
 
-fn translate(row: Permission) -> Vec<Translated> {
-    let Translation { resources, caveat } = match Translation::of(&row.resource) {
+fn translate(row: Permission, version: NacosVersion) -> Vec<Translated> {
+    let Translation {
+        resources,
+        action,
+        caveat,
+    } = match Translation::of(&row.resource, &row.action, version) {
         Ok(translation) => translation,
         Err(why) => {
-            // Only a file that was written for muster has this resource.
-            let obstacle = (row.resource != "cluster").then_some(why);
             return vec![Translated {
                 permission: row,
                 remark: String::new(),
-                obstacle,
+                obstacle: Some(why),
             }];
         }
     };
     let translated = |resource: String| Translated {
         remark: match caveat {
             Some(caveat) => format!(": {caveat}"),
-            None if resource == row.resource => String::new(),
-            None => format!(", for {}", row.resource),
+            None if action != row.action => format!(", for {} {}", row.resource, row.action),
+            None if resource != row.resource => format!(", for {}", row.resource),
+            None => String::new(),
         },
         permission: Permission {
+            role: row.role.clone(),
             resource,
-            ..row.clone()
+            action: action.to_owned(),
         },
         obstacle: None,
     };
@@ -112,7 +118,7 @@ fn parse(row: &Row) -> Result<Permission, Problem> {
     Ok(Permission {
         role: name(row, "role")?.to_owned(),
         resource: name(row, "resource")?.to_owned(),
-        action: name(row, "action")?.to_ascii_lowercase(),
+        action: name(row, "action")?.to_owned(),
     })
 }
 

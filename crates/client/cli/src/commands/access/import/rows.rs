@@ -1,6 +1,7 @@
 //! The rows of the files, and what the steps of an import share.
 
 use super::report::{Outcome, Place, Report};
+use super::version::DefaultConfigs;
 use muster_sdk::Client;
 use muster_text::tables::{self, Dialect, Options, Problem, Row, Rows, Table};
 use muster_text::{Encoding, Source};
@@ -11,6 +12,7 @@ const FILE_BYTES_MAX: usize = 1 << 30;
 pub(super) struct File {
     name: String,
     pub(super) rows: Rows,
+    pub(super) default_configs: DefaultConfigs,
 }
 
 impl File {
@@ -26,7 +28,12 @@ impl File {
         };
         let rows = tables::read_with(&bytes, wanted, options, None).map_err(|cause| source.error(cause))?;
         let name = source.to_string();
-        Ok(Self { name, rows })
+        let default_configs = DefaultConfigs::count(&bytes, &rows, dialect);
+        Ok(Self {
+            name,
+            rows,
+            default_configs,
+        })
     }
 
     /// Reports all that is no row of a wanted table.
@@ -61,7 +68,7 @@ impl<'a> Import<'a> {
         parse: impl Fn(&'a Row) -> Result<T, Problem>,
     ) -> Vec<(Place<'a>, T)> {
         let mut parsed = Vec::new();
-        for File { name: file, rows } in self.files {
+        for File { name: file, rows, .. } in self.files {
             for row in rows.of(table.name) {
                 let place = Place { file, line: row.line };
                 match parse(row) {
