@@ -118,7 +118,7 @@ pub enum OAuthError {
 pub enum AccountError {
     #[error("only administrators may do this, log in as one")]
     Denied,
-    #[error("the name of a {0} must have 1 to {max} bytes and no control characters", max = crate::NAME_BYTES_MAX)]
+    #[error("the name of a {0} must have 1 to {max} bytes, no control characters, and no space at either end", max = crate::NAME_BYTES_MAX)]
     BadName(&'static str),
     #[error("a password or secret must have 1 to {max} bytes", max = crate::PASSWORD_BYTES_MAX)]
     BadPassword,

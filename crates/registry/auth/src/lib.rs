@@ -102,6 +102,7 @@ pub use nacos_tokens::{LINK_KEY, NacosKey};
 pub use oauth::{AccessToken, AuthenticatedClient, TokenRequest};
 pub use provider_login::{Callback, ProviderRedirect};
 pub use records::{ADMIN_ROLE, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
+pub use roles::level_of_roles;
 pub use rotation::{KEEP_DEFAULT, OldLogins};
 pub use running_clients::{LoginState, RunningClient};
 pub use secret::{TokenSecret, TokenSecretError, UnsafeTokenSecret};

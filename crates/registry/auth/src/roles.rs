@@ -8,6 +8,9 @@ use crate::records::{
 use crate::table::{self, Draft};
 use muster_consensus::Level;
 use muster_model::Permission;
+use muster_persistent::SavedState;
+use prost::Message;
+use std::slice;
 use std::time::Instant;
 
 /// Maximum length of the resource of a permission in bytes. The longest parts that a service can have fit.
@@ -88,25 +91,27 @@ impl Accounts {
         }
     }
 
-    /// Checks a permission, and returns it in a form that all members understand.
+    /// Checks permissions, and returns them in a form that all members understand.
     ///
     /// Nacos lists a resource as it was written. But a spelling is no reason to raise the feature level, which ends the way back.
-    async fn prepare(&self, grant: &Grant, deadline: Instant) -> Result<PermissionRecord, AccountError> {
-        grant.check()?;
-        let resource = match self.persistent.certain_level() >= Level::SEVENTH {
-            true => grant.resource.clone(),
-            false => Permission::long_form(&grant.resource).into_owned(),
+    async fn prepare(&self, grants: &[Grant], deadline: Instant) -> Result<Vec<PermissionRecord>, AccountError> {
+        grants.iter().try_for_each(Grant::check)?;
+        let keeps_spelling = self.persistent.certain_level() >= Level::SEVENTH;
+        let record = |grant: &Grant| PermissionRecord {
+            resource: match keeps_spelling {
+                true => grant.resource.clone(),
+                false => Permission::long_form(&grant.resource).into_owned(),
+            },
+            action: grant.plain_action().to_owned(),
         };
-        if Permission::needs_level_7(&resource) {
-            self.persistent.require(Level::SEVENTH, deadline).await?;
-        }
-        let action = grant.action.clone();
-        Ok(PermissionRecord { resource, action })
+        let records: Vec<_> = grants.iter().map(record).collect();
+        self.persistent.require(level_of(&records), deadline).await?;
+        Ok(records)
     }
 
     /// Adds a permission to a role. Does nothing if the role has it.
     pub(crate) async fn add_permission(&self, grant: &Grant, deadline: Instant) -> Result<(), AccountError> {
-        let added = self.prepare(grant, deadline).await?;
+        let added = self.prepare(slice::from_ref(grant), deadline).await?;
         table::change(&self.persistent, deadline, |draft| {
             let mut record = self.read_role(draft, &grant.role)?;
             if record.permissions.iter().any(|held| is_same(held, grant)) {
@@ -115,7 +120,7 @@ impl Accounts {
             if record.permissions.len() >= PERMISSIONS_PER_ROLE_MAX {
                 return Err(full("permissions of a role", PERMISSIONS_PER_ROLE_MAX));
             }
-            record.permissions.push(added.clone());
+            record.permissions.extend_from_slice(&added);
             draft.put(role_key(&grant.role), &record);
             Ok(())
         })
@@ -129,14 +134,10 @@ impl Accounts {
         grants: &[Grant],
         deadline: Instant,
     ) -> Result<Vec<Grant>, AccountError> {
-        grants.iter().try_for_each(Grant::check)?;
         if grants.len() > PERMISSIONS_PER_ROLE_MAX {
             return Err(full("permissions of a role", PERMISSIONS_PER_ROLE_MAX));
         }
-        let mut permissions = Vec::new();
-        for grant in grants {
-            permissions.push(self.prepare(grant, deadline).await?);
-        }
+        let permissions = self.prepare(grants, deadline).await?;
         let record = RoleRecord { permissions };
         let to_grant = |permission: PermissionRecord| Grant {
             role: role.to_owned(),
@@ -230,9 +231,32 @@ impl Grant {
         Permission::parse(&self.resource, &self.action)?;
         Ok(())
     }
+
+    /// Returns the action as it is stored: `rw` for `wr`.
+    fn plain_action(&self) -> &str {
+        Permission::plain_action(&self.action).unwrap_or(&self.action)
+    }
+}
+
+/// Returns the feature level at which all members understand these permissions.
+fn level_of(permissions: &[PermissionRecord]) -> Level {
+    match permissions.iter().any(|it| Permission::needs_level_7(&it.resource)) {
+        true => Level::SEVENTH,
+        false => Level::FIRST,
+    }
+}
+
+/// Returns the feature level at which all members understand the roles of a backup.
+pub fn level_of_roles(saved: &SavedState) -> Level {
+    let roles = saved.values(ROLES).filter_map(|value| RoleRecord::decode(value).ok());
+    roles
+        .map(|role| level_of(&role.permissions))
+        .max()
+        .unwrap_or(Level::FIRST)
 }
 
 /// `dev:*` and `dev:*:*` are one permission, so either spelling takes it away.
 fn is_same(held: &PermissionRecord, grant: &Grant) -> bool {
-    held.action == grant.action && Permission::long_form(&held.resource) == Permission::long_form(&grant.resource)
+    held.action == grant.plain_action()
+        && Permission::long_form(&held.resource) == Permission::long_form(&grant.resource)
 }

@@ -15,7 +15,8 @@ use crate::{
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::future::join_all;
-use muster_model::{Access, Action, Caller, ChangeSink, Principal, Resource, ServiceKey, Trace};
+use muster_consensus::{Level, MemberLevel};
+use muster_model::{Access, Action, Caller, ChangeSink, MemberId, Principal, Resource, ServiceKey, Trace};
 use muster_persistent::Persistent;
 use muster_persistent::testing::InstantGroup;
 use muster_runtime::{Clock, HybridClock, Shutdown, Tasks};
@@ -129,25 +130,6 @@ fn grant(role: &str, resource: &str, action: &str) -> Grant {
 fn may_write(caller: &Caller) -> bool {
     let namespace = muster_model::NamespaceId::public();
     caller.allows(Access::Naming(Action::Write), Resource::Namespace(&namespace))
-}
-
-#[tokio::test]
-async fn a_short_resource_raises_no_feature_level_and_either_spelling_removes_it() {
-    let member = Member::with_admin(Config::default()).await;
-    member.user("dev").await;
-    let (auth, admin) = (&member.auth, member.admin());
-    let listed = || Vec::from_iter(auth.grants(&admin).unwrap().into_iter().map(|grant| grant.resource));
-    for (stored, other) in [("dev:*:*", "dev:*"), ("dev:*", "dev:*:*")] {
-        let level = member.persistent.certain_level();
-        for resource in ["dev:*", "dev:*:*"] {
-            auth.add_permission(&admin, &grant("dev", resource, "r")).await.unwrap();
-        }
-        assert_eq!(listed(), [stored]);
-        assert_eq!(member.persistent.certain_level(), level);
-        auth.remove_permission(&admin, &grant("dev", other, "r")).await.unwrap();
-        assert!(listed().is_empty());
-        member.persistent.finish_upgrade(member.deadline()).await.unwrap();
-    }
 }
 
 #[tokio::test]
@@ -720,6 +702,45 @@ async fn a_user_or_a_role_is_saved_as_a_whole_or_not_at_all() {
     assert_eq!(auth.grants(&admin).unwrap(), granted);
     auth.set_permissions(&admin, "dev", &granted[1..]).await.unwrap();
     assert_eq!(auth.grants(&admin).unwrap(), granted[1..]);
+}
+
+#[tokio::test]
+async fn no_spelling_of_a_permission_and_no_refused_change_raises_the_feature_level() {
+    let clock = Clock::manual(1_800_000_000_000);
+    let (persistent, group) = InstantGroup::open(HybridClock::new(clock.clone()), Arc::new(Nobody));
+    let (id, level) = (MemberId(1), Some(Level::NEWEST));
+    group.set_members(vec![MemberLevel { id, level }]);
+    let member = Member::on(persistent, Config::default(), clock);
+    member
+        .persistent
+        .require(Level::SIXTH, member.deadline())
+        .await
+        .unwrap();
+    let (auth, admin) = (&member.auth, member.request(Caller::unrestricted()));
+
+    let (short, with_slash) = (grant("dev", "dev:*", "wr"), grant("dev", "dev:team/a:*", "r"));
+    auth.set_permissions(&admin, "dev", &[short]).await.unwrap();
+    assert_eq!(auth.grants(&admin).unwrap(), [grant("dev", "dev:*:*", "rw")]);
+    let wrong = [with_slash.clone(), grant("dev", "dev", "r")];
+    assert!(auth.set_permissions(&admin, "dev", &wrong).await.is_err());
+    assert_eq!(member.persistent.certain_level(), Level::SIXTH);
+
+    auth.add_permission(&admin, &with_slash).await.unwrap();
+    assert_eq!(member.persistent.certain_level(), Level::SEVENTH);
+}
+
+#[tokio::test]
+async fn a_resource_is_listed_as_it_was_written_and_any_spelling_removes_the_permission() {
+    let member = Member::with_admin(Config::default()).await;
+    member.user("dev").await;
+    let (auth, admin) = (&member.auth, member.admin());
+    let (short, long) = (grant("dev", "dev:*", "rw"), grant("dev", "dev:*:*", "wr"));
+    for spelling in [&short, &long] {
+        auth.add_permission(&admin, spelling).await.unwrap();
+    }
+    assert_eq!(auth.grants(&admin).unwrap(), [short]);
+    auth.remove_permission(&admin, &long).await.unwrap();
+    assert!(auth.grants(&admin).unwrap().is_empty());
 }
 
 #[tokio::test]

@@ -97,7 +97,7 @@ struct Restore<'a> {
 impl Restore<'_> {
     /// Returns the feature level at which all members understand the saved state.
     fn level(&self) -> Level {
-        let SavedState(state) = self.saved;
+        let SavedState(state, _) = self.saved;
         let is_relaxed = |id: &str| NamespaceId::parse(id).is_ok_and(|id| id.check_plain().is_err());
         let needs_seventh = state.key_values.config_namespaces().any(is_relaxed)
             || state
@@ -122,7 +122,7 @@ impl Restore<'_> {
             {
                 return Err(RestoreError::Refused(conflicts));
             }
-            let level = long_work(|| self.level());
+            let level = long_work(|| self.level()).max(self.saved.1);
             self.persistent.require(level, self.deadline).await?;
             let with_proposals = self.saved.has_all_proposals_of(&cluster.0.key_values);
             let is_wanted = |key: &str| {
@@ -248,7 +248,7 @@ impl Restore<'_> {
     }
 
     async fn write_services(&self) -> Result<(), RestoreError> {
-        let SavedState(state) = self.saved;
+        let SavedState(state, _) = self.saved;
         let services = state.sorted();
         let created = services.iter().filter(|(_, service)| service.created);
         let create = created.map(|(key, service)| {

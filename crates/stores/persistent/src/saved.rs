@@ -6,6 +6,7 @@ use crate::{Persistent, level, snapshot, unfinished};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
+use muster_consensus::Level;
 use muster_model::Stamp;
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read};
@@ -18,7 +19,11 @@ pub(crate) const ACCOUNTS: &str = "auth/";
 /// The replicated state at one position of the log: services, persistent instances, switches, and the records of other crates,
 /// such as users and configurations.
 #[derive(Clone)]
-pub struct SavedState(pub(crate) ReplicatedState);
+pub struct SavedState(
+    pub(crate) ReplicatedState,
+    /// See [`SavedState::needing`].
+    pub(crate) Level,
+);
 
 /// What a saved state contains.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -44,7 +49,18 @@ impl SavedState {
         for key in own.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
             state.key_values.remove(&key);
         }
-        Self(state)
+        Self(state, Level::FIRST)
+    }
+
+    /// Lets a restore require `level`. The crate that owns a record knows which members would misread its value.
+    #[must_use]
+    pub fn needing(self, level: Level) -> Self {
+        Self(self.0, self.1.max(level))
+    }
+
+    /// Returns the values of the records whose keys start with `prefix`.
+    pub fn values<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a [u8]> {
+        self.0.key_values.starting_with(prefix).map(|(_, held)| &*held.value)
     }
 
     /// Reads a saved state and checks it completely. A state that a diverged member has kept aside is not compressed.

@@ -2,6 +2,7 @@
 
 use super::rig::Rig;
 use bytes::Bytes;
+use muster_consensus::{Level, MemberLevel};
 use muster_model::{Kind, MemberId};
 use muster_operations::failed_checks::FailedCheck;
 use muster_transport::memory::Network;
@@ -353,6 +354,27 @@ async fn a_snapshot_is_restored_into_an_empty_cluster_only() {
     let again = restore("", &bytes).await;
     assert_eq!((again.status, &again.json()["error"]), (409, &json!("refused")));
     assert_eq!(restore("overwrite=true", &bytes).await.status, 200);
+}
+
+#[tokio::test]
+async fn a_short_permission_is_not_restored_while_a_member_would_ignore_it() {
+    for (resource, is_restored) in [("dev:*:*", true), ("dev:*", false), ("dev:team/a:*", false)] {
+        let (before, after) = (Rig::open().await, Rig::open().await);
+        let (id, level) = (MemberId(2), Some(Level::SIXTH));
+        after.bed.group.log.set_members(vec![MemberLevel { id, level }]);
+        before.token_of("ann", &[(resource, "r")]).await;
+        let bytes = before.bed.persistent.saved().write().unwrap();
+        let head = format!(
+            "POST /nacos/v3/admin/muster/snapshot?overwrite=true HTTP/1.1\r\nHost: h\r\nAuthorization: Bearer {}\r\n\
+             Content-Type: application/octet-stream\r\nContent-Length: {}\r\n\r\n",
+            after.admin_token().await,
+            bytes.len()
+        );
+        let answer = after.raw(&[head.as_bytes(), &bytes].concat()).await;
+        assert_eq!(answer.status == 200, is_restored, "{resource}: {answer:?}");
+        assert_eq!(answer.body.contains("upgrade member 2"), !is_restored, "{answer:?}");
+        assert_eq!(after.bed.persistent.value("auth/role/ann").is_some(), is_restored);
+    }
 }
 
 #[tokio::test]
