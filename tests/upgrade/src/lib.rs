@@ -22,6 +22,7 @@ pub mod interfaces;
 mod isolation;
 pub mod load;
 mod nacos;
+pub mod names;
 pub mod program;
 pub mod rolling;
 mod site;

@@ -12,7 +12,7 @@ use muster_upgrade::fixtures::{
 use muster_upgrade::interfaces::{self, Interfaces, SETTINGS, statuses};
 use muster_upgrade::program::Program;
 use muster_upgrade::standalone::Standalone;
-use muster_upgrade::{approval, audit, baseline, releases, workspace};
+use muster_upgrade::{approval, audit, baseline, names, releases, workspace};
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::fs;
@@ -334,6 +334,18 @@ fn the_baseline_of_every_release_keeps_an_import_from_reverting_a_later_change()
         let folder = tempfile::tempdir()?;
         fixtures::unpack(&release.join(baseline::FOLDER), folder.path())?;
         baseline::check(&Program::current()?, &api, folder.path()).await
+    })
+}
+
+#[test]
+fn at_level_6_imports_leave_relaxed_names_out_and_the_plan_counts_on_the_upgrade_of_start() -> anyhow::Result<()> {
+    check_each(&[workspace().join("tests/upgrade/releases/0.5.0")], async |release| {
+        let standalone = open(release, &[names::SETTING.to_owned()], |_| Ok(())).await?;
+        let (program, mut api) = (Program::current()?, standalone.api());
+        api.wait_for_log().await?;
+        api.log_in("nacos").await?;
+        names::check_imports(&program, &api).await?;
+        names::check_migration(&program, &api).await
     })
 }
 

@@ -296,10 +296,7 @@ impl Store {
     }
 
     /// Checks that this node takes publications in the namespace of `key`.
-    ///
-    /// # Errors
-    /// [`Error::Invalid`].
-    pub fn check_namespace(&self, key: &ConfigKey) -> Result<(), Error> {
+    pub(crate) fn check_namespace(&self, key: &ConfigKey) -> Result<(), Error> {
         let checked = self.name_policy().check(key.namespace.check_plain());
         checked.map_err(|refused| Error::Invalid(refused.to_message()))
     }

@@ -1,7 +1,7 @@
 //! Reads the complete lists of Nacos, and has compared what is new or has changed.
 
 use crate::Error;
-use crate::admission::{refusal_of_name, service_key};
+use crate::admission::Admission;
 use crate::reader::{CONFIGS, Connection, Reader, SERVICES};
 use muster_model::ConfigKey;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -15,7 +15,7 @@ pub(crate) fn note_service(
     [namespace, group, name]: [&str; 3],
     fingerprint: Option<u64>,
 ) -> Option<(String, String)> {
-    let key = match service_key(&reader.node, [namespace, group, name]) {
+    let key = match Admission::now(&reader.node).service_key([namespace, group, name]) {
         Ok(key) => key,
         Err(why) => return Some((format!("{namespace}/{group}@@{name}"), why)),
     };
@@ -48,8 +48,8 @@ pub(crate) async fn configs(link: Connection<'_>) -> Result<(), Error> {
     let (mut refused, mut listed) = (BTreeMap::new(), HashMap::<_, Vec<_>>::new());
     for row in link.nacos.configs().await? {
         // What was copied under other settings stays in the list. Otherwise it would look deleted at Nacos.
-        let readable = |key: ConfigKey| match link.node.parts.configs.check_namespace(&key) {
-            Err(error) if !link.node.parts.configs.is_used(&key.namespace) => Err(refusal_of_name(error)),
+        let readable = |key: ConfigKey| match Admission::now(link.node).config_key(&key) {
+            Err(why) if !link.node.parts.configs.is_used(&key.namespace) => Err(why),
             _ => Ok(key),
         };
         match row.key().and_then(readable) {

@@ -1,11 +1,12 @@
 //! Compares one service of both sides, and makes them equal.
 
+use crate::admission::Admission;
 use crate::copies::COPIES_MAX;
 use crate::edits::{Step, edit_of};
 use crate::merge::StoredBase;
 use crate::nacos::instances::NacosInstance;
 use crate::reader::Connection;
-use crate::{Error, admission, beats, blank, metrics, stored};
+use crate::{Error, beats, blank, metrics, stored};
 use hyper::Method;
 use muster_admin_model::migration::Side;
 use muster_model::{Instance, InstanceKey, Kind, Origin, ServiceKey};
@@ -156,7 +157,7 @@ fn accepted(
     }
     // A persistent instance that is left out here would look deleted at Nacos. It is checked when it is written.
     if instance.kind == Kind::Ephemeral {
-        admission::instance(link.node, service, &instance)?;
+        Admission::now(link.node).instance(service, &instance)?;
     }
     Ok(instance)
 }

@@ -1,13 +1,14 @@
 //! What both sides store of a service. Persistent instances are copied in both directions, and each side checks their health itself.
 //! Settings are copied from Nacos whenever they change there.
 
+use crate::admission::Admission;
 use crate::decisions::{self, Finding, permitted};
 use crate::merge::{Doubt, MergeBase, Step, StoredBase};
 use crate::nacos::configs::md5;
 use crate::nacos::instances::NacosInstance;
 use crate::node::Node;
 use crate::reader::Connection;
-use crate::{Error, admission, metrics};
+use crate::{Error, metrics};
 use hyper::Method;
 use muster_admin_model::migration::Side;
 use muster_model::{
@@ -72,7 +73,7 @@ pub(crate) async fn settings(
             .replace(MergeBase::of(base), persistent, link.node.deadline())
             .await;
     };
-    let settings = admission::settings(link.node, settings).map_err(Error::Failed)?;
+    let settings = Admission::now(link.node).settings(settings).map_err(Error::Failed)?;
     let digest = settings_digest(settings);
     let digest = digest.as_deref();
     let is_watched = link.reader.with_service(service, |state| state.are_settings_watched);
@@ -225,7 +226,7 @@ async fn instance(
             }
             Step::ToMuster | Step::Conflict => {
                 if let Some(new) = &nacos {
-                    admission::instance(node, service, new).map_err(Error::Failed)?;
+                    Admission::now(node).instance(service, new).map_err(Error::Failed)?;
                 }
                 to_muster(link, service, muster, nacos).await.map_err(Error::failed)?;
                 metrics::written(Side::Muster);

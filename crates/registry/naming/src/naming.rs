@@ -96,10 +96,7 @@ impl Naming {
     }
 
     /// Checks that this node takes registrations for a service with this name.
-    ///
-    /// # Errors
-    /// [`Error::Name`].
-    pub fn check_name(&self, service: &ServiceKey) -> Result<(), Error> {
+    pub(crate) fn check_name(&self, service: &ServiceKey) -> Result<(), Error> {
         Ok(self.name_policy().check(service.check_plain())?)
     }
 

@@ -183,6 +183,19 @@ impl Store {
     pub fn check_draft(&self, context: &Context, key: &ConfigKey, draft: &ConfigDraft) -> Result<(), Error> {
         self.check_write(context, key)?;
         self.check_namespace(key)?;
+        self.check_limits(key, draft)
+    }
+
+    /// Checks the home, the key and the limits of one draft. The caller decides on its namespace.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`].
+    pub fn check_copy(&self, key: &ConfigKey, draft: &ConfigDraft) -> Result<(), Error> {
+        self.check_home([key])?;
+        self.check_limits(key, draft)
+    }
+
+    fn check_limits(&self, key: &ConfigKey, draft: &ConfigDraft) -> Result<(), Error> {
         rules::check_key(key)?;
         rules::check(draft, self.limits().content_bytes_max)
     }

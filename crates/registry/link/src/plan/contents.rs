@@ -1,6 +1,6 @@
 //! The part of the plan about configurations.
 
-use crate::admission::refusal_of_name;
+use crate::admission::Admission;
 use crate::merge::{PendingWrites, Step, StoredBase};
 use crate::nacos::Nacos;
 use crate::nacos::ai::left_behind;
@@ -92,7 +92,7 @@ pub(super) async fn survey_configs(
 /// Checks what the list of all configurations shows. There may be no time to read the details of each one.
 fn admitted(node: &Node, row: &Row) -> Result<ConfigKey, String> {
     let (store, key) = (&node.parts.configs, row.key()?);
-    store.check_namespace(&key).map_err(refusal_of_name)?;
+    Admission::after_start(node).config_key(&key)?;
     let bytes_max = store.limits().content_bytes_max;
     match row.bytes {
         Some(0) => Err("its content is empty, which neither side can publish; fill or delete it".to_owned()),
@@ -194,13 +194,13 @@ enum Finding {
     EditedWithSql,
 }
 
-/// Reads a configuration as the copy does, and runs the checks of its publication.
+/// Reads a configuration as the copy does, and runs the checks of its publication that [`admitted`] has not run.
 async fn examine(node: &Node, nacos: &Nacos, key: &ConfigKey) -> Result<Finding, Error> {
     for tenant in nacos.tenants(key) {
         let Some((draft, stamp)) = nacos.config(tenant, key, None).await? else {
             continue;
         };
-        if let Err(error) = node.parts.configs.for_link().check_draft(&node.context(), key, &draft) {
+        if let Err(error) = node.parts.configs.for_link().check_copy(key, &draft) {
             return Ok(Finding::Refused(error));
         }
         if stamp.is_stale(&draft) {

@@ -1,14 +1,14 @@
 //! The part of the plan about services and instances.
 
-use crate::admission::refusal_of_name;
+use crate::admission::Admission;
 use crate::nacos::instances::NacosInstance;
 use crate::nacos::services::{Service, Summary};
 use crate::nacos::{Catalog, Nacos};
 use crate::node::Node;
 use crate::queue::each;
-use crate::{Error, admission, stored};
+use crate::{Error, stored};
 use muster_admin_model::migration::NacosNamespace;
-use muster_model::{Instance, NamespaceId, Selector, ServiceKey};
+use muster_model::{Instance, Selector, ServiceKey};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -23,6 +23,7 @@ pub(super) async fn survey_services(
     refusals: &mut Vec<String>,
 ) -> Result<BTreeSet<String>, Error> {
     let (mut catalog, mut addresses) = (Catalog::default(), BTreeSet::new());
+    let admission = Admission::after_start(node);
     let names = nacos.names().await?;
     match &names {
         Some(names) => catalog
@@ -37,10 +38,7 @@ pub(super) async fn survey_services(
         ));
     }
     for (id, info) in nacos.namespaces().await? {
-        let refusal = match NamespaceId::parse(&id) {
-            Ok(id) => node.parts.naming.check_namespace(&id, &info).err().map(refusal_of_name),
-            Err(error) => Some(refusal_of_name(error)),
-        };
+        let refusal = admission.namespace(&id, &info).err();
         refusals.extend(refusal.map(|why| format!("namespace {id}: {why}")));
         catalog.namespaces.insert(id);
     }
@@ -52,7 +50,7 @@ pub(super) async fn survey_services(
             counts.services += 1;
             counts.instances += service.instances().count();
             let (group, name) = (&service.group_name, &service.service_name);
-            match admission::service_key(node, [&namespace, group, name]) {
+            match admission.service_key([&namespace, group, name]) {
                 Ok(key) => listed.push((key, instances_of(&service))),
                 Err(why) => refusals.push(format!("service {namespace}/{group}@@{name}: {why}")),
             }
@@ -68,10 +66,10 @@ pub(super) async fn survey_services(
         }
         let of_settings = details
             .as_ref()
-            .and_then(|details| admission::settings(node, &details.settings).err());
+            .and_then(|details| admission.settings(&details.settings).err());
         let of_instances = instances
             .iter()
-            .try_for_each(|listed| admission::instance(node, key, &listed.parse()?));
+            .try_for_each(|listed| admission.instance(key, &listed.parse()?));
         for why in of_settings.into_iter().chain(of_instances.err()) {
             refusals.push(format!("service {}: {why}", stored::name_of(key)));
         }
