@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nacos-group/nacos-sdk-go/v2/clients/naming_client"
@@ -42,6 +43,7 @@ func steps() error {
 			run("service_list", here.serviceList)
 			here.batches()
 			here.persistent()
+			run("refusal_reason", here.refusalReason)
 			run("unsubscribe", func() (outcome, error) { return here.unsubscribe(seen) })
 			run("deregister", func() (outcome, error) { return here.deregistered(seen) })
 		})
@@ -230,6 +232,34 @@ func (here stage) persistent() {
 			return err == nil && len(hosts) == 0
 		})
 	})
+}
+
+// refusalReason registers what the server refuses. For most types of answers, this client returns false and no error.
+func (here stage) refusalReason() (outcome, error) {
+	// The client repeats its refused registrations, so it must not outlive the step.
+	client := connect(nodes[0])
+	defer client.CloseClient()
+	stored := instance(serviceName("stored"), 31, 1)
+	stored.Ephemeral = false
+	if err := register(client, stored); err != nil {
+		return outcome{}, err
+	}
+	inCluster := func(name string) vo.RegisterInstanceParam {
+		param := instance(serviceName("refused"), 32, 1)
+		param.ClusterName = name
+		return param
+	}
+	for reason, param := range map[string]vo.RegisterInstanceParam{
+		"bj_1":                       inCluster("bj_1"),
+		"Param 'cluster' is illegal": inCluster("bj.1"),
+		"persistent":                 instance(stored.ServiceName, 32, 1),
+		"relaxed_names":              instance(serviceName("a b"), 32, 1),
+	} {
+		if done, err := client.RegisterInstance(param); done || err == nil || !strings.Contains(err.Error(), reason) {
+			return outcome{}, fmt.Errorf("returns %v, %v, and not an error with %q", done, err, reason)
+		}
+	}
+	return outcome{0, "two invalid clusters, the wrong kind and a relaxed name"}, deregister(client, stored.ServiceName, 31, false)
 }
 
 func (here stage) unsubscribe(seen *watch) (outcome, error) {
