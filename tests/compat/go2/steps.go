@@ -236,12 +236,9 @@ func (here stage) persistent() {
 
 // refusalReason registers what the server refuses. For most types of answers, this client returns false and no error.
 func (here stage) refusalReason() (outcome, error) {
-	// The client repeats its refused registrations, so it must not outlive the step.
-	client := connect(nodes[0])
-	defer client.CloseClient()
 	stored := instance(serviceName("stored"), 31, 1)
 	stored.Ephemeral = false
-	if err := register(client, stored); err != nil {
+	if err := register(here.publisher, stored); err != nil {
 		return outcome{}, err
 	}
 	inCluster := func(name string) vo.RegisterInstanceParam {
@@ -255,11 +252,15 @@ func (here stage) refusalReason() (outcome, error) {
 		"persistent":                 instance(stored.ServiceName, 32, 1),
 		"relaxed_names":              instance(serviceName("a b"), 32, 1),
 	} {
-		if done, err := client.RegisterInstance(param); done || err == nil || !strings.Contains(err.Error(), reason) {
+		// After a refusal, the client fails all calls until it has checked its connection. So each case has its own.
+		client := connect(nodes[0])
+		done, err := client.RegisterInstance(param)
+		client.CloseClient()
+		if done || err == nil || !strings.Contains(err.Error(), reason) {
 			return outcome{}, fmt.Errorf("returns %v, %v, and not an error with %q", done, err, reason)
 		}
 	}
-	return outcome{0, "two invalid clusters, the wrong kind and a relaxed name"}, deregister(client, stored.ServiceName, 31, false)
+	return outcome{0, "two invalid clusters, the wrong kind and a relaxed name"}, deregister(here.publisher, stored.ServiceName, 31, false)
 }
 
 func (here stage) unsubscribe(seen *watch) (outcome, error) {
