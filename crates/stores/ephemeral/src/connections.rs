@@ -67,7 +67,10 @@ impl Ephemeral {
         }
         let received = self.node.clock.instant();
         let now = self.node.clock.at(received);
+        let is_lapsed = |instance: &Instance| self.node.lapses.find(service, &instance.key).is_some();
+        let was_lapsed = instances.iter().any(is_lapsed);
         let (applied, result) = self.node.store.publish(connection, service, instances, now);
+        self.report_renewal(service, was_lapsed);
         self.node.replicate(&applied, received);
         result.map(|()| ids(&applied))
     }

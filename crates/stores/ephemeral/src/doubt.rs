@@ -1,10 +1,11 @@
 //! Listed instances whose clients may be dead. The store only reports them, and the lists that clients get decide what follows.
 
-use crate::store::record::Record;
+use crate::store::record::{Record, key_hash};
 use crate::time::MonotonicMs;
-use muster_model::ServiceKey;
-use parking_lot::Mutex;
+use muster_model::{InstanceKey, ServiceKey};
+use parking_lot::RwLock;
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// In the usual case, the responsible member has removed an instance this long after the end of its lease.
 const REMOVED_WITHIN_MS: u64 = 1_500;
@@ -30,15 +31,6 @@ pub(crate) struct Observer {
 }
 
 impl Observer {
-    pub(crate) fn doubt(self, record: &Record) -> Option<Doubt> {
-        let has_connection = record.lease.is_held();
-        match self.is_lapsed(record) {
-            true if record.lease.is_removal_held() => Some(Doubt::Held),
-            true => Some(Doubt::Overdue),
-            false => (record.is_timed_out() && has_connection).then_some(Doubt::Unanswered),
-        }
-    }
-
     /// Whether the instance would be gone or unhealthy by now if nothing kept it.
     ///
     /// Invariant: this node's own start or pause makes no lease lapse. For a held removal, other members have listened meanwhile.
@@ -60,25 +52,57 @@ impl Observer {
     }
 }
 
-/// For each service with lapsed leases, a digest of which ones they are, and which of them are held.
-pub(crate) type LapseDigests = HashMap<ServiceKey, u64>;
+/// The lapsed leases of each service, as the hash of the record and its doubt.
+pub(crate) type LapsedLeases = HashMap<ServiceKey, Vec<(u64, Doubt)>>;
 
-/// What the last check of the leases has found. A lease lapses without a write, so this is how subscribers learn of it.
+/// What the last check of the leases has found.
+///
+/// Invariant: a list shows only the lapses that are stored here, and the service is reported as changed whenever they change. A lease
+/// lapses and recovers without a write, so a list that judged the leases itself would keep its verdict until some other change.
 #[derive(Default)]
-pub(crate) struct Lapses(Mutex<LapseDigests>);
+pub(crate) struct Lapses {
+    /// Each list is sorted by hash.
+    leases: RwLock<LapsedLeases>,
+    /// Every beat asks for lapses, and there are hardly ever any.
+    has_any: AtomicBool,
+}
 
 impl Lapses {
-    pub(crate) fn includes(&self, service: &ServiceKey) -> bool {
-        self.0.lock().contains_key(service)
+    pub(crate) fn has_any_in(&self, service: &ServiceKey) -> bool {
+        self.has_any.load(Ordering::Acquire) && self.leases.read().contains_key(service)
+    }
+
+    pub(crate) fn find(&self, service: &ServiceKey, key: &InstanceKey) -> Option<Doubt> {
+        if !self.has_any.load(Ordering::Acquire) {
+            return None;
+        }
+        let leases = self.leases.read();
+        let lapsed = leases.get(service)?;
+        let at = lapsed.binary_search_by_key(&key_hash(service, key), |(hash, _)| *hash);
+        Some(lapsed[at.ok()?].1)
+    }
+
+    /// Returns why the client of a listed record may be dead. A beat since the last check has ended its lapse.
+    pub(crate) fn doubt(&self, record: &Record, now: MonotonicMs) -> Option<Doubt> {
+        let lapse = record
+            .lease
+            .due(now)
+            .and_then(|_| self.find(&record.service, &record.key));
+        let is_unanswered = record.is_timed_out() && record.lease.is_held();
+        lapse.or(is_unanswered.then_some(Doubt::Unanswered))
     }
 
     /// Stores the result of a check. Returns the services in which other leases have lapsed than before.
-    pub(crate) fn replace(&self, found: LapseDigests) -> Vec<ServiceKey> {
-        let mut known = self.0.lock();
+    pub(crate) fn replace(&self, mut found: LapsedLeases) -> Vec<ServiceKey> {
+        for lapsed in found.values_mut() {
+            lapsed.sort_unstable_by_key(|(hash, _)| *hash);
+        }
+        let mut known = self.leases.write();
+        self.has_any.store(!found.is_empty(), Ordering::Release);
         let mut before = std::mem::replace(&mut *known, found);
         let differing = known
             .iter()
-            .filter(|(service, digest)| before.remove(*service) != Some(**digest));
+            .filter(|(service, lapsed)| before.remove(*service).as_ref() != Some(*lapsed));
         let mut changed: Vec<_> = differing.map(|(service, _)| service.clone()).collect();
         changed.extend(before.into_keys());
         changed

@@ -147,7 +147,9 @@ impl Ephemeral {
                 "the metadata of an instance asks for a lease below one second: one second is used"
             );
         }
+        let was_lapsed = self.node.lapses.find(service, &instance.key).is_some();
         let applied = self.node.store.register(service, instance, now)?;
+        self.report_renewal(service, was_lapsed);
         Ok(self.replicate(applied, received))
     }
 
@@ -166,8 +168,16 @@ impl Ephemeral {
     pub fn beat(&self, service: &ServiceKey, key: &InstanceKey) -> Beat {
         let received = self.node.clock.instant();
         let (beat, applied) = self.node.store.beat(service, key, self.node.clock.at(received));
+        self.report_renewal(service, self.node.lapses.find(service, key).is_some());
         self.replicate(applied, received);
         beat
+    }
+
+    /// The renewal of a lapsed lease may write nothing, but lists must show at once that the client lives (G5).
+    pub(crate) fn report_renewal(&self, service: &ServiceKey, was_lapsed: bool) {
+        if was_lapsed {
+            self.node.changes.leases_changed(service);
+        }
     }
 
     /// Changes a listed instance. Returns `None` if it already is as `edit` says.
@@ -239,14 +249,14 @@ impl Ephemeral {
 
     /// Returns the positions in `list` of this store's instances whose clients may be dead, in ascending order.
     pub fn doubts(&self, service: &ServiceKey, list: &[Arc<Instance>]) -> Vec<(usize, Doubt)> {
-        let has_lapses = self.node.lapses.includes(service);
+        let has_lapses = self.node.lapses.has_any_in(service);
         // Every change of a list comes here, and nearly all instances are healthy.
         let may_be_in_doubt = |it: &Instance| it.kind == Kind::Ephemeral && (has_lapses || !it.healthy);
-        let observer = LazyCell::new(|| self.node.observer(self.node.clock.now()));
+        let now = LazyCell::new(|| self.node.clock.now());
         let doubt_of = |(at, instance): (usize, &Arc<Instance>)| {
             let record = self.node.store.record(key_hash(service, &instance.key))?;
             let is_own = record.is(service, &instance.key) && record.is_listed();
-            Some((at, observer.doubt(&record).filter(|_| is_own)?))
+            Some((at, self.node.lapses.doubt(&record, *now).filter(|_| is_own)?))
         };
         let candidates = list.iter().enumerate().filter(|(_, it)| may_be_in_doubt(it));
         candidates.filter_map(doubt_of).collect()

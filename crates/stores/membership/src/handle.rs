@@ -43,13 +43,15 @@ impl Membership {
         LazyLock::force(&PINGS_FAILED);
         let now = hybrid.clock().now();
         let mut detector = FailureDetector::new(local.id, members, config.dead_after(), now);
-        let (sender, view) = watch::channel(Arc::new(detector.view(now)));
+        let first = Arc::new(detector.view(now));
+        let (sender, view) = watch::channel(first.clone());
         let pinger = Arc::new(Pinger {
             config,
             transport,
             hybrid,
             detector: Mutex::new(detector),
             view: sender,
+            epochs: Mutex::new([first].into()),
             ping_now: Notify::new(),
             called_back: Mutex::default(),
             tasks: tasks.clone(),
@@ -75,6 +77,14 @@ impl Membership {
 
     pub fn view(&self) -> Arc<View> {
         self.view.borrow().clone()
+    }
+
+    /// Returns a view of each of the latest epochs, the oldest first. A caller that only reads [`Membership::view`] misses short epochs.
+    pub fn epochs(&self) -> Vec<Arc<View>> {
+        match &self.source {
+            Source::Pings(pinger) => pinger.epochs.lock().iter().cloned().collect(),
+            Source::Fixed(_) => vec![self.view()],
+        }
     }
 
     /// Returns how far the clock of this node is ahead of a time that more members share (negative: behind), in

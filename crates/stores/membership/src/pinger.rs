@@ -10,7 +10,7 @@ use muster_model::{Member, MemberId};
 use muster_runtime::{CLOCK_ERROR_MS_MAX, HybridClock, TaskKind, Tasks};
 use muster_transport::{HandlerError, Transport};
 use parking_lot::Mutex;
-use std::collections::{HashMap, HashSet};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::future::ready;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -18,6 +18,8 @@ use tokio::sync::{Notify, watch};
 
 /// Interval between two warnings about the clock of the same member.
 const SKEW_WARN_EVERY: Duration = Duration::from_secs(60);
+/// Number of epochs that are remembered.
+const EPOCHS_MAX: usize = 16;
 
 pub(crate) struct Pinger {
     pub(crate) config: Config,
@@ -26,6 +28,8 @@ pub(crate) struct Pinger {
     /// Locked for a few lines at a time, never across an await.
     pub(crate) detector: Mutex<FailureDetector>,
     pub(crate) view: watch::Sender<Arc<View>>,
+    /// See [`Membership::epochs`](crate::Membership::epochs).
+    pub(crate) epochs: Mutex<VecDeque<Arc<View>>>,
     /// Starts the next round of pings at once: the list of members or the readiness of this node has changed.
     pub(crate) ping_now: Notify,
     /// The dead members that have called since the last round, and have got a ping for that.
@@ -174,8 +178,20 @@ impl Pinger {
             let changed = !view.equals_except_last_seen(published);
             log_changes(published, &view);
             *published = Arc::new(view);
+            self.remember_epoch(published);
             changed
         });
+    }
+
+    fn remember_epoch(&self, view: &Arc<View>) {
+        let mut epochs = self.epochs.lock();
+        if epochs.back().is_some_and(|last| last.epoch == view.epoch) {
+            return;
+        }
+        if epochs.len() == EPOCHS_MAX {
+            epochs.pop_front();
+        }
+        epochs.push_back(view.clone());
     }
 
     pub(crate) fn set_members(&self, members: Vec<Member>) {

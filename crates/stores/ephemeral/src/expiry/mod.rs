@@ -11,7 +11,7 @@
 mod responsibility_history;
 
 use crate::brake::{BEAT_MS, HOLD_MS, MassSilence, Silence};
-use crate::doubt::{LapseDigests, Observer};
+use crate::doubt::{Doubt, LapsedLeases, Observer};
 use crate::metrics;
 use crate::replication::beats::{self, ReceivedBeat, Responses};
 use crate::replication::messages::HASHES_MAX;
@@ -70,14 +70,13 @@ struct Findings {
     /// The instances that this node is responsible for, in the leaves that had their turn.
     responsible: usize,
     silence: Silence,
-    lapsed: LapseDigests,
+    lapsed: LapsedLeases,
     /// Number of instances whose removal is held.
     held: usize,
 }
 
 pub(crate) async fn run(node: Arc<Node>) {
     let mut interval = node.store.hybrid.clock().ticks(CHECK_EVERY);
-    let mut history = ResponsibilityHistory::default();
     let start = node.clock.now();
     let mut responsible = [0; RENEWED_EVERY_CHECKS as usize];
     let (mut number, mut renewals) = (0u64, Renewals::default());
@@ -91,9 +90,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         let now = node.clock.now();
         allow_for_pauses(&node, &mut last);
         node.replicate(&node.store.release_delayed(now), node.clock.instant());
-        let view = node.membership.view();
-        let since = node.clock.at(view.since);
-        history.add(view, since);
+        let history = responsibility_history(&node);
         let extras = Extras {
             beats: now.since_ms(reported) >= ms(node.config.seen_every),
             sweep: now.since_ms(swept) >= SWEEP_EVERY_MS,
@@ -127,6 +124,14 @@ pub(crate) async fn run(node: Arc<Node>) {
         end_leases(&node, &history, findings.due, &mut last).await;
         update_metrics(&node, now);
     }
+}
+
+fn responsibility_history(node: &Node) -> ResponsibilityHistory {
+    let epochs = node.membership.epochs().into_iter();
+    ResponsibilityHistory::new(epochs.map(|view| {
+        let since = node.clock.at(view.since);
+        (view, since)
+    }))
 }
 
 /// Gives all leases their full time again if the process was suspended since `last`, and sets `last` to now.
@@ -235,8 +240,12 @@ impl Check<'_> {
         record.lease.set_removal_held(removal == RemovalState::Held);
         findings.held += usize::from(removal == RemovalState::Held);
         if due.is_some() && self.observer.is_lapsed(record) {
-            *findings.lapsed.entry(record.service.clone()).or_default() ^=
-                record.hash.rotate_left(u32::from(removal == RemovalState::Held));
+            let doubt = match removal {
+                RemovalState::Held => Doubt::Held,
+                RemovalState::Forbidden | RemovalState::NotDue | RemovalState::Due => Doubt::Overdue,
+            };
+            let lapsed = findings.lapsed.entry(record.service.clone()).or_default();
+            lapsed.push((record.hash, doubt));
         }
         if self.must_ask_members(record, removal) {
             findings.due.push(record.clone());

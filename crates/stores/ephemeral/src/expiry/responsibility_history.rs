@@ -3,41 +3,24 @@
 use crate::time::MonotonicMs;
 use muster_membership::{Responsibility, View};
 use muster_model::Member;
-use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Number of views that are kept. If the members change more often within a lease's time, responsibility counts from
-/// the oldest view that is kept. That is later than the truth, so no lease ends too early.
-const VIEWS_MAX: usize = 16;
-
-#[derive(Default)]
+/// If the members change so often that older epochs are forgotten, responsibility counts from the oldest view. That is later than the
+/// truth, so no lease ends too early.
 pub(crate) struct ResponsibilityHistory {
-    /// The views and when each began. The oldest is the first.
-    views: VecDeque<(Arc<View>, MonotonicMs)>,
+    /// A view of each epoch without a gap, and when it began. The oldest is the first.
+    views: Vec<(Arc<View>, MonotonicMs)>,
 }
 
 impl ResponsibilityHistory {
-    /// Adds the current view, which began at `since`.
-    pub(crate) fn add(&mut self, view: Arc<View>, since: MonotonicMs) {
-        match self.views.back() {
-            Some((last, _)) if last.epoch == view.epoch => {}
-            Some((last, _)) if last.epoch + 1 == view.epoch => {
-                self.views.push_back((view, since));
-                if self.views.len() > VIEWS_MAX {
-                    self.views.pop_front();
-                }
-            }
-            // A view was missed. Another member may have been responsible in the meantime.
-            _ => {
-                self.views.clear();
-                self.views.push_back((view, since));
-            }
-        }
+    pub(crate) fn new(views: impl IntoIterator<Item = (Arc<View>, MonotonicMs)>) -> Self {
+        let views = views.into_iter().collect();
+        Self { views }
     }
 
     /// Whether this node knows all views since `from`.
     pub(crate) fn covers(&self, from: MonotonicMs) -> bool {
-        self.views.front().is_some_and(|(_, since)| *since <= from)
+        self.views.first().is_some_and(|(_, since)| *since <= from)
     }
 
     /// Whether another member may have died or left between `from` and `until`. True if this node does not know.
@@ -122,46 +105,36 @@ mod tests {
             .unwrap()
     }
 
+    /// The epochs begin at 100 ms, at 200 ms, and so on.
+    fn history(epochs: &[[bool; 3]]) -> ResponsibilityHistory {
+        let numbered = (1..).zip(epochs);
+        ResponsibilityHistory::new(numbered.map(|(epoch, alive)| (view(epoch, *alive), MonotonicMs(epoch * 100))))
+    }
+
     #[test]
     fn responsibility_for_a_taken_over_client_counts_from_the_takeover() {
-        let mut history = ResponsibilityHistory::default();
-        history.add(view(1, [true; 3]), MonotonicMs(100));
-        history.add(view(2, [true, false, true]), MonotonicMs(200));
+        let history = history(&[[true; 3], [true, false, true]]);
         assert_eq!(history.responsible_since(client_of(1)), Some(MonotonicMs(100)));
         assert_eq!(history.responsible_since(client_of(2)), Some(MonotonicMs(200)));
         assert_eq!(history.responsible_since(client_of(3)), None);
     }
 
     #[test]
-    fn responsibility_counts_from_the_current_view_if_one_was_missed() {
-        let mut history = ResponsibilityHistory::default();
-        history.add(view(1, [true; 3]), MonotonicMs(100));
-        history.add(view(3, [true; 3]), MonotonicMs(300));
-        assert_eq!(history.responsible_since(client_of(1)), Some(MonotonicMs(300)));
-    }
-
-    #[test]
     fn a_lost_quorum_ends_responsibility() {
-        let mut history = ResponsibilityHistory::default();
-        history.add(view(1, [true; 3]), MonotonicMs(100));
-        history.add(view(2, [true, false, false]), MonotonicMs(200));
-        assert_eq!(history.responsible_since(client_of(1)), None);
-        history.add(view(3, [true; 3]), MonotonicMs(300));
-        assert_eq!(history.responsible_since(client_of(1)), Some(MonotonicMs(300)));
+        let epochs = [[true; 3], [true, false, false], [true; 3]];
+        assert_eq!(history(&epochs[..2]).responsible_since(client_of(1)), None);
+        assert_eq!(history(&epochs).responsible_since(client_of(1)), Some(MonotonicMs(300)));
     }
 
     #[test]
     fn a_death_in_the_given_period_is_found_and_an_unknown_period_counts_as_one() {
-        let mut history = ResponsibilityHistory::default();
-        history.add(view(1, [true; 3]), MonotonicMs(100));
-        history.add(view(2, [true, false, true]), MonotonicMs(200));
-        history.add(view(3, [true; 3]), MonotonicMs(300));
+        let history = history(&[[true; 3], [true, false, true], [true; 3]]);
         let lost = |from, until| history.has_lost_member(MonotonicMs(from), MonotonicMs(until));
         assert!(lost(150, 200) && lost(150, 400));
         assert!(!lost(150, 199));
         assert!(!lost(200, 400), "it was dead before, and has returned since");
         assert!(lost(99, 150), "the time before the first view is unknown");
-        assert!(ResponsibilityHistory::default().has_lost_member(MonotonicMs(1), MonotonicMs(2)));
+        assert!(ResponsibilityHistory::new([]).has_lost_member(MonotonicMs(1), MonotonicMs(2)));
     }
 
     #[test]

@@ -59,6 +59,24 @@ async fn after_a_takeover_clients_that_the_new_responsible_node_has_not_seen_hav
 }
 
 #[tokio::test(start_paused = true)]
+async fn quick_changes_of_the_view_that_move_no_responsibility_keep_no_dead_instance() {
+    let nodes = ready_cluster(&Network::new(), 3).await;
+    nodes[0].register_all(&service("a"), 1..=6);
+    seconds(12).await;
+    for node in &nodes {
+        let before = node.membership.view();
+        let members: Vec<_> = before.members.iter().map(|seen| seen.member.clone()).collect();
+        let mut moved = members.clone();
+        moved[0].client_address = "127.0.0.1:1".to_owned();
+        node.membership.set_members(moved);
+        node.membership.set_members(members);
+        assert_eq!(node.membership.view().epoch, before.epoch + 2);
+    }
+    seconds(20).await;
+    assert!(nodes.iter().all(|node| node.ports(&service("a")).is_empty()));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_minority_serves_its_list_and_marks_and_removes_nothing() {
     let network = Network::new();
     let nodes = ready_cluster(&network, 3).await;

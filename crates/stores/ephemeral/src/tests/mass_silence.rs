@@ -325,6 +325,41 @@ async fn a_node_without_a_quorum_reports_the_instances_without_beats_as_lapsed_a
 }
 
 #[tokio::test(start_paused = true)]
+async fn each_kind_of_renewal_ends_a_lapse_at_once_and_reports_the_service() {
+    let node = start(&Network::new(), 1, 3, Config::default());
+    eventually("it serves alone", Duration::from_secs(20), || node.is_ready()).await;
+    node.register_all(&service("a"), 1..=3);
+    seconds(16).await;
+    let seen = || (lapsed(&node, Doubt::Overdue), node.notified.take_lease_changes());
+    assert_eq!(seen(), (vec![1, 2, 3], 1));
+    node.store.beat(&service("a"), &key(1));
+    assert_eq!(seen(), (vec![2, 3], 1));
+    node.store.register(&service("a"), instance(2)).unwrap();
+    assert_eq!(seen(), (vec![3], 1));
+    let connection = ConnectionId(1);
+    node.store
+        .publish(connection, &service("a"), vec![instance(3)])
+        .unwrap();
+    assert_eq!(seen(), (vec![], 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_list_shows_no_lapse_that_was_not_reported() {
+    let node = start(&Network::new(), 1, 3, Config::default());
+    eventually("it serves alone", Duration::from_secs(20), || node.is_ready()).await;
+    for port in 1..=10 {
+        node.register_all(&service("a"), port..=port);
+        tokio::time::sleep(Duration::from_millis(130)).await;
+    }
+    let mut shown = Vec::new();
+    while shown.len() < 10 {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        let before = std::mem::replace(&mut shown, lapsed(&node, Doubt::Overdue));
+        assert_eq!(shown != before, node.notified.take_lease_changes() > 0, "{shown:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn no_lease_is_reported_as_lapsed_before_an_ordinary_removal() {
     let nodes = ready_cluster(&Network::new(), 3).await;
     seconds(10).await;
