@@ -378,6 +378,7 @@ impl Node {
                 }
             }
             self.back_off(&mut pause, started, deadline).await?;
+            self.leader.wait_for_lease(deadline).await;
         }
     }
 

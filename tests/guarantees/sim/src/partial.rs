@@ -219,10 +219,13 @@ impl Strike {
             Fault::Starved { period_ms } => (now_ms + member.0 * 234) % period_ms >= period_ms / STARVED_SHARE,
             _ => false,
         };
-        let from_ms = self.begun_ms + LEADER_PAUSES_AFTER_MS;
-        let pause = from_ms..from_ms + self.episode.leader_pause_ms.unwrap_or(0);
-        let is_paused = member == self.leader && pause.contains(&now_ms);
+        let is_paused = member == self.leader && self.pauses_leader(now_ms);
         now_ms < self.ends_ms() && (is_starved || is_paused)
+    }
+
+    pub fn pauses_leader(&self, now_ms: u64) -> bool {
+        let from_ms = self.begun_ms + LEADER_PAUSES_AFTER_MS;
+        (from_ms..from_ms + self.episode.leader_pause_ms.unwrap_or(0)).contains(&now_ms)
     }
 
     /// Whether `member` exchanges no message with any other member.

@@ -113,6 +113,11 @@ fn the_clients_of_a_minority_are_served_by_the_majority_within_thirty_seconds() 
 }
 
 #[test]
+fn writes_go_on_when_all_processes_run_in_short_bursts() {
+    assert!(run(46, "all-starved", FULL).contains("period_ms: 800"));
+}
+
+#[test]
 #[ignore = "slow: a further seed"]
 fn writes_go_on_and_the_leadership_stays_when_all_nodes_are_slow() {
     assert!(run(9, "all-slow-disks", SHORT).contains("sync_ms: 2000"));

@@ -113,6 +113,14 @@ impl Lag {
         Period::extend(&mut self.majority, at);
     }
 
+    /// Records an election, after which this member gets its [`GRACE`] again. Leaders that each commit one entry and are then
+    /// replaced are no majority that goes on.
+    pub(super) fn term_began(&mut self, at: Instant) {
+        if let Some(majority) = &mut self.majority {
+            majority.first = at;
+        }
+    }
+
     /// Records that a leader serves, although nothing shows that a majority goes on. That only keeps this member behind.
     pub(super) fn leader_works(&mut self) {
         self.silent_rounds = 0;
@@ -234,6 +242,21 @@ mod tests {
             lag.update(now);
         }
         assert!(lag.is_behind());
+    }
+
+    #[test]
+    fn a_member_is_not_behind_leaders_that_are_replaced_every_two_seconds() {
+        let start = Clock::system().now();
+        let mut lag = Lag::new(start);
+        for second in 1..=60 {
+            let now = start + Duration::from_secs(second);
+            if second % 2 == 0 {
+                lag.term_began(now);
+            }
+            lag.majority_worked(now);
+            lag.update(now);
+            assert!(!lag.is_behind(), "after {second} s");
+        }
     }
 
     #[test]

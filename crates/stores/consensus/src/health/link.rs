@@ -217,7 +217,7 @@ impl Link {
     }
 
     /// The shortest of the last [`FAR_PROBES`] round trips.
-    fn round_trip(&self) -> Option<Duration> {
+    pub(super) fn round_trip(&self) -> Option<Duration> {
         let latest = || {
             let answered = self.samples.iter().rev().filter_map(Sample::round_trip);
             answered.take(FAR_PROBES)

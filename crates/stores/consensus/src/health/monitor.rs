@@ -79,6 +79,8 @@ pub(crate) struct Monitor {
     pub(crate) pauses: Pauses,
     /// The leader of the last round, if this member has followed one.
     followed: Option<MemberId>,
+    /// The term in which this member has led in the last round.
+    led_term: Option<u64>,
     rounds: u64,
     /// The current term, and when it began here or its leader last served this member.
     served: (u64, Instant),
@@ -101,6 +103,7 @@ impl Monitor {
             peers: BTreeMap::new(),
             pauses,
             followed: None,
+            led_term: None,
             rounds: 0,
             served: (0, now),
             unserved: None,
@@ -129,6 +132,7 @@ impl Monitor {
         self.rounds += 1;
         self.note_last_pause();
         self.followed = group.status.leader.filter(|_| group.status.role == Role::Follower);
+        self.led_term = (group.status.role == Role::Leader).then_some(group.status.term);
         self.peers.retain(|id, _| group.others().any(|(other, _)| other == *id));
         if self.leads_well(group) {
             self.lag.leads(group.now);
@@ -213,6 +217,7 @@ impl Monitor {
         if self.served.0 < group.status.term {
             // A new leader begins with no time against it.
             self.served = (group.status.term, group.now);
+            self.lag.term_began(group.now);
         }
         let leads_well = self.leads_well(group);
         // Only the leader passes on here what it has heard. Otherwise a report could circle and never get old.
@@ -318,6 +323,14 @@ impl Monitor {
         Some(hand_over)
     }
 
+    /// Returns the time in which a majority of the voters answers this member. A link that is not measured yet counts as quick.
+    pub(crate) fn round_trip_to_majority(&self, group: &Group) -> Duration {
+        let round_trip = |id: MemberId| self.peers.get(&id).and_then(|peer| peer.link.round_trip());
+        let mut round_trips: Vec<_> = group.voters().map(|id| round_trip(id).unwrap_or_default()).collect();
+        round_trips.sort_unstable();
+        round_trips.get(round_trips.len() / 2).copied().unwrap_or_default()
+    }
+
     /// Whether `member` has reported lately that it can take over.
     pub(crate) fn offers_to_take_over(&self, member: MemberId, now: Instant) -> bool {
         self.recent_report(member, now)
@@ -347,6 +360,10 @@ impl Monitor {
         let age = report.in_step_ms_ago.map(Duration::from_millis);
         if let Some(at) = age.and_then(|age| now.checked_sub(age)) {
             self.lag.majority_worked(at);
+            // A leader is not behind a follower that it has served. A starved leader can lack its lease at the start of each round.
+            if self.led_term == Some(report.term) {
+                self.lag.was_in_step(at);
+            }
         }
         match report.committed {
             // The other followers can be too slow to be in step, and still store what this member lacks.

@@ -1,10 +1,11 @@
-//! Gives an election the time that slow disks need.
+//! Gives an election the time that slow disks and long round trips need.
 //!
-//! An election waits for four syncs in a row: the candidate's vote, the voters' votes, and the result on both sides. openraft's election
-//! timeout is fixed. On slow disks it expires first, and each new election would abort the one before it.
+//! An election waits for four syncs in a row: the candidate's vote, the voters' votes, and the result on both sides. It also takes several
+//! round trips until the winner has connected to the voters. openraft's election timeout is fixed. In a slow cluster it expires first, and
+//! each new election would abort the one before it.
 //!
 //! Each election begins with a pre-vote of a majority. So a member that takes part in an election neither asks for pre-votes nor grants
-//! them, for a time that grows with its own syncs. A majority with quick disks does not wait for a slow member, and any other
+//! them, for a time that grows with its own syncs and round trips. A quick majority does not wait for a slow member, and any other
 //! majority contains a member that waits. Real votes are not affected, so Raft's safety does not depend on this file.
 
 use crate::health::SyncTimer;
@@ -15,6 +16,8 @@ use std::time::{Duration, Instant};
 /// The time that the other members get for their next step, in syncs of this member. A successor needs three: for the entries that it is
 /// writing, for the last entries of the leader, and for its vote.
 const SYNCS_PER_STEP: u32 = 4;
+/// The same in round trips. A winner needs one for the votes, and up to three to open a connection and send its first heartbeat.
+const ROUND_TRIPS_PER_STEP: u32 = 4;
 
 #[derive(Debug, thiserror::Error)]
 #[error("an election is under way")]
@@ -31,6 +34,8 @@ enum Step {
 pub(crate) struct ElectionPacer {
     clock: Clock,
     syncs: SyncTimer,
+    /// The time in which a majority answers this member.
+    round_trip: Mutex<Duration>,
     step: Mutex<Step>,
     /// This member has handed over, and does not campaign until one step after this time.
     abstains_until: Mutex<Option<Instant>>,
@@ -41,9 +46,14 @@ impl ElectionPacer {
         Self {
             clock,
             syncs,
+            round_trip: Mutex::default(),
             step: Mutex::new(Step::None),
             abstains_until: Mutex::default(),
         }
+    }
+
+    pub(crate) fn set_round_trip(&self, round_trip: Duration) {
+        *self.round_trip.lock() = round_trip;
     }
 
     pub(crate) fn saving_vote(&self) {
@@ -74,7 +84,7 @@ impl ElectionPacer {
 
     /// The time for one step. It follows the latest sync, so one stall of the disk delays nothing once the disk is quick again.
     fn step_time(&self) -> Duration {
-        self.syncs.latest() * SYNCS_PER_STEP
+        self.syncs.latest() * SYNCS_PER_STEP + *self.round_trip.lock() * ROUND_TRIPS_PER_STEP
     }
 
     /// Whether the election in which this member takes part still has time.
@@ -133,6 +143,16 @@ mod tests {
             advance(sync).await;
             assert!(pacer.check_own().is_ok() && pacer.check_other().is_ok());
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_member_waits_for_four_of_its_round_trips_after_a_vote() {
+        let pacer = after_vote(Duration::ZERO).await;
+        pacer.set_round_trip(SECOND);
+        advance(3 * SECOND).await;
+        assert!(pacer.check_own().is_err() && pacer.check_other().is_err());
+        advance(SECOND).await;
+        assert!(pacer.check_own().is_ok() && pacer.check_other().is_ok());
     }
 
     #[tokio::test(start_paused = true)]

@@ -12,11 +12,14 @@ use openraft::Instant as _;
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
 use std::time::{Duration, Instant};
+use tokio::time::timeout_at;
 
 pub(crate) struct LeaderTracker {
     raft: Raft,
     local: MemberId,
     clock: Clock,
+    /// How long an answered heartbeat lets a leader accept writes. openraft takes the longest election timeout.
+    lease: Duration,
     /// After this time without a message the leader counts as lost.
     timeout: Duration,
     /// When this member last accepted entries or a heartbeat.
@@ -30,6 +33,7 @@ impl LeaderTracker {
             raft,
             local,
             clock,
+            lease: election_max,
             timeout: election_max * 2,
             heard: Mutex::default(),
         }
@@ -71,5 +75,32 @@ impl LeaderTracker {
             heard.is_some_and(|heard| self.clock.now().saturating_duration_since(heard) < self.timeout)
         };
         is_heard.then_some(leader)
+    }
+
+    /// Waits while this member leads, but its lease has run out. Ends when a majority answers, or when the leader counts as lost.
+    ///
+    /// openraft refuses writes without a lease. A process that runs in short bursts wakes without one, and finds the writes beside the
+    /// answers that renew it. If it refused these writes, their retries would arrive at the same moment of the next burst, for ever.
+    pub(crate) async fn wait_for_lease(&self, deadline: Instant) {
+        let mut metrics = self.raft.metrics();
+        loop {
+            let Some(patience) = self.time_to_regain_lease(&metrics.borrow_and_update()) else {
+                return;
+            };
+            let until = deadline.min(self.clock.now() + patience);
+            if !matches!(timeout_at(until.into(), metrics.changed()).await, Ok(Ok(()))) {
+                return;
+            }
+        }
+    }
+
+    /// If this member leads without a lease, returns the time until it counts as lost.
+    fn time_to_regain_lease(&self, metrics: &Metrics) -> Option<Duration> {
+        let silence = metrics.last_quorum_acked?.elapsed();
+        let needs_lease = metrics.current_leader == Some(self.local.0) && !is_alone(metrics, self.local);
+        if !needs_lease || silence < self.lease {
+            return None;
+        }
+        self.timeout.checked_sub(silence)
     }
 }

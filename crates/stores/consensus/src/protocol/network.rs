@@ -45,6 +45,8 @@ const ENTRIES_WITHIN: Duration = Duration::from_secs(5);
 const ELECTION_CALL_WITHIN: Duration = Duration::from_secs(60);
 /// Timeout for a pre-vote, in longest election timeouts. It is short, because a member without a leader keeps sending new ones.
 const PRE_VOTE_ELECTIONS: u32 = 2;
+/// A sleep of this length ends after Raft has handled the timers that were overdue when it began.
+const AFTER_OVERDUE_TIMERS: Duration = Duration::from_millis(2);
 
 /// Creates a [`Connection`] to each member.
 #[derive(Clone)]
@@ -139,6 +141,20 @@ impl Connection {
         Ok(response)
     }
 
+    /// An answer extends the leader's lease from the time when openraft *queued* the heartbeat, and the next one waits for this answer.
+    async fn heartbeat(&self, request: &AppendEntriesRequest<Types>) -> Result<AppendResult<Types>, RPCError<Types>> {
+        let lease = self.network.election_max;
+        let sent = tokio::time::Instant::now();
+        // A later answer would not extend the lease.
+        let answer = self.append(request, lease).await;
+        // If this process has stood still, the queued heartbeat is as old as this one. Two such waits outlast the lease, so a process
+        // that runs in bursts would never have one. Overdue timers fire first, and queue a new heartbeat.
+        if sent.elapsed() >= lease / 4 {
+            tokio::time::sleep(AFTER_OVERDUE_TIMERS).await;
+        }
+        answer
+    }
+
     async fn ask_vote(
         &self,
         route: Route,
@@ -187,8 +203,7 @@ impl RaftNetworkV2<Types> for Connection {
     ) -> Result<AppendResult<Types>, RPCError<Types>> {
         // An outdated member still gets heartbeats. While it knows a leader that it cannot catch up with, it is not ready.
         if request.entries.is_empty() {
-            // A later answer would not extend the leader's lease, and the next heartbeat waits for this one.
-            return self.append(&request, self.network.election_max).await;
+            return self.heartbeat(&request).await;
         }
         self.network.levels.admit(self.to).await.map_err(unreachable)?;
         self.append(&request, self.network.election_max.max(ENTRIES_WITHIN))

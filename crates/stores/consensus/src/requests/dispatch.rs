@@ -123,6 +123,7 @@ impl Node {
         };
         let outcome = match operation {
             Operation::Propose(proposed) => {
+                self.leader.wait_for_lease(deadline).await;
                 // The caller may have concluded that a request of an earlier term was lost, and may have repeated it.
                 let leads = leads && (proposed.term == 0 || proposed.term == current_term(&self.raft));
                 return self.propose_forwarded(leads, proposed.commands, deadline).await;

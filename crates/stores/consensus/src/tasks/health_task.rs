@@ -67,6 +67,7 @@ pub(crate) async fn run(node: Arc<Node>) {
                 .is_behind
                 .store(monitor.is_behind(), Ordering::Release);
             *node.ignored.lock() = monitor.ignored(&group);
+            node.elections.set_round_trip(monitor.round_trip_to_majority(&group));
             (probes, monitor.hand_over(&group), monitor.health(group.now))
         };
         for (to, size) in probes {

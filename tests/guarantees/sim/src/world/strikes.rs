@@ -1,6 +1,6 @@
 //! Begins and ends the [partial faults](crate::partial) of the plan.
 
-use super::World;
+use super::{TURN_MS, World};
 use crate::network::Link;
 use crate::partial::{Direction, Episode, Fault, Site, Strike};
 use std::time::Duration;
@@ -17,6 +17,9 @@ impl World {
         if let Some(strike) = self.strike().filter(|_| self.is_struck).cloned() {
             self.is_struck = now_ms < strike.ends_ms();
             self.stop_processes(&strike);
+            if strike.pauses_leader(now_ms) != strike.pauses_leader(now_ms - TURN_MS) {
+                self.field.disturb(&format!("pause or resume {}", strike.leader));
+            }
             if !self.is_struck {
                 self.heal(&strike);
             }

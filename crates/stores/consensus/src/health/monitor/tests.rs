@@ -83,3 +83,23 @@ async fn a_follower_that_has_just_recovered_gives_the_leader_time_to_recover_too
     sleep(UNSERVED_AFTER).await;
     assert!(monitor.can_take_over(&follower(&clock)));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_is_not_behind_the_followers_of_its_own_term() {
+    for (term_of_followers, is_behind) in [(0, false), (1, true)] {
+        let (mut monitor, clock) = monitor(Duration::ZERO);
+        for _ in 0..20 {
+            let mut without_lease = follower(&clock);
+            without_lease.status.role = Role::Leader;
+            monitor.begin_round(&without_lease);
+            let in_step = Probe {
+                term: term_of_followers,
+                in_step_ms_ago: Some(0),
+                ..Probe::default()
+            };
+            monitor.called(MemberId(2), in_step, clock.now());
+            sleep(Duration::from_millis(500)).await;
+        }
+        assert_eq!(monitor.is_behind(), is_behind);
+    }
+}
