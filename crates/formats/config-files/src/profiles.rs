@@ -1,18 +1,18 @@
 //! Configurations that are named after a profile of Spring, such as `pay-dev.yml` and `pay-prod.yml`.
 
-use crate::keys::{KeyFormat, KeyPattern, with_profile};
-use crate::stages::stage;
-use muster_model::{ConfigDraft, ConfigKey};
+use crate::stages::{is_test_stage, stage};
+use muster_model::ConfigKey;
 use std::collections::{BTreeMap, BTreeSet};
 
 const SEPARATORS: [char; 3] = ['-', '_', '.'];
 const PROFILE_BYTES_MAX: usize = 64;
 
 /// A Data ID in three parts: `pay-`, `dev` and `.yml`.
-struct Name<'a> {
+pub(crate) struct Name<'a> {
     stem: &'a str,
-    profile: &'a str,
-    extension: &'a str,
+    /// Empty for `pay.yml`, whose stem is `pay`.
+    pub(crate) profile: &'a str,
+    pub(crate) extension: &'a str,
 }
 
 impl<'a> Name<'a> {
@@ -34,16 +34,42 @@ impl<'a> Name<'a> {
         })
     }
 
-    fn with(&self, profile: &str) -> String {
+    /// Knows the usual profiles, and that of the target in `profiles`.
+    pub(crate) fn of(key: &'a ConfigKey, profiles: Option<&Profiles>) -> Self {
+        let id = key.id.as_str();
+        let paired = profiles.and_then(|it| Self::split(id, |word| word == it.to));
+        paired.or_else(|| Self::with_usual_profile(key)).unwrap_or_else(|| {
+            let (stem, extension) = id.split_at(id.rfind('.').unwrap_or(id.len()));
+            Self {
+                stem,
+                profile: "",
+                extension,
+            }
+        })
+    }
+
+    pub(crate) fn with(&self, profile: &str) -> String {
         [self.stem, profile, self.extension].concat()
     }
 
-    fn without_profile(&self) -> String {
-        [&self.stem[..self.stem.len() - 1], self.extension].concat()
+    /// Returns `pay` for `pay-dev.yml` and for `pay.yml`.
+    pub(crate) fn service(&self) -> &'a str {
+        match self.profile {
+            "" => self.stem,
+            _ => &self.stem[..self.stem.len() - 1],
+        }
+    }
+
+    /// Returns the extension, with one spelling for YAML.
+    pub(crate) fn format(&self) -> &'a str {
+        match self.extension {
+            ".yaml" => ".yml",
+            other => other,
+        }
     }
 }
 
-fn with_id(key: &ConfigKey, id: &str) -> Option<ConfigKey> {
+pub(crate) fn with_id(key: &ConfigKey, id: &str) -> Option<ConfigKey> {
     ConfigKey::parse(key.namespace.as_str(), key.group.as_str(), id).ok()
 }
 
@@ -89,21 +115,22 @@ impl Profiles {
         }
     }
 
-    fn renamed_id(&self, id: &str) -> Option<String> {
+    /// Returns `pay-prod.yml` for `pay-dev.yml`, and `*-prod.yml` for the pattern `*-dev.yml`.
+    pub fn renamed_id(&self, id: &str) -> Option<String> {
         // The longer profile counts: with `prod` and `pre-prod`, `pay-pre-prod.yml` has the latter.
         let name = Name::split(id, |word| word == self.from || word == self.to)?;
         (name.profile == self.from).then(|| name.with(&self.to))
     }
 
-    /// Returns `pay-prod.yml` for `pay-dev.yml`, and `None` for a name without the source's profile.
+    /// Returns `None` for a name without the source's profile.
     pub fn renamed(&self, key: &ConfigKey) -> Option<ConfigKey> {
         with_id(key, &self.renamed_id(key.id.as_str())?)
     }
 
     /// Returns the target of each source that takes part. No two sources get the same target.
     ///
-    /// A name without the profile stays, as `common.yml`. It takes no part if it would be its own target (`in_place`), or if it is
-    /// a paired file in another profile.
+    /// A name without the profile stays, as `common.yml`. It takes no part if it would be its own target (`in_place`), if it is
+    /// a paired file in another profile, or if it has the target's profile. So only `pay-dev.yml` is ever the source of `pay-prod.yml`.
     ///
     /// # Errors
     /// [`ProfileError::Unused`], because a typo must not let a check pass, and [`ProfileError::TooLong`].
@@ -116,7 +143,7 @@ impl Profiles {
         for key in sources {
             if let Some(id) = self.renamed_id(key.id.as_str()) {
                 targets.insert(key.clone(), with_id(key, &id).ok_or(ProfileError::TooLong(id))?);
-            } else if !in_place && !self.has_sibling(key, sources) {
+            } else if !in_place && !self.is_target(key) && !self.has_sibling(key, sources) {
                 targets.insert(key.clone(), key.clone());
             }
         }
@@ -128,78 +155,75 @@ impl Profiles {
 
     /// Whether a file of the target that has no source counts as extra. Those of other profiles do not.
     pub fn is_extra(&self, key: &ConfigKey, sources: &BTreeSet<ConfigKey>, in_place: bool) -> bool {
-        self.reversed().renamed(key).is_some() || !(in_place || self.has_sibling(key, sources))
+        self.is_target(key) || !(in_place || self.has_sibling(key, sources))
+    }
+
+    /// Returns `test` for `pay-test.yml`, if the target has another profile. To create that file would bring the addresses of test, and
+    /// leave `pay-prod.yml` without its keys.
+    pub fn unpaired_profile<'a>(&self, key: &'a ConfigKey) -> Option<&'a str> {
+        let profile = self.split(key.id.as_str())?.profile;
+        (profile != self.to && is_test_stage(profile)).then_some(profile)
+    }
+
+    /// Whether a name has the target's profile.
+    pub fn is_target(&self, key: &ConfigKey) -> bool {
+        self.reversed().renamed_id(key.id.as_str()).is_some()
     }
 
     fn has_sibling(&self, key: &ConfigKey, sources: &BTreeSet<ConfigKey>) -> bool {
-        let name = Name::split(key.id.as_str(), |word| {
-            word == self.from || word == self.to || stage(word).is_some()
-        });
+        let name = self.split(key.id.as_str());
         let sibling = name.and_then(|name| with_id(key, &name.with(&self.from)));
         sibling.is_some_and(|it| sources.contains(&it))
     }
 
-    /// A file that is named after its profile can repeat it in `on-profile`. Gives such documents the profile of the target.
-    pub fn translate(&self, source: &ConfigKey, draft: &mut ConfigDraft) {
-        let format = KeyFormat::of(source, draft.format.as_deref().into_iter()).unwrap_or(KeyFormat::Yaml);
-        if self.renamed(source).is_some()
-            && let Some(content) = with_profile(format, &draft.content, &self.from, &self.to)
-        {
-            draft.content = content;
-        }
-    }
-
-    /// Returns `prod:mock` for `dev:mock`, because [`Profiles::translate`] renames that document in some files.
-    pub fn for_renamed_document(&self, pattern: &KeyPattern) -> Option<KeyPattern> {
-        let (before, key) = pattern.text.split_once(':')?;
-        let file = before
-            .strip_suffix(&self.from)
-            .filter(|file| file.is_empty() || file.ends_with('/'))?;
-        Some(format!("{file}{}:{key}", self.to).into())
-    }
-
-    /// Patterns match the names of the target. This lets `--leave pay-dev.yml/url` work too.
-    pub fn translate_pattern(&self, pattern: &mut KeyPattern) {
-        let before_brackets = pattern.text.split('[').next().unwrap_or_default();
-        let Some((file, _)) = before_brackets.rsplit_once('/') else {
-            return;
-        };
-        if let Some(renamed) = self.renamed_id(file) {
-            pattern.text = renamed + &pattern.text[file.len()..];
-        }
+    fn split<'a>(&self, id: &'a str) -> Option<Name<'a>> {
+        Name::split(id, |word| word == self.from || word == self.to || stage(word).is_some())
     }
 }
 
-/// Returns `pay.yml` for `pay-prod.yml`. An application loads both, and the values of the latter win.
-pub fn base_file(key: &ConfigKey, profiles: Option<&Profiles>) -> Option<ConfigKey> {
-    let named = profiles.and_then(|it| Name::split(key.id.as_str(), |word| word == it.to));
-    with_id(key, &named.or_else(|| Name::with_usual_profile(key))?.without_profile())
+/// What names say about the environment of a target.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Environment<'a> {
+    target: Option<&'a ConfigKey>,
+    profiles: Option<&'a Profiles>,
 }
 
-/// Finds the pairs that nobody has asked for, by the usual names of profiles. All keys are in the namespace of the target.
-///
-/// Of several candidates, the one that is closest to production counts.
-pub fn likely_partners<'a>(
-    sources: &'a BTreeSet<ConfigKey>,
-    targets: &'a BTreeSet<ConfigKey>,
-    in_place: bool,
-) -> BTreeMap<ConfigKey, Profiles> {
-    let family_of = |key: &'a ConfigKey| {
-        let name = Name::with_usual_profile(key)?;
-        Some(((&key.namespace, &key.group, name.stem, name.extension), name.profile))
-    };
-    let mut candidates: Vec<_> = targets.iter().filter_map(family_of).collect();
-    candidates.sort_by_key(|(_, profile)| stage(profile).unwrap_or(usize::MAX));
-    let mut closest = BTreeMap::new();
-    closest.extend(candidates);
-    let with_partner = |key: &'a ConfigKey| {
-        let (family, profile) = family_of(key)?;
-        let profiles = Profiles::new(profile, closest.get(&family)?).ok()?;
-        // If both sides have both files, each is paired by its name.
-        let is_mirrored = !in_place && targets.contains(key) && sources.contains(&profiles.renamed(key)?);
-        (!is_mirrored).then(|| (key.clone(), profiles))
-    };
-    sources.iter().filter_map(with_partner).collect()
+impl<'a> Environment<'a> {
+    pub(crate) fn of(target: &'a ConfigKey, profiles: Option<&'a Profiles>) -> Self {
+        Self {
+            target: Some(target),
+            profiles,
+        }
+    }
+
+    /// Returns the pairing if it has given the target another name than its source has.
+    pub(crate) fn renaming(self) -> Option<&'a Profiles> {
+        self.profiles
+            .filter(|it| self.target.is_some_and(|key| it.is_target(key)))
+    }
+
+    /// Returns the profiles of test that a location of `spring.config.import` names, without those of the target itself.
+    /// `nacos:db-dev.yml?group=TEST_GROUP` names `dev` and `test`.
+    pub(crate) fn foreign_profiles_in(self, location: &str) -> impl Iterator<Item = String> {
+        location.split([':', '?', '&', '=']).filter_map(move |part| {
+            // With a separator in front, the whole name can be the profile.
+            let name = format!("-{}", part.to_ascii_lowercase().trim_end_matches("_group"));
+            let profile = Name::split(&name, |word| self.is_for_tests(word) || self.is_own(word))?.profile;
+            (!self.is_own(profile)).then(|| profile.to_owned())
+        })
+    }
+
+    fn is_for_tests(self, profile: &str) -> bool {
+        is_test_stage(profile) || self.profiles.is_some_and(|it| it.from.eq_ignore_ascii_case(profile))
+    }
+
+    fn is_own(self, profile: &str) -> bool {
+        let paired = self.profiles.map(|it| &*it.to);
+        let in_name = self.target.and_then(Name::with_usual_profile).map(|it| it.profile);
+        let namespace = self.target.map(|key| key.namespace.as_str());
+        let mut own = [paired, in_name, namespace].into_iter().flatten();
+        own.any(|it| it.eq_ignore_ascii_case(profile))
+    }
 }
 
 #[cfg(test)]
@@ -214,7 +238,7 @@ mod tests {
 
     #[test]
     fn each_target_has_one_source_and_other_profiles_stay_out() {
-        let sources = keys("a-dev.yml a-prod.yml a-uat.yml a.yml b_dev c.dev.json dev-tools.yml udev.yml");
+        let sources = keys("a-dev.yml a-prod.yml a-uat.yml a.yml b_dev c.dev.json d-prod.yml dev-tools.yml udev.yml");
         let targets = |in_place| {
             let pairs = Profiles::new("dev", "prod").unwrap().pair(&sources, in_place).unwrap();
             Vec::from_iter(pairs.values().map(|key| key.id.as_str())).join(" ")
@@ -225,18 +249,5 @@ mod tests {
         );
         assert_eq!(targets(true), "a-prod.yml b_prod c.prod.json");
         assert!(Profiles::new("dve", "prod").unwrap().pair(&sources, false).is_err());
-    }
-
-    #[test]
-    fn only_the_name_of_an_environment_makes_a_likely_partner() {
-        let found = likely_partners(
-            &keys("a-dev.yml b-dev.yml c-api.yml"),
-            &keys("a-prod.yml a-uat.yml b-api.yml c-prod.yml"),
-            false,
-        );
-        assert_eq!(
-            Vec::from_iter(found.into_values()),
-            [Profiles::new("dev", "prod").unwrap()]
-        );
     }
 }
