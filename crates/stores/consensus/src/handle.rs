@@ -378,7 +378,9 @@ impl Node {
                 }
             }
             self.back_off(&mut pause, started, deadline).await?;
-            self.leader.wait_for_lease(deadline).await;
+            if !self.leader.wait_for_lease(deadline).await {
+                return Err(self.no_leader(started));
+            }
         }
     }
 

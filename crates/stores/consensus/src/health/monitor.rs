@@ -79,7 +79,7 @@ pub(crate) struct Monitor {
     pub(crate) pauses: Pauses,
     /// The leader of the last round, if this member has followed one.
     followed: Option<MemberId>,
-    /// The term in which this member has led in the last round.
+    /// The term in which this member has led in the last round, unless it hands over.
     led_term: Option<u64>,
     rounds: u64,
     /// The current term, and when it began here or its leader last served this member.
@@ -132,7 +132,8 @@ impl Monitor {
         self.rounds += 1;
         self.note_last_pause();
         self.followed = group.status.leader.filter(|_| group.status.role == Role::Follower);
-        self.led_term = (group.status.role == Role::Leader).then_some(group.status.term);
+        let leads = group.status.role == Role::Leader && !self.is_handing_over(group);
+        self.led_term = leads.then_some(group.status.term);
         self.peers.retain(|id, _| group.others().any(|(other, _)| other == *id));
         if self.leads_well(group) {
             self.lag.leads(group.now);
@@ -315,6 +316,7 @@ impl Monitor {
         let hand_over = leader.hand_over(&reports, now)?;
 
         self.handed_over = Some((leader.term, now));
+        self.led_term = None;
         if hand_over.reason == Complaint::Unserved {
             // The followers have waited this long before they complained.
             let unserved_since = now.checked_sub(UNSERVED_AFTER).unwrap_or(now);
@@ -323,12 +325,14 @@ impl Monitor {
         Some(hand_over)
     }
 
-    /// Returns the time in which a majority of the voters answers this member. A link that is not measured yet counts as quick.
+    /// Returns the time in which a majority of the voters answers this member. If fewer answer, it is that of the slowest one.
     pub(crate) fn round_trip_to_majority(&self, group: &Group) -> Duration {
-        let round_trip = |id: MemberId| self.peers.get(&id).and_then(|peer| peer.link.round_trip());
-        let mut round_trips: Vec<_> = group.voters().map(|id| round_trip(id).unwrap_or_default()).collect();
+        let links = group.voters().filter_map(|id| Some(&self.peers.get(&id)?.link));
+        let mut round_trips: Vec<_> = links.filter(|link| link.works()).filter_map(Link::round_trip).collect();
         round_trips.sort_unstable();
-        round_trips.get(round_trips.len() / 2).copied().unwrap_or_default()
+        // This member is a part of the majority.
+        round_trips.truncate(group.voters().count() / 2);
+        round_trips.pop().unwrap_or_default()
     }
 
     /// Whether `member` has reported lately that it can take over.

@@ -78,20 +78,23 @@ impl LeaderTracker {
     }
 
     /// Waits while this member leads, but its lease has run out. Ends when a majority answers, or when the leader counts as lost.
+    /// Returns `false` if the deadline has passed: the write must not be made any more.
     ///
     /// openraft refuses writes without a lease. A process that runs in short bursts wakes without one, and finds the writes beside the
     /// answers that renew it. If it refused these writes, their retries would arrive at the same moment of the next burst, for ever.
-    pub(crate) async fn wait_for_lease(&self, deadline: Instant) {
+    #[must_use]
+    pub(crate) async fn wait_for_lease(&self, deadline: Instant) -> bool {
         let mut metrics = self.raft.metrics();
         loop {
             let Some(patience) = self.time_to_regain_lease(&metrics.borrow_and_update()) else {
-                return;
+                break;
             };
             let until = deadline.min(self.clock.now() + patience);
             if !matches!(timeout_at(until.into(), metrics.changed()).await, Ok(Ok(()))) {
-                return;
+                break;
             }
         }
+        self.clock.now() < deadline
     }
 
     /// If this member leads without a lease, returns the time until it counts as lost.

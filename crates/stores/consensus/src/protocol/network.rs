@@ -45,7 +45,7 @@ const ENTRIES_WITHIN: Duration = Duration::from_secs(5);
 const ELECTION_CALL_WITHIN: Duration = Duration::from_secs(60);
 /// Timeout for a pre-vote, in longest election timeouts. It is short, because a member without a leader keeps sending new ones.
 const PRE_VOTE_ELECTIONS: u32 = 2;
-/// A sleep of this length ends after Raft has handled the timers that were overdue when it began.
+/// Lets Raft handle its overdue timers. If it needs longer, only one more heartbeat is old.
 const AFTER_OVERDUE_TIMERS: Duration = Duration::from_millis(2);
 
 /// Creates a [`Connection`] to each member.
@@ -148,7 +148,8 @@ impl Connection {
         // A later answer would not extend the lease.
         let answer = self.append(request, lease).await;
         // If this process has stood still, the queued heartbeat is as old as this one. Two such waits outlast the lease, so a process
-        // that runs in bursts would never have one. Overdue timers fire first, and queue a new heartbeat.
+        // that runs in bursts would never have one. So openraft gets a moment to queue a new heartbeat. After a quick answer, the
+        // queued one is young enough.
         if sent.elapsed() >= lease / 4 {
             tokio::time::sleep(AFTER_OVERDUE_TIMERS).await;
         }

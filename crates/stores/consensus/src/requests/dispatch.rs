@@ -8,7 +8,7 @@ use crate::node::{BACKOFF, Node};
 use crate::proto::RelayVote;
 use crate::protocol::vote_relay;
 use crate::raft::{current, current_term};
-use crate::wire::{self, Hello, HelloResponse, Operation, Outcome, Request, Response};
+use crate::wire::{self, Commands, Hello, HelloResponse, Operation, Outcome, Request, Response};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use muster_model::MemberId;
@@ -122,12 +122,7 @@ impl Node {
             _ => self.leads() && !self.is_foreign(from),
         };
         let outcome = match operation {
-            Operation::Propose(proposed) => {
-                self.leader.wait_for_lease(deadline).await;
-                // The caller may have concluded that a request of an earlier term was lost, and may have repeated it.
-                let leads = leads && (proposed.term == 0 || proposed.term == current_term(&self.raft));
-                return self.propose_forwarded(leads, proposed.commands, deadline).await;
-            }
+            Operation::Propose(proposed) => return self.propose_forwarded(leads, proposed, deadline).await,
             // Every member answers these.
             _ if operation.asks_for_level() => Outcome::Level(self.levels.known().0),
             Operation::Hello(hello) => {
@@ -177,8 +172,8 @@ impl Node {
         }
     }
 
-    async fn propose_forwarded(&self, leads: bool, commands: Vec<Bytes>, deadline: Instant) -> Response {
-        let count = commands.len();
+    async fn propose_forwarded(&self, leads: bool, proposed: Commands, deadline: Instant) -> Response {
+        let count = proposed.commands.len();
         let all = |outcome: Outcome| Response::new(vec![outcome; count]);
         if !leads {
             return all(Outcome::NotDone(()));
@@ -186,7 +181,13 @@ impl Node {
         let Ok(_permits) = self.proposals.forward_permits.try_acquire_many(count as u32) else {
             return all(Outcome::Overloaded(self.config.proposals_waiting_max as u64));
         };
-        let writing = write_forwarded(&self.raft, &self.folder.space, commands);
+        let is_in_time = self.leader.wait_for_lease(deadline).await;
+        // The caller may have concluded that a request of an earlier term was lost, and may have repeated it.
+        let is_of_this_term = proposed.term == 0 || proposed.term == current_term(&self.raft);
+        if !is_in_time || !is_of_this_term {
+            return all(Outcome::NotDone(()));
+        }
+        let writing = write_forwarded(&self.raft, &self.folder.space, proposed.commands);
         match tokio::time::timeout_at(deadline.into(), writing).await {
             Ok(outcomes) => Response::new(outcomes),
             Err(_) => all(Outcome::Unknown(())),

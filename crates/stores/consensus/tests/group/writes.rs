@@ -182,3 +182,16 @@ async fn a_failed_state_machine_stops_the_member_and_the_status_has_the_reason()
     ));
     cluster.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_write_whose_deadline_passes_while_the_leader_waits_for_its_lease_is_refused() {
+    let cluster = Cluster::started(3).await;
+    let leader = cluster.leader().await;
+    cluster.propose(leader, "before").await.unwrap();
+    cluster.network.isolate(MemberId(leader));
+    tokio::time::sleep(Duration::from_millis(1_100)).await;
+    let deadline = cluster.clock.now() + Duration::from_millis(400);
+    let late = cluster.node(leader).propose(command("late"), deadline).await;
+    assert!(matches!(late, Err(ProposeError::NoLeader { .. })), "{late:?}");
+    cluster.stop().await;
+}

@@ -5,10 +5,12 @@ use muster_membership::{Responsibility, View};
 use muster_model::Member;
 use std::sync::Arc;
 
+/// The latest views of the members.
+///
 /// If the members change so often that older epochs are forgotten, responsibility counts from the oldest view. That is later than the
 /// truth, so no lease ends too early.
 pub(crate) struct ResponsibilityHistory {
-    /// A view of each epoch without a gap, and when it began. The oldest is the first.
+    /// A view of each epoch that was published, and when it began. The oldest is the first.
     views: Vec<(Arc<View>, MonotonicMs)>,
 }
 

@@ -66,9 +66,9 @@ async fn quick_changes_of_the_view_that_move_no_responsibility_keep_no_dead_inst
     for node in &nodes {
         let before = node.membership.view();
         let members: Vec<_> = before.members.iter().map(|seen| seen.member.clone()).collect();
-        let mut moved = members.clone();
-        moved[0].client_address = "127.0.0.1:1".to_owned();
-        node.membership.set_members(moved);
+        let mut absent = members[0].clone();
+        absent.id = MemberId(4);
+        node.membership.set_members([members.clone(), vec![absent]].concat());
         node.membership.set_members(members);
         assert_eq!(node.membership.view().epoch, before.epoch + 2);
     }

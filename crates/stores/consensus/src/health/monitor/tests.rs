@@ -103,3 +103,15 @@ async fn a_leader_is_not_behind_the_followers_of_its_own_term() {
         assert_eq!(monitor.is_behind(), is_behind);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_far_member_counts_for_elections_only_when_the_majority_needs_it() {
+    let (far, near) = (Duration::from_millis(400), Duration::from_millis(1));
+    let (mut monitor, clock) = monitor(far);
+    for _ in 0..10 {
+        monitor.probed(MemberId(3), Size::Large, clock.now(), clock.now() + near, true);
+    }
+    assert_eq!(monitor.round_trip_to_majority(&follower(&clock)), near);
+    monitor.probed(MemberId(3), Size::Large, clock.now(), clock.now(), false);
+    assert_eq!(monitor.round_trip_to_majority(&follower(&clock)), far);
+}
