@@ -378,6 +378,9 @@ impl Node {
                 }
             }
             self.back_off(&mut pause, started, deadline).await?;
+            if !self.leader.wait_for_lease(deadline).await {
+                return Err(self.no_leader(started));
+            }
         }
     }
 

@@ -79,6 +79,8 @@ pub(crate) struct Monitor {
     pub(crate) pauses: Pauses,
     /// The leader of the last round, if this member has followed one.
     followed: Option<MemberId>,
+    /// The term in which this member has led in the last round, unless it hands over.
+    led_term: Option<u64>,
     rounds: u64,
     /// The current term, and when it began here or its leader last served this member.
     served: (u64, Instant),
@@ -101,6 +103,7 @@ impl Monitor {
             peers: BTreeMap::new(),
             pauses,
             followed: None,
+            led_term: None,
             rounds: 0,
             served: (0, now),
             unserved: None,
@@ -129,6 +132,8 @@ impl Monitor {
         self.rounds += 1;
         self.note_last_pause();
         self.followed = group.status.leader.filter(|_| group.status.role == Role::Follower);
+        let leads = group.status.role == Role::Leader && !self.is_handing_over(group);
+        self.led_term = leads.then_some(group.status.term);
         self.peers.retain(|id, _| group.others().any(|(other, _)| other == *id));
         if self.leads_well(group) {
             self.lag.leads(group.now);
@@ -213,6 +218,7 @@ impl Monitor {
         if self.served.0 < group.status.term {
             // A new leader begins with no time against it.
             self.served = (group.status.term, group.now);
+            self.lag.term_began(group.now);
         }
         let leads_well = self.leads_well(group);
         // Only the leader passes on here what it has heard. Otherwise a report could circle and never get old.
@@ -310,12 +316,23 @@ impl Monitor {
         let hand_over = leader.hand_over(&reports, now)?;
 
         self.handed_over = Some((leader.term, now));
+        self.led_term = None;
         if hand_over.reason == Complaint::Unserved {
             // The followers have waited this long before they complained.
             let unserved_since = now.checked_sub(UNSERVED_AFTER).unwrap_or(now);
             self.lag.was_out_of_step_since(unserved_since);
         }
         Some(hand_over)
+    }
+
+    /// Returns the time in which a majority of the voters answers this member. If fewer answer, it is that of the slowest one.
+    pub(crate) fn round_trip_to_majority(&self, group: &Group) -> Duration {
+        let links = group.voters().filter_map(|id| Some(&self.peers.get(&id)?.link));
+        let mut round_trips: Vec<_> = links.filter(|link| link.works()).filter_map(Link::round_trip).collect();
+        round_trips.sort_unstable();
+        // This member is a part of the majority.
+        round_trips.truncate(group.voters().count() / 2);
+        round_trips.pop().unwrap_or_default()
     }
 
     /// Whether `member` has reported lately that it can take over.
@@ -347,6 +364,10 @@ impl Monitor {
         let age = report.in_step_ms_ago.map(Duration::from_millis);
         if let Some(at) = age.and_then(|age| now.checked_sub(age)) {
             self.lag.majority_worked(at);
+            // A leader is not behind a follower that it has served. A starved leader can lack its lease at the start of each round.
+            if self.led_term == Some(report.term) {
+                self.lag.was_in_step(at);
+            }
         }
         match report.committed {
             // The other followers can be too slow to be in step, and still store what this member lacks.
