@@ -89,10 +89,10 @@ impl Permission {
     ///
     /// An empty namespace is `public`. `cluster` stands for the cluster itself. As in Nacos, `wr` and `r,w` are `rw`.
     pub fn parse(resource: &str, action: &str) -> Result<Self, PermissionError> {
-        // Otherwise `write` would also allow reading.
-        let has_other_letters = action.contains(|c: char| c.is_alphabetic() && !matches!(c, 'r' | 'w'));
+        // The word `write` contains an `r`, and `r,!w` a `w`. Neither may grant what its author has not meant.
+        let has_other_characters = action.contains(|c| !matches!(c, 'r' | 'w' | ',' | ' '));
         let action = Self::plain_action(action)
-            .filter(|_| !has_other_letters)
+            .filter(|_| !has_other_characters)
             .ok_or(PermissionError::Action)?;
         let (read, write) = (action != "w", action != "r");
         let scope = Scope::parse(resource).ok_or(PermissionError::Resource)?;

@@ -725,8 +725,9 @@ fn an_import_grants_what_the_version_of_nacos_has_granted() {
             &format!("{wildcard}{old_row}"),
             &upgraded,
             0,
-            "permission dev p*:*:* r\n",
+            "if it comes from an older Nacos",
         ),
+        (wildcard, &upgraded, 0, "permission dev p*:*:* r\n"),
         (
             "('dev','public*:*:*','r')",
             &of_2,

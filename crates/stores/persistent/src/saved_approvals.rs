@@ -52,11 +52,15 @@ impl SavedState {
     fn has_restored(&self, name: &str, record: &ConfigRecord) -> bool {
         let is_published = !record.removed && record.annotation.as_ref().is_some_and(|it| it.note == RESTORED_NOTE);
         let table = &self.0.key_values;
+        let is_same = |saved: &ConfigRecord| {
+            saved.md5 == record.md5 && saved.gray == record.gray && saved.removed == record.removed
+        };
+        // Any writer can set the note, but a restore publishes only current versions.
+        if is_published && current_versions(table, name).any(|it| is_same(&it.record)) {
+            return true;
+        }
         let mut own = current_versions(table, name).chain(table.config_history(name));
-        own.any(|StoredConfig { record: saved, .. }| {
-            let is_same = saved.md5 == record.md5 && saved.gray == record.gray && saved.removed == record.removed;
-            is_same && (is_published || saved.modified_ms == record.modified_ms)
-        })
+        own.any(|it| is_same(&it.record) && it.record.modified_ms == record.modified_ms)
     }
 
     /// Returns the pattern of a protection that `cluster` has with other roles.

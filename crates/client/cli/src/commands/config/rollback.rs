@@ -369,8 +369,8 @@ fn undoes_only_main(arguments: &RollbackArgs, history: &ConfigHistory) -> bool {
             && with_ends(RollbackTarget::LastChange) == with_ends(RollbackTarget::PreviousMain)
 }
 
-/// Returns the number of the main content, if `--end-gray` has to give that to all clients. It has if the last change has only moved
-/// clients into or out of a gray release: those who stay in the release would not get the undo.
+/// Returns the number of the main content if the last change has only moved clients into or out of a gray release, and `--end-gray` is
+/// given. An undo of that change would leave clients in the release, so all of them get the main content instead.
 fn main_in_place_of_undo(arguments: &RollbackArgs, history: &ConfigHistory) -> Option<u64> {
     if arguments.version.is_some() || !arguments.writing.end_gray || arguments.waiting.keep_gray || arguments.delete {
         return None;

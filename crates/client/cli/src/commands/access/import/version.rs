@@ -50,13 +50,12 @@ impl DefaultConfigs {
 pub(super) fn of<'a>(configs: &[DefaultConfigs], mut resources: impl Iterator<Item = &'a str>) -> NacosVersion {
     let empty: usize = configs.iter().map(|it| it.empty).sum();
     let public: usize = configs.iter().map(|it| it.public).sum();
-    if empty > public {
-        NacosVersion::Before3
-    } else if public > 0 {
-        NacosVersion::From3
-    } else if resources.any(|resource| resource.starts_with(':')) {
-        NacosVersion::Before3
-    } else {
-        NacosVersion::Unknown
+    let has_old_resource = resources.any(|resource| resource.starts_with(':'));
+    match (public > 0, has_old_resource) {
+        _ if empty > public => NacosVersion::Before3,
+        (true, false) => NacosVersion::From3,
+        (false, true) => NacosVersion::Before3,
+        // An upgraded Nacos, or an older one whose clients have named the namespace `public`.
+        (true, true) | (false, false) => NacosVersion::Unknown,
     }
 }
