@@ -102,7 +102,7 @@ sentences! {
     gap_of_base(open: &str, protected: &str) "{open} adds keys to {protected} where Spring loads both." "Spring 同时加载两者时，{open} 会为 {protected} 增加配置项。"
     gap_of_profiles(pattern: &str) "Any writer can create the file of a Spring profile, which overrides a protected one. Also protect {pattern}." "任何有写权限的用户都可以新建 Spring profile 配置来覆盖受保护的配置。请另外保护 {pattern}。"
     unprotect_title(pattern: &str) "Remove the protection of {pattern}?" "取消对 {pattern} 的保护？"
-    undo_proposal_is(some: usize, total: usize) "This undoes the proposal in {some} of {total} configurations, in one write. Gray releases that have ended do not start again." "将一次性撤销此申请 {total} 个配置中 {some} 个的变更。已结束的灰度不会重新开始。"
+    undo_proposal_is(some: usize, total: usize) "This undoes the proposal in {some} of {total} configurations, in one write. Gray releases that have ended do not start again." "此申请包含 {total} 个配置，将一次性撤销其中 {some} 个配置的变更。已结束的灰度不会重新开始。"
     came_with_others(count: usize) "This change is part of a proposal of {count} configurations." "此变更属于一个包含 {count} 个配置的申请。"
     proposal_undone(some: usize, total: usize) "Undone: {some} of {total} configurations have their earlier content again." "已撤销：{total} 个配置中有 {some} 个已恢复为之前的内容。"
     runs_as_gray(clients: &str) "It runs as a gray release for {clients}. The other clients keep the main version until you publish it to all." "正在对 {clients} 灰度发布。全量发布之前，其他客户端仍使用正式版本。"
