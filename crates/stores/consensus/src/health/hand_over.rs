@@ -59,7 +59,9 @@ impl Leader {
     fn can_replace_cut_off_leader(&self, follower: &Probe) -> bool {
         // While the lease lasts, the leader may still serve. Then only a complaint proves that it does not.
         let is_fault_proven = is_unserved(follower) || !self.has_lease;
-        follower.talks_with_majority && is_fault_proven
+        // The calls of a starved leader time out by its own delay, and so would those of a successor that is starved too.
+        let is_equally_starved = self.is_starved && follower.late_timers > LATE_TIMERS_MAX;
+        follower.talks_with_majority && is_fault_proven && !is_equally_starved
     }
 
     fn is_too_slow_for(&self, follower: &Probe) -> bool {
@@ -155,6 +157,24 @@ mod tests {
             ..cut_off
         };
         assert_eq!(reason(&without_lease, &old, &served), Some(Complaint::Unserved));
+    }
+
+    #[test]
+    fn a_starved_leader_whose_calls_time_out_hands_over_only_to_a_follower_with_cpu_time() {
+        let starved = Leader {
+            is_starved: true,
+            has_lease: false,
+            talks_with_majority: false,
+            ..LEADER
+        };
+        let [idle, busy] = [0, LATE_TIMERS_MAX + 1].map(|late_timers| Probe {
+            talks_with_majority: true,
+            can_take_over: false,
+            late_timers,
+            ..report(Complaint::Unserved)
+        });
+        assert_eq!(reason(&starved, &busy, &busy), None);
+        assert_eq!(reason(&starved, &busy, &idle), Some(Complaint::Unserved));
     }
 
     #[test]
