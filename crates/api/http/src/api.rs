@@ -2,6 +2,7 @@
 
 use crate::dialect::Dialect;
 use crate::endpoint::Endpoint;
+pub use crate::login::Login;
 use crate::reply::Reply;
 use crate::routes::{Routes, Target};
 use crate::stage::Stage;
@@ -9,19 +10,6 @@ use hyper::http::request::Parts;
 use serde_json::Value;
 use std::borrow::Cow;
 use std::sync::Arc;
-
-/// The credentials that an API accepts besides `Authorization: Bearer`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Login {
-    /// No others.
-    Bearer,
-    /// The header or parameter `accessToken`, and the parameters `username` and `password`.
-    Nacos,
-    /// `Authorization: Basic`.
-    Basic,
-    /// The cookie of the console. Browsers add it by themselves, so only pages of this node may change something with it.
-    Session,
-}
 
 /// Returns a path in the form that the endpoints have.
 pub type Rewrite = fn(&str) -> Cow<'_, str>;

@@ -1,9 +1,9 @@
 //! A request as the handlers for Nacos's and Eureka's clients see it. It borrows everything, so that a beat copies nothing.
 
-use crate::api::Login;
 use crate::cut_off::Dispensable;
 use crate::endpoint::Endpoint;
 use crate::failure::Failure;
+use crate::login::Login;
 use crate::proxied::{Way, shows_proxy};
 use crate::reply::Reply;
 use crate::sender::credentials;

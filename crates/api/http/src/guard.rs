@@ -1,12 +1,13 @@
 //! Takes a routed request to its response: admits it, checks its permission, calls the handler, and counts.
 
 use crate::admission::{ClientConnection, NotAdmitted};
-use crate::api::{Api, Login};
+use crate::api::Api;
 use crate::call::CheckedRequest;
 use crate::dialect::{Rejection, RequestHead};
 use crate::endpoint::{BodyKind, Endpoint, HandlerKind};
 use crate::extract::{self, Caller, RequestContext};
 use crate::failure::Failure;
+use crate::login::Login;
 use crate::metrics::{self, HTTP_PANICS};
 use crate::origins::{self, Page, is_preflight};
 use crate::reply::{CONTENT_SECURITY, Reply, ReplyBody, outcome_of};

@@ -33,6 +33,7 @@ pub mod failure;
 pub mod fuzzing;
 mod guard;
 pub mod listings;
+mod login;
 pub mod login_cookies;
 pub mod metrics;
 pub mod nacos_error;

@@ -1,8 +1,8 @@
 //! Authenticates the sender of a request, and checks whether it may use the endpoint.
 
-use crate::api::Login;
 use crate::endpoint::Endpoint;
 use crate::failure::Failure;
+use crate::login::Login;
 use crate::stage::{Node, Stage};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
