@@ -65,8 +65,12 @@ pub(crate) fn required(doubt: Doubt, survey: &Survey) -> Required {
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("this member may have lost the end of its log, and the candidate may lack it too")]
-pub(crate) struct InDoubt;
+pub(crate) enum InDoubt {
+    #[error("this member may have lost the end of its log, and the candidate may lack it too")]
+    LostEnd,
+    #[error("this member lacks an entry that its last leader has committed")]
+    LacksCommitted,
+}
 
 /// Checks the requests for votes that this member sends and receives.
 pub(crate) struct VoteGuard {
@@ -74,6 +78,8 @@ pub(crate) struct VoteGuard {
     /// Counts only during a doubt.
     required: Mutex<Required>,
     is_asked: AtomicBool,
+    /// What the last leader has committed.
+    committed: Mutex<Option<Position>>,
 }
 
 impl VoteGuard {
@@ -82,14 +88,29 @@ impl VoteGuard {
             log,
             required: Mutex::new(Required::Unknown),
             is_asked: AtomicBool::new(false),
+            committed: Mutex::default(),
         }
     }
 
+    pub(crate) fn leader_has_committed(&self, committed: Option<Position>) {
+        *self.committed.lock() = committed;
+    }
+
     /// Checks whether this member may stand for election.
+    ///
+    /// A member that lacks a committed entry can win only if disks have gone back in time. openraft would then announce the commit index
+    /// of the old leader, and the members would skip the new entries up to that index.
     pub(crate) fn check_own(&self, request: &VoteRequest<Types>) -> Result<(), InDoubt> {
+        if request.last_log_id.as_ref().map(wire::position) < *self.committed.lock() {
+            return Err(InDoubt::LacksCommitted);
+        }
+        self.check_length(request)
+    }
+
+    fn check_length(&self, request: &VoteRequest<Types>) -> Result<(), InDoubt> {
         let offered = Required::Entry(request.last_log_id.as_ref().map(wire::position));
         if self.log.doubt().is_some() && offered < *self.required.lock() {
-            return Err(InDoubt);
+            return Err(InDoubt::LostEnd);
         }
         Ok(())
     }
@@ -97,7 +118,7 @@ impl VoteGuard {
     /// Checks whether this member may vote for another one.
     pub(crate) fn check_other(&self, request: &VoteRequest<Types>) -> Result<(), InDoubt> {
         self.is_asked.store(true, Ordering::Relaxed);
-        self.check_own(request)
+        self.check_length(request)
     }
 
     /// Whether another member has asked for the vote of this one.

@@ -222,6 +222,8 @@ impl Facts {
             {
                 (life.last_ms, life.released_ms) = (now_ms, Some(now_ms));
                 life.claims.remove(&run);
+                // The client has arrived here, so the nodes that it has moved away from no longer wait for it.
+                life.claims.retain(|_, claim| claim.connection.is_some());
             }
         }
     }

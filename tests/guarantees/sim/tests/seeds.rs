@@ -113,6 +113,12 @@ fn the_clients_of_a_minority_are_served_by_the_majority_within_thirty_seconds() 
 }
 
 #[test]
+#[ignore = "slow: a further seed"]
+fn a_member_whose_disk_went_back_does_not_lead_after_it_has_heard_of_later_commits() {
+    run(201, "diverge", FULL);
+}
+
+#[test]
 fn writes_go_on_when_all_processes_run_in_short_bursts() {
     assert!(run(46, "all-starved", FULL).contains("period_ms: 800"));
 }

@@ -182,11 +182,8 @@ impl RaftServer {
         level.map_or(Ok(()), |level| self.check_level(level, request.vote.leader_id.term))?;
         let ids = request.entries.iter().map(|entry| &entry.log_id);
         let positions = request.prev_log_id.iter().chain(ids).map(wire::position);
-        self.check_history(
-            &request.vote,
-            positions,
-            request.leader_commit.as_ref().map(wire::position),
-        )?;
+        let committed = request.leader_commit.as_ref().map(wire::position);
+        self.check_history(&request.vote, positions, committed)?;
         let free = self.space.free();
         if free == Free::Critical && !request.entries.is_empty() {
             return Err(failed("the disk is almost full"));
@@ -194,6 +191,7 @@ impl RaftServer {
         let response = self.raft.append_entries(request).await.map_err(failed)?;
         if !matches!(response, Err(AppendError::HigherVote(_))) {
             self.leader.heard();
+            self.votes.leader_has_committed(committed);
         }
         let mut message = AppendResponseMessage::from(response);
         message.disk_is_low = free != Free::Enough;

@@ -152,6 +152,7 @@ impl Listeners {
         for (id, held) in self.connections.lock().iter_mut() {
             let since = |then: Instant| now.saturating_duration_since(then);
             if conduct.grpc_clients == Clients::SentAway {
+                held.is_asked_to_move = true;
                 self.wire.post(Posted::SendsAway {
                     connection: *id,
                     to: None,
