@@ -133,6 +133,11 @@ impl Cluster {
             cluster.start(id).await;
         }
         cluster.leader().await;
+        // The leader's first entries can replace those of a founder. One that is cut off before that would never have been a member.
+        eventually("all have applied an entry of the leader", || async {
+            (1..=size).all(|id| cluster.status(id).applied_index > 0).then_some(())
+        })
+        .await;
         // A founder that started after the first election joins later.
         let all: Vec<_> = (1..=size).collect();
         for id in 1..=size {
