@@ -325,7 +325,7 @@ impl ConnectionRegistry {
         for some in connections.chunks(CHECKS_PER_TURN) {
             let now = self.clock.now();
             let was_late = was_late(&self.pauses, now);
-            let expires = self.conduct().expires && backend.naming.membership().view().quorum;
+            let expires = self.conduct().expires && backend.naming.has_quorum();
             let may_mark = expires && !self.are_silent_together(now);
             for connection in some {
                 // The kernels answer each other, however late this node is.

@@ -114,7 +114,7 @@ impl CheckedRequest<'_> {
     }
 
     /// Returns the reply that sends the client to another node, or `None` if the client gets `answer`. Call it only while the node
-    /// [is cut off](Self::is_cut_off). `description` tells the clients at one address apart.
+    /// [is cut off](Self::is_cut_off) or has no quorum. `description` tells the clients at one address apart.
     pub fn send_on(&self, answer: Dispensable, description: impl Hash) -> Option<Reply> {
         let cut_off = &self.server.cut_off;
         let is_withheld = cut_off.withholds(answer, self.peer.ip(), description, self.context.received);

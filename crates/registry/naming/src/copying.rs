@@ -55,7 +55,7 @@ impl Members<'_> {
     }
 
     pub fn has_quorum(self) -> bool {
-        self.naming.membership().view().quorum
+        self.naming.has_quorum()
     }
 
     /// The members that serve clients, by id.

@@ -306,6 +306,11 @@ impl Naming {
         self.0.standing.conduct()
     }
 
+    /// Whether a majority of the members is alive, as far as this node knows.
+    pub fn has_quorum(&self) -> bool {
+        self.membership().view().quorum
+    }
+
     pub fn readiness(&self) -> Readiness {
         self.0.standing.facts().into()
     }
