@@ -20,6 +20,7 @@ use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use hdrhistogram::Histogram;
 use line::Line;
+use muster_testkit::SDK_OFFSET;
 use pace::Pace;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -146,6 +147,14 @@ impl Plan {
     async fn fill(&self, run: &str) -> Result<Filling> {
         let mut filling = Filling::default();
         match self.protocol {
+            _ if self.scenario == Scenario::Config => {
+                send_each(
+                    self.first_main_address(),
+                    scenario::publications(&self.shape, run),
+                    FILLING,
+                )
+                .await?;
+            }
             _ if !self.scenario.wants_instances() => return Ok(filling),
             Protocol::Http | Protocol::Etcd => {
                 let requests = self.scenario.registrations(&self.shape, run);
@@ -155,6 +164,11 @@ impl Plan {
         }
         tokio::time::sleep(COPIED).await;
         Ok(filling)
+    }
+
+    fn first_main_address(&self) -> SocketAddr {
+        let offset = if self.protocol == Protocol::Grpc { SDK_OFFSET } else { 0 };
+        SocketAddr::new(self.servers[0].ip(), self.servers[0].port().saturating_sub(offset))
     }
 
     /// Publishes as many instances in each service as over HTTP. They stay as long as their connections.

@@ -16,6 +16,7 @@ const STEP: u64 = 7_919;
 /// five seconds, and its client polls every ten seconds.
 const DAY: usize = 200;
 const DAY_POLLS: usize = 66;
+const CONFIG_BYTES: usize = 1_000;
 
 /// The port of persistent instances. This process holds it without listening, so health checks are refused and reach nobody else.
 static CLOSED_PORT: LazyLock<(u16, TcpSocket)> = LazyLock::new(|| {
@@ -50,6 +51,8 @@ pub enum Scenario {
     Health,
     /// Heartbeats of Eureka clients.
     Renew,
+    /// Reads configurations of 1 KB, as many as there are services.
+    Config,
 }
 
 /// The size of the load.
@@ -73,6 +76,7 @@ impl Scenario {
             Self::Mixed => "mixed",
             Self::Health => "health",
             Self::Renew => "renew",
+            Self::Config => "config",
         }
     }
 
@@ -129,6 +133,11 @@ impl Scenario {
                 "GET",
                 &format!("instance/list?{named}&clusters=&udpPort=0&clientIP=127.9.9.9&healthyOnly=false"),
             ),
+            Self::Config => {
+                let login = login::header();
+                format!("GET /nacos/v1/cs/configs?dataId={service}&group=DEFAULT_GROUP HTTP/1.1\r\nHost: 127.0.0.1\r\nUser-Agent: Nacos-Java-Client:v1.4.6\r\nContent-Length: 0\r\n{login}\r\n")
+                    .into()
+            }
             Self::Persistent => http_text("POST", &instance(&grouped, &ip, CLOSED_PORT.0, false)),
             _ => http_text("POST", &instance(&grouped, &ip, 8_080, true)),
         }
@@ -196,6 +205,19 @@ fn eureka_registration(app: &str, n: u64) -> Bytes {
         .into()
 }
 
+/// Returns the HTTP requests that publish what [`Scenario::Config`] reads over both protocols.
+pub(super) fn publications(shape: &Shape, run: &str) -> Vec<Bytes> {
+    let count = shape.services.max(shape.instances.div_ceil(shape.per_service));
+    (0..count).map(|n| publication(&format!("{run}-{n}"))).collect()
+}
+
+fn publication(id: &str) -> Bytes {
+    let body = format!("dataId={id}&group=DEFAULT_GROUP&content={}", "x".repeat(CONFIG_BYTES));
+    let (length, login) = (body.len(), login::header());
+    format!("POST /nacos/v1/cs/configs HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: {length}\r\n{login}\r\n{body}")
+        .into()
+}
+
 fn instance(service: &str, ip: &str, port: u16, ephemeral: bool) -> String {
     format!(
         "instance?namespaceId=public&serviceName={service}&groupName=DEFAULT_GROUP&clusterName=DEFAULT&ip={ip}&port={port}&weight=1.0&enable=true&healthy=true&ephemeral={ephemeral}&metadata=%7B%22zone%22%3A%22a%22%7D"
@@ -237,6 +259,11 @@ fn over_grpc(scenario: Scenario, run: &str, connection: u32, service: u64) -> By
             json!({"headers": {}, "namespace": "public", "serviceName": name, "groupName": "DEFAULT_GROUP",
                 "cluster": "", "healthyOnly": false, "udpPort": 0, "module": "naming"})
             .to_string(),
+        ),
+        Scenario::Config => encode(
+            "ConfigQueryRequest",
+            json!({"headers": {}, "dataId": name, "group": "DEFAULT_GROUP", "tenant": "", "module": "config"})
+                .to_string(),
         ),
         _ => grpc::register_request(&name, &address_of(connection.into()), 8_080, &json!({"zone": "a"})),
     }

@@ -16,12 +16,14 @@ use std::process::Command;
 use std::time::Duration;
 
 /// The calls that are counted, and whether the server enforces access control.
-const PATHS: [(Scenario, Protocol, bool); 8] = [
+const PATHS: [(Scenario, Protocol, bool); 10] = [
     (Scenario::Register, Protocol::Http, false),
     (Scenario::Beat, Protocol::Http, false),
     (Scenario::List, Protocol::Http, false),
+    (Scenario::Config, Protocol::Http, false),
     (Scenario::Register, Protocol::Grpc, false),
     (Scenario::List, Protocol::Grpc, false),
+    (Scenario::Config, Protocol::Grpc, false),
     (Scenario::Beat, Protocol::Http, true),
     (Scenario::List, Protocol::Http, true),
     (Scenario::Register, Protocol::Grpc, true),

@@ -37,21 +37,21 @@ impl Busy {
             JoinSet::new(),
         );
         start_grpc_clients(&world, clients, &mut tasks).await?;
-        // On a slow machine, the start overloads the server, and some clients must connect again.
-        let reconnects_at_start = world.reconnects.load(Relaxed);
         let before = running.usage()?;
         world.counts.store(true, Relaxed);
         tokio::time::sleep(time).await;
         let used = running.usage()?.since(&before);
-        ensure!(
-            world.reconnects.load(Relaxed) == reconnects_at_start,
-            "clients have lost their connections"
-        );
+        let reconnects = world.reconnects.load(Relaxed);
         let figures = json!({"peer": running.name, "clients": clients, "cpu_percent": used.cpu_percent(time), "mib": used.resident_mib(),
             "kib_each": used.resident_kib.saturating_sub(empty.resident_kib) as f64 / clients as f64,
-            "pushes_per_second": world.pushes.load(Relaxed) / self.seconds, "reconnects_at_start": reconnects_at_start,
+            "pushes_per_second": world.pushes.load(Relaxed) / self.seconds, "reconnects": reconnects,
             "push_p99_ms": world.delays().value_at_quantile(0.99) as f64 / 1_000.0});
         crate::print(&figures, self.json);
+        // At a peer, they are only a figure.
+        ensure!(
+            reconnects == 0 || running.cluster.is_none(),
+            "clients have lost their connections"
+        );
         Ok(())
     }
 }

@@ -16,7 +16,7 @@ use muster_benches::load::{Scenario, address_of};
 use muster_benches::peers::Peer;
 use muster_benches::usage::Usage;
 use muster_runtime::system::raise_open_files;
-use muster_testkit::{Cluster, Http, eventually, login};
+use muster_testkit::{Cluster, Http, login};
 use serde_json::json;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -28,22 +28,20 @@ use tokio::time::sleep;
 const GRPC_CLIENTS: usize = 450;
 const BEATING_CLIENTS: usize = 1_000;
 const PUSHES_PER_SECOND: f64 = 100.0;
-const FILES: u64 = 555;
+const FILES: u64 = 475;
 /// The part of the fleet that one core can run with its share of the nodes.
 const PERCENT_PER_CORE: u64 = 7;
-/// The heartbeats on one connection wait for each other, unlike those of real clients. An instance is unhealthy after 15 s without one, so
-/// with this many, each answer may take 1.5 s.
-const BEATS_PER_CONNECTION: usize = 10;
+/// The beats on one connection wait for each other. With too many, one slow answer would make other instances expire.
+const BEATS_PER_CONNECTION: usize = 50;
 const KILLED: u64 = 3;
 const DOWN: Duration = Duration::from_secs(10);
-const REGISTERED_WITHIN: Duration = Duration::from_secs(120);
-/// Time for the pushes that follow the start of the clients, or the restart of a node.
+/// Time for all clients to register, and for the restarted node to settle.
 const SETTLE: Duration = Duration::from_secs(15);
 
 #[derive(Args)]
 pub(crate) struct Fleet {
     /// The size, in percent of 45,000 gRPC clients, 100,000 clients with beats, and 10,000 pushes a second. Default: 7 for each core, at
-    /// most 100. It is reduced to what the limit of open files allows (ulimit -Hn): each percent needs 555
+    /// most 100. It is reduced to what the limit of open files allows (ulimit -Hn): each percent needs 475
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..=200))]
     percent: Option<u8>,
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=1_440))]
@@ -115,6 +113,7 @@ impl Fleet {
             // These clients ignore requests to move, so only the quarters of one half are comparable.
             "growth_mib": (resident_mib[1] - resident_mib[0]).max(resident_mib[3] - resident_mib[2])});
         crate::print(&figures, self.json);
+        ensure!(missing == 0, "{missing} living instances were missing");
         Ok(())
     }
 }
@@ -130,14 +129,9 @@ async fn start_grpc_clients(world: &Arc<World>, grpc: usize, tasks: &mut JoinSet
             sleep(Duration::from_millis(10)).await;
         }
     }
-    eventually(REGISTERED_WITHIN, "the clients have started", || async {
-        let absent = (0..grpc).filter(|number| world.living_since(*number).is_none()).count();
-        // A few are always being replaced, and the last ones have the time of `SETTLE`.
-        ensure!(absent <= grpc / 10, "{absent} gRPC clients have not registered");
-        Ok(())
-    })
-    .await?;
     sleep(SETTLE).await;
+    let absent = (0..grpc).filter(|number| world.living_since(*number).is_none()).count();
+    ensure!(absent <= grpc / 10, "{absent} gRPC clients have not registered");
     Ok(())
 }
 

@@ -59,13 +59,11 @@ impl Scale {
     async fn measure(&self, cluster: &mut Cluster, world: Arc<World>) -> Result<()> {
         let (instances, half) = (world.services * PER_SERVICE, Duration::from_secs(self.seconds / 2));
         let (first_term, mut tasks) = (term(cluster).await?, JoinSet::new());
-        // Each client waits for the one before it. At a fixed rate, the nodes can starve each other of CPU time, which causes elections.
         for number in 0..self.thousands {
             tasks.spawn(clients::publish(world.clone(), number));
             sleep(Duration::from_millis(8 * self.started.nodes)).await;
-            let published = (number + 1) * SERVICES_PER_PUBLISHER * PER_SERVICE;
-            eventually(SOON, "the instances are copied", || have_all(cluster, published)).await?;
         }
+        eventually(SOON, "all are published", || have_all(cluster, instances)).await?;
         sleep(SETTLE).await;
         let idle = costs(cluster, instances, IDLE).await?;
         eprintln!("idle: {idle}");
