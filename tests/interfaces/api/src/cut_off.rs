@@ -38,7 +38,10 @@ async fn a_refused_beat_takes_effect_and_closes_its_connection() {
 
 #[tokio::test]
 async fn beats_are_sent_on_as_soon_as_the_majority_is_lost() {
-    for (rig, status) in [(Rig::open().await, 200), (Rig::without_majority(Duration::ZERO).await, 421)] {
+    for (rig, status) in [
+        (Rig::open().await, 200),
+        (Rig::without_majority(Duration::ZERO).await, 421),
+    ] {
         rig.register("orders", "10.0.0.1:80", Kind::Ephemeral).await;
         assert_eq!(rig.call_as(JAVA, "PUT", BEAT).await.status, status);
     }
