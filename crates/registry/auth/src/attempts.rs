@@ -97,10 +97,6 @@ impl Recent {
         self.latest[hash as usize % COUNTS].load(Ordering::Relaxed) == hash
     }
 
-    fn remove(&self, value: impl Hash) {
-        self.latest[self.hashes.hash_one(value) as usize % COUNTS].store(0, Ordering::Relaxed);
-    }
-
     /// Returns whether the value is new.
     fn insert(&self, value: impl Hash) -> bool {
         let hash = self.hashes.hash_one(value);
@@ -186,11 +182,6 @@ impl Attempts {
     /// Whether the source has not yet failed with this password in this window. `proof` stands for user and password.
     pub(crate) fn is_first_try(&self, proof: [u8; 32], source: IpAddr, now_ms: u64) -> bool {
         self.tried.insert((proof, Source::from(source), now_ms / WINDOW_MS))
-    }
-
-    /// Lets the next failure with this password count, although it is a repetition.
-    pub(crate) fn forget_try(&self, proof: [u8; 32], source: IpAddr, now_ms: u64) {
-        self.tried.remove((proof, Source::from(source), now_ms / WINDOW_MS));
     }
 
     /// Remembers the result of a slow comparison. Repetitions count for no limit, so they must not cost the time of a hash.

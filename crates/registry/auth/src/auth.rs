@@ -185,7 +185,7 @@ impl Auth {
             attempts: Attempts::new(config.gateways.clone()),
             running: RunningClients::new(clock.now()),
             assertions: UsedAssertions::default(),
-            hashing: HashPool::new(clock.clone()),
+            hashing: HashPool::new(clock.clone(), tasks),
             config,
             clock,
             tasks: tasks.clone(),

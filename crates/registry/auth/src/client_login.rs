@@ -175,28 +175,25 @@ impl Auth {
             pairs.extend(short.map(|secret| (hash.clone(), (*secret).to_owned())));
         }
         let name = Principal::Client(id.into()).to_string();
-        let known = || {
-            // Whoever has sent many guesses at once gets no more of them checked.
-            if let Err(limited) = refuse_if_limited(inner.attempts.wait(&name, source, inner.clock.trusted_ms())) {
-                return Some(Err(limited));
-            }
-            // All instances of a service ask at once after a restart. The first one answers for all.
-            let (hash, secret) = pairs
-                .iter()
-                .find(|(hash, secret)| self.knows_secret(hash, secret, None))?;
-            self.remember_secret(hash, secret, source);
-            Some(Ok(false))
-        };
-        if let Some(answer) = pairs.is_empty().then_some(Ok(false)).or_else(known) {
+        if pairs.is_empty() {
+            return Ok(false);
+        }
+        if let Some(answer) = self.answer_without_hash(&name, &pairs, source) {
             return answer;
         }
-        let (auth, name, pairs) = (self.clone(), name.clone(), pairs.clone());
-        // The failure is counted here, because the sender can close its connection and so cancel everything that follows.
+        let known = {
+            let (auth, name, pairs) = (self.clone(), name.clone(), pairs.clone());
+            move || auth.answer_without_hash(&name, &pairs, source)
+        };
+        let auth = self.clone();
         let compare = move || {
             let right = pairs.iter().find(|(hash, secret)| password::verify(secret, Some(hash)));
             match right {
                 Some((hash, secret)) => auth.remember_secret(hash, secret, source),
-                None => auth.inner.attempts.failed(&name, source, auth.inner.clock.trusted_ms()),
+                None => {
+                    auth.inner.attempts.failed(&name, source, auth.inner.clock.trusted_ms());
+                    auth.inner.hashing.count_wrong();
+                }
             }
             Ok(right.is_none())
         };
@@ -205,6 +202,25 @@ impl Auth {
             count("busy");
             LoginError::Busy
         })?
+    }
+
+    /// Returns the result of [`Self::learn_secret`] if it needs no hash. `pairs` are hashes, each with a secret.
+    fn answer_without_hash(
+        &self,
+        name: &str,
+        pairs: &[(String, String)],
+        source: IpAddr,
+    ) -> Option<Result<bool, OAuthError>> {
+        // Whoever has sent many guesses at once gets no more of them checked.
+        if let Err(limited) = refuse_if_limited(self.inner.attempts.wait(name, source, self.inner.clock.trusted_ms())) {
+            return Some(Err(limited));
+        }
+        // All instances of a service ask at once after a restart. The first one answers for all.
+        let (hash, secret) = pairs
+            .iter()
+            .find(|(hash, secret)| self.knows_secret(hash, secret, None))?;
+        self.remember_secret(hash, secret, source);
+        Some(Ok(false))
     }
 
     /// Whether this secret was right for this hash when it came from `source`. `None`: from any address.

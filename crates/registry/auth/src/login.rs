@@ -14,6 +14,7 @@ use muster_runtime::TaskKind;
 use ring::hmac;
 use std::borrow::Cow;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// A refused login takes at least this long, whatever the reason is. Otherwise the time would tell whether the user exists: a hash of
@@ -189,16 +190,7 @@ impl Auth {
             return Err(LoginError::Refused);
         };
         count("right");
-        // Those who have waited for the same password leave the new hash to the first one.
-        let is_first = self.known_password(user, password).is_none();
         self.remember_password(user, password, record.password_set_ms);
-        if let Some(current) = valid.into_iter().next()
-            && is_first
-            && current.set_ms == record.password_set_ms
-            && password::is_bcrypt(&current.hash)
-        {
-            self.rehash(user, password, current.hash);
-        }
         Ok(record)
     }
 
@@ -249,26 +241,30 @@ impl Auth {
         if generated.is_some() || are_all_generated {
             return Ok(generated);
         }
-        let (attempts, comparison) = (&self.inner.attempts, (self.proof(user, password), valid));
-        // Many clients with the same password log in at once after a restart. The first one answers for all.
-        let known = || match self.known_password_from(user, password, source) {
-            Some(record) => Some(Comparison::Right(record.password_set_ms)),
-            None if attempts.is_known_wrong(comparison) => Some(Comparison::NotMade),
-            // Whoever has sent many guesses at once gets no more of them checked.
-            None => self.must_wait(user, source).map(|_| Comparison::NotMade),
-        };
-        let (sent, held) = (password.to_owned(), valid.to_vec());
-        let verify = move || rotation::find(&sent, &held).map_or(Comparison::Wrong, Comparison::Right);
+        let comparing = Arc::new(SlowComparison {
+            auth: self.clone(),
+            user: user.to_owned(),
+            password: password.to_owned(),
+            valid: valid.to_vec(),
+            source,
+        });
+        let (asking, hashing) = (Arc::clone(&comparing), comparing);
         let wait = deadline.saturating_duration_since(self.inner.clock.now());
-        match self.inner.hashing.run(wait, known, verify).await {
-            Ok(Comparison::Right(set_ms)) => Ok(Some(set_ms)),
-            Ok(Comparison::Wrong) => {
-                attempts.note_wrong(comparison);
-                // Each slow hash counts. Two passwords that displace each other in the table could otherwise take all threads.
-                attempts.forget_try(comparison.0, source, self.inner.clock.trusted_ms());
-                Ok(None)
+        match self
+            .inner
+            .hashing
+            .run(wait, move || asking.known(), move || hashing.make())
+            .await
+        {
+            Ok(Comparison::Right(set_ms)) => {
+                let current = valid.first().filter(|current| current.set_ms == set_ms);
+                if let Some(imported) = current.filter(|current| password::is_bcrypt(&current.hash)) {
+                    self.rehash(user, password, imported.hash.clone());
+                }
+                Ok(Some(set_ms))
             }
-            Ok(Comparison::NotMade) => Ok(None),
+            Ok(Comparison::Remembered(set_ms)) => Ok(Some(set_ms)),
+            Ok(Comparison::Refused) => Ok(None),
             Err(Busy) => {
                 count("busy");
                 Err(LoginError::Busy)
@@ -359,12 +355,59 @@ impl Auth {
     }
 }
 
-/// The result of comparing a password with slow hashes.
+/// The result of comparing a password with slow hashes. A right one has the time when it was set.
 enum Comparison {
-    /// With the time when the password was set.
     Right(u64),
-    Wrong,
-    NotMade,
+    /// An earlier comparison has found it right.
+    Remembered(u64),
+    Refused,
+}
+
+/// A job for the threads that hash.
+struct SlowComparison {
+    auth: Auth,
+    user: String,
+    password: String,
+    valid: Vec<ValidPassword>,
+    source: IpAddr,
+}
+
+impl SlowComparison {
+    /// Returns the result if it needs no hash. Many clients with the same password log in at once, and the first one answers for all.
+    fn known(&self) -> Option<Comparison> {
+        let (auth, user, password) = (&self.auth, &self.user, &self.password);
+        if let Some(record) = auth.known_password_from(user, password, self.source) {
+            return Some(Comparison::Remembered(record.password_set_ms));
+        }
+        let is_wrong = auth
+            .inner
+            .attempts
+            .is_known_wrong((auth.proof(user, password), &self.valid));
+        // Whoever has sent many guesses at once gets no more of them checked.
+        (is_wrong || auth.must_wait(user, self.source).is_some()).then_some(Comparison::Refused)
+    }
+
+    /// Compares, and records the result.
+    fn make(&self) -> Comparison {
+        let (auth, user, password, source) = (&self.auth, &self.user, &self.password, self.source);
+        if let Some(set_ms) = rotation::find(password, &self.valid) {
+            auth.remember_password(user, password, set_ms);
+            return Comparison::Right(set_ms);
+        }
+        let (attempts, proof, now_ms) = (
+            &auth.inner.attempts,
+            auth.proof(user, password),
+            auth.inner.clock.trusted_ms(),
+        );
+        attempts.note_wrong((proof, &self.valid));
+        // Each slow hash counts, also for a repetition. Two passwords that displace each other in the table could otherwise take all
+        // threads. The mark keeps the caller from counting it again.
+        attempts.is_first_try(proof, source, now_ms);
+        attempts.failed(user, source, now_ms);
+        auth.count_guess(user, password, source);
+        auth.inner.hashing.count_wrong();
+        Comparison::Refused
+    }
 }
 
 /// Returns when a password was set, if it is one of `valid` and was generated. That takes microseconds.

@@ -14,6 +14,7 @@ use crate::{
 };
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use muster_consensus::{Level, MemberLevel};
 use muster_model::{Access, Action, Caller, ChangeSink, MemberId, Principal, Resource, ServiceKey, Trace};
@@ -420,6 +421,20 @@ async fn an_address_that_guesses_passwords_has_to_wait_and_others_can_log_in() {
     let refused = member.auth.audit(100, |entry| entry.event.outcome == Outcome::Refused);
     assert_eq!(refused.len(), 2, "one event for wrong passwords, and one for the limit");
     assert!(!member.token("ann", "pw").await.is_empty());
+}
+
+#[tokio::test]
+async fn a_guess_counts_although_its_sender_does_not_wait_for_the_answer() {
+    let member = Member::with_admin(Config::default()).await;
+    member.user("ann").await;
+    let (auth, source) = (&member.auth, [10, 0, 0, 9].into());
+    for guess in (0..60).map(|guess| format!("guess {guess}")) {
+        let mut login = Box::pin(auth.login("ann", &guess, source, member.deadline()));
+        let _ = (&mut login).now_or_never();
+        // Its turn comes after that of the guess.
+        auth.hash("another", member.deadline()).await.unwrap();
+    }
+    assert!(auth.must_wait("ann", source).is_some());
 }
 
 #[tokio::test]
