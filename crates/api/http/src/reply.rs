@@ -22,6 +22,9 @@ const PROMETHEUS: HeaderValue = HeaderValue::from_static("text/plain; version=0.
 /// Nacos sends this header with every response. It keeps browsers from running scripts that a response may contain.
 pub(crate) const CONTENT_SECURITY: HeaderValue = HeaderValue::from_static("script-src 'self'");
 
+/// Room for the headers that every response gets, such as its type.
+const COMMON_HEADERS: usize = 3;
+
 /// The longest plain text. It can contain what the client sent.
 const ECHO_BYTES_MAX: usize = 4_096;
 
@@ -209,6 +212,7 @@ impl Reply {
         let mut response = Response::new(body);
         *response.status_mut() = self.status;
         let headers = response.headers_mut();
+        headers.reserve(self.headers.len() + COMMON_HEADERS);
         if let Some(content_type) = self.content_type {
             headers.insert(header::CONTENT_TYPE, content_type);
         }

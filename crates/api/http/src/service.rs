@@ -1,7 +1,7 @@
 //! Routes requests to their endpoints.
 //!
 //! ```text
-//! request ──> beat, list or register ─────────────────────> Guard ──> handler
+//! request ──> beat, list, register, read of a config ─────> Guard ──> handler
 //!         └─> other: rewrite the path ──> axum::Router ──┘
 //! ```
 

@@ -53,8 +53,12 @@ async fn a_prefix_is_plain_text_whatever_it_means_to_the_router() {
 }
 
 #[test]
-fn only_beat_list_and_register_pass_by_the_router() {
+fn only_the_four_most_frequent_calls_pass_by_the_router() {
     let shortcuts = endpoints(|_| true).filter(|endpoint| endpoint.is_shortcut);
-    let names: Vec<_> = shortcuts.map(|endpoint| endpoint.name).collect();
-    assert_eq!(names, ["instance_beat", "instance_list", "instance_register"]);
+    let mut names: Vec<_> = shortcuts.map(|endpoint| endpoint.name).collect();
+    names.sort_unstable();
+    assert_eq!(
+        names,
+        ["config_get", "instance_beat", "instance_list", "instance_register"]
+    );
 }

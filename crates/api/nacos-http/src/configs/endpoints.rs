@@ -130,6 +130,7 @@ static OF_V1: &[Endpoint] = &[
             "config_get",
             "Returns a configuration. The parameters search, show=all, beta=true, export=true and exportV2=true select other answers",
         )
+        .shortcut()
         .takes(&[names::V1])
         .answers(Text(text))
         .fails_with(&[404]),
