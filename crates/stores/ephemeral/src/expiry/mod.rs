@@ -178,7 +178,10 @@ async fn check(
             if let Some(digest) = node.store.renew_own(leaf, now) {
                 findings.renewed.push((leaf as u32, digest));
             }
-            findings.responsible += node.store.count_responsible(leaf, &view);
+            // While the node loads, each count would be outdated at once.
+            if node.is_ready() {
+                findings.responsible += node.store.count_responsible(leaf, &view);
+            }
             // After a write, these two read the whole leaf.
             read_since_yield += node.store.capacity.instances() / LEAVES;
         }

@@ -299,17 +299,24 @@ async fn copy_from(node: &Node, peer: &Peer, copied: &mut HashSet<MemberId>) -> 
 /// Merges the whole store of a member into that of this node.
 async fn copy_all_batches(node: &Node, peer: &Peer) -> Result<(), anti_entropy::Error> {
     let mut after = None;
+    let mut response = request_batch(node, peer, after, BATCH_TIMEOUT).await?;
     loop {
-        let response = request_batch(node, peer, after, BATCH_TIMEOUT).await?;
         // The member has lost its state meanwhile.
         let batch = response.batch.ok_or(muster_transport::Error::NotReady(peer.id))?;
-        node.merge_batch(batch)?;
         match response.last {
             Some(last) if after.is_none_or(|after| last > after) => after = Some(last),
             // A position that does not advance would keep this loop running forever.
             Some(_) => return Err(DecodeError::OutOfBounds { what: "last position" }.into()),
-            None => return Ok(()),
+            None => return Ok(node.merge_batch(batch)?),
         }
+        // The member builds the next batch while this node merges. The yield lets the request leave first.
+        let merge = async {
+            tokio::task::yield_now().await;
+            node.merge_batch(batch)
+        };
+        let (next, merged) = tokio::join!(biased; request_batch(node, peer, after, BATCH_TIMEOUT), merge);
+        merged?;
+        response = next?;
     }
 }
 

@@ -2,6 +2,9 @@
 //!
 //! A member that has other instances in a leaf renews none of them. The holder then reports each instance of that leaf as a beat.
 //! It does the same if a member does not answer, or runs a release before 0.4.0.
+//!
+//! A member that is loading asks for no such reports, although all its leaves differ. It ends no lease, and gives each one its full time
+//! when it becomes ready.
 
 use super::beats::send_to_all;
 use super::messages::{self, DecodeError, RenewRequest, RenewResponse};
@@ -69,6 +72,9 @@ fn receive(node: &Arc<Node>, from: MemberId, body: Bytes) -> Result<Bytes, Handl
     } = messages::decode(body)?;
     if leaves.len() != digests.len() || leaves.len() > LEAVES || leaves.iter().any(|leaf| *leaf as usize >= LEAVES) {
         return Err(DecodeError::OutOfBounds { what: "list of leaves" }.into());
+    }
+    if !node.is_ready() {
+        return Ok(messages::encode(&RenewResponse::default()));
     }
     let (holder, seen) = (Holder::new(from), node.clock.now().minus_ms(age_ms.into()));
     let differing = leaves.into_iter().zip(digests).filter_map(|(leaf, digest)| {

@@ -129,6 +129,7 @@ impl Store {
         let leaf = &mut *self.leaves[index].lock();
         let known = leaf.responsible.filter(|(epoch, _)| *epoch == view.epoch);
         let count = known.map(|(_, count)| count).unwrap_or_else(|| {
+            prefetch(&leaf.records);
             let listed = leaf.records.iter().filter(|record| record.is_listed());
             let own = listed.filter(|record| view.responsible_for_hash(record.client_hash) == Responsibility::Here);
             own.count()

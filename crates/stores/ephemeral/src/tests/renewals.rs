@@ -2,7 +2,7 @@
 
 use super::cluster::*;
 use crate::store::digest::LEAVES;
-use crate::{Ending, Rules};
+use crate::{Config, Ending, Rules};
 use bytes::Bytes;
 use muster_model::{ConnectionId, MemberId};
 use muster_transport::memory::Network;
@@ -40,6 +40,22 @@ async fn an_idle_cluster_neither_reports_nor_reads_the_instances_of_connections(
         let read = (0..LEAVES).map(|leaf| store.check_leaf(leaf, crate::time::MonotonicMs(later), |_| {}));
         assert_eq!(read.sum::<usize>(), 0);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_that_loads_makes_nobody_report_the_instances_of_connections() {
+    let (network, s) = (Network::new(), service("a"));
+    let mut nodes = ready_cluster(&network, 3).await;
+    nodes[0].publish(ConnectionId(1), &s, &Vec::from_iter(1..=200));
+    nodes.pop().unwrap().kill(&network);
+    for node in &nodes {
+        refuse(node, Route::EphemeralSnapshot);
+    }
+    let loading = start(&network, 3, 3, Config::default());
+    seconds(10).await;
+    let reports = refuse(&nodes[1], Route::EphemeralSeen);
+    seconds(20).await;
+    assert_eq!((loading.is_ready(), reports.load(Ordering::Relaxed)), (false, 0));
 }
 
 /// Connections open, and end without a release. With odd seeds, one member knows no renewals.
