@@ -56,6 +56,14 @@ impl Usage {
     }
 }
 
+/// Returns the part of the resident memory that is mapped from files: the program and its libraries.
+///
+/// # Errors
+/// Fails if the process does not run.
+pub fn file_backed_mib(pid: u32) -> Result<f64> {
+    Ok(number_after(&format!("/proc/{pid}/status"), "RssFile:")? as f64 / 1_024.0)
+}
+
 /// Returns the bytes that these processes have written to disks.
 ///
 /// # Errors

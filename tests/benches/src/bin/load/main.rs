@@ -82,6 +82,8 @@ enum What {
     Storm(storm::Storm),
     /// Churn little data at three nodes for an hour, and report what grows
     Soak(soak::Soak),
+    /// Make the writes of a week as fast as three nodes take them, and report memory and disk for each day
+    Week(soak::week::Week),
     /// Measure what many busy gRPC clients cost one node
     Busy(fleet::busy::Busy),
     /// Measure what a million instances cost a cluster, whose leader is killed and started again
@@ -253,6 +255,7 @@ async fn main() -> Result<()> {
         What::Fleet(fleet) => fleet.run().await,
         What::Storm(storm) => storm.run().await,
         What::Soak(soak) => soak.run().await,
+        What::Week(week) => week.run().await,
         What::Busy(busy) => busy.run().await,
         What::Scale(scale) => scale.run().await,
         What::Java(java) => java.run().await,

@@ -23,7 +23,10 @@ struct Config {
     content: String,
 }
 
+/// One client. Several share the configurations and instances between them.
 pub(super) struct Churn {
+    number: usize,
+    clients: usize,
     random: Random,
     operations: u64,
     /// What the cluster has acknowledged, oldest first.
@@ -45,11 +48,13 @@ struct Nodes<'a> {
 }
 
 impl Churn {
-    pub(super) fn new() -> Result<Self> {
+    pub(super) fn new(number: usize, clients: usize) -> Result<Self> {
         let closed_port = TcpSocket::new_v4()?;
         closed_port.bind((Ipv4Addr::LOCALHOST, 0).into())?;
         Ok(Self {
-            random: Random::new(1),
+            number,
+            clients,
+            random: Random::new(1 + number as u64),
             operations: 0,
             configs: VecDeque::new(),
             instances: VecDeque::new(),
@@ -64,19 +69,38 @@ impl Churn {
     }
 
     pub(super) async fn step(&mut self, cluster: &Cluster) -> Result<()> {
-        self.operations += 1;
-        let writer = 1 + self.random.below(3);
-        let nodes = Nodes {
-            cluster,
-            writer,
-            reader: 1 + writer % 3,
-        };
+        let nodes = self.begin(cluster);
         match self.random.below(100) {
             0 => self.log_in(nodes).await,
             1..11 => self.change_configs(nodes).await,
             11..31 => self.change_instances(nodes).await,
             _ => self.read(nodes).await,
         }
+    }
+
+    /// As [`Self::step`] without reads. A login costs as much as a hundred other writes, so there are fewer.
+    pub(super) async fn write(&mut self, cluster: &Cluster) -> Result<()> {
+        let nodes = self.begin(cluster);
+        match self.random.below(3_000) {
+            0 => self.log_in(nodes).await,
+            1..1_000 => self.change_configs(nodes).await,
+            _ => self.change_instances(nodes).await,
+        }
+    }
+
+    /// Counts an operation, and chooses its nodes.
+    fn begin<'a>(&mut self, cluster: &'a Cluster) -> Nodes<'a> {
+        self.operations += 1;
+        let writer = 1 + self.random.below(3);
+        Nodes {
+            cluster,
+            writer,
+            reader: 1 + writer % 3,
+        }
+    }
+
+    fn new_name(&self, kind: &str) -> String {
+        format!("{kind}{}-{}", self.number, self.operations)
     }
 
     /// Changes configurations at two nodes, so that the third one has to catch up.
@@ -125,7 +149,7 @@ impl Churn {
     ) -> Result<()> {
         const USERS: &str = "/nacos/v3/auth/user";
         let (http, address) = (cluster.http(), cluster.address(writer));
-        let name = format!("user{}", self.operations);
+        let name = self.new_name("user");
         let account = [("username", &*name), ("password", "a chosen password")];
         http.post(&address, USERS, &account).await?.ok()?;
         let token = login::log_in(http, &address, &name, account[1].1).await?;
@@ -144,8 +168,8 @@ impl Churn {
         }: Nodes<'_>,
     ) -> Result<()> {
         let (http, address) = (cluster.http(), cluster.address(writer));
-        let id = match oldest_if_full(&mut self.configs, CONFIGS) {
-            None => format!("config{}", self.operations),
+        let id = match oldest_if_full(&mut self.configs, CONFIGS / self.clients) {
+            None => self.new_name("config"),
             Some(edited) if self.random.percent(80) => edited.id,
             Some(removed) => {
                 http.delete(&address, PATH, &key(&removed.id)).await?.ok()?;
@@ -170,12 +194,12 @@ impl Churn {
             reader,
         }: Nodes<'_>,
     ) -> Result<()> {
-        if let Some(oldest) = oldest_if_full(&mut self.instances, INSTANCES) {
+        if let Some(oldest) = oldest_if_full(&mut self.instances, INSTANCES / self.clients) {
             cluster.v1(writer).deregister(&oldest).await?.ok()?;
             self.emptied_services.push(oldest.service.clone());
             return check_instances(cluster, reader, &oldest.service, &[]).await;
         }
-        let service = format!("service{}", self.operations);
+        let service = self.new_name("service");
         let port = self.closed_port.local_addr()?.port();
         let instance = if self.random.coin() {
             Spec::persistent(&service, "127.0.0.1", port)

@@ -5,6 +5,7 @@
 
 mod churn;
 mod samples;
+pub(crate) mod week;
 
 use crate::Started;
 use anyhow::{Context, Result, ensure};
@@ -49,7 +50,7 @@ impl Soak {
         self.started.settings.splice(..0, production_settings(folder.path())?);
         let mut running = self.started.start(Peer::Muster).await?;
         let cluster = running.cluster.as_mut().context("muster runs as a cluster")?;
-        let mut churn = Churn::new()?;
+        let mut churn = Churn::new(0, 1)?;
         let samples = self.measure(cluster, &mut churn).await?;
         for (id, samples) in WATCHED.into_iter().zip(&samples) {
             let mut figures = samples::figures(samples);

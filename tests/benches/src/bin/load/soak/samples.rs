@@ -32,7 +32,7 @@ impl Sample {
 }
 
 /// A file that the node deletes meanwhile counts as empty.
-fn bytes_in(path: &Path) -> u64 {
+pub(super) fn bytes_in(path: &Path) -> u64 {
     match fs::read_dir(path) {
         Ok(entries) => entries.flatten().map(|entry| bytes_in(&entry.path())).sum(),
         Err(_) => fs::metadata(path).map_or(0, |file| file.len()),

@@ -1,4 +1,6 @@
 //! A whole fleet starts at once. Later a node is killed, and later still all nodes are killed and started again.
+//!
+//! It fails if muster leaves a client unserved, unlists an instance, or has an election while its leader runs.
 
 mod application;
 mod fleet;
@@ -24,6 +26,23 @@ const SERVED_WITHIN: Duration = Duration::from_secs(180);
 const NOTICED: Duration = Duration::from_secs(1);
 /// The time after each phase in which unlisted instances and elections still count for it.
 const AFTERMATH: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Phase {
+    Start,
+    FollowerKilled,
+    AllRestart,
+}
+
+impl Phase {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Start => "start",
+            Self::FollowerKilled => "a follower is killed",
+            Self::AllRestart => "all nodes restart",
+        }
+    }
+}
 
 #[derive(Args)]
 pub(crate) struct Storm {
@@ -108,20 +127,20 @@ impl Storm {
                 Application::run(fleet, number as usize).await;
             });
         }
-        self.observe("start", running, &fleet, &mut term).await?;
+        self.observe(Phase::Start, running, &fleet, &mut term).await?;
         if self.only_start {
             return Ok(());
         }
         if running.pids.len() >= 3 {
             running.kill_follower().await?;
-            self.observe("a follower is killed", running, &fleet, &mut term).await?;
+            self.observe(Phase::FollowerKilled, running, &fleet, &mut term).await?;
         }
         running.kill_and_start_all().await?;
-        self.observe("all nodes restart", running, &fleet, &mut term).await
+        self.observe(Phase::AllRestart, running, &fleet, &mut term).await
     }
 
     /// Waits until all clients are served, and prints the figures of the phase. `term` is Raft's term before it, and afterwards the new one.
-    async fn observe(&self, phase: &str, running: &Running, fleet: &Fleet, term: &mut Option<u64>) -> Result<()> {
+    async fn observe(&self, phase: Phase, running: &Running, fleet: &Fleet, term: &mut Option<u64>) -> Result<()> {
         let generator = [std::process::id()];
         let (begun, before, own_before) = (Instant::now(), running.usage()?, Usage::of(&generator)?);
         sleep(NOTICED).await;
@@ -139,12 +158,22 @@ impl Storm {
         for pid in &running.pids {
             peak_mib = peak_mib.max(Usage::of(&[*pid])?.peak_mib());
         }
-        let figures = json!({"peer": running.name, "clients": self.clients, "phase": phase, "seconds": took.as_secs_f64(),
+        let elections = term.zip(earlier_term).map(|(now, earlier)| now - earlier);
+        let unlisted = fleet.take_unlisted();
+        let figures = json!({"peer": running.name, "clients": self.clients, "phase": phase.name(), "seconds": took.as_secs_f64(),
             "unserved": unserved, "failed_logins": fleet.failed_logins.swap(0, Relaxed), "failed_calls": fleet.failed_calls.swap(0, Relaxed),
-            "connections": fleet.connections.swap(0, Relaxed), "pushes": fleet.pushes.swap(0, Relaxed), "unlisted": fleet.take_unlisted(),
-            "elections": term.zip(earlier_term).map(|(now, earlier)| now - earlier), "peak_mib": peak_mib,
+            "connections": fleet.connections.swap(0, Relaxed), "pushes": fleet.pushes.swap(0, Relaxed), "unlisted": unlisted,
+            "elections": elections, "peak_mib": peak_mib,
             "cpu_seconds": used.cpu_ticks as f64 / 100.0, "generator_cpu_seconds": own.cpu_ticks as f64 / 100.0});
         crate::print(&figures, self.json);
+        if running.cluster.is_some() {
+            ensure!(unserved == 0, "{unserved} clients were not served");
+            ensure!(unlisted == 0, "{unlisted} living instances were unlisted");
+            ensure!(
+                phase == Phase::AllRestart || elections == Some(0),
+                "there was an election"
+            );
+        }
         Ok(())
     }
 }
