@@ -3,12 +3,13 @@
 //! The threads take one job after the other from a queue. Tasks do not hand them over, because a task of an overloaded node can wait a
 //! second for its turn. For the same reason, and because its client may have left, a job records its result itself.
 
-use muster_runtime::{Clock, TaskKind, Tasks, blocking, lower_priority};
+use muster_runtime::{Clock, TaskKind, Tasks, blocking, keeps_to_one_thread, lower_priority};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
@@ -25,7 +26,17 @@ const PERIOD: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Busy;
 
-type Job = Box<dyn FnOnce() + Send>;
+struct Job {
+    /// Alive while the caller waits.
+    caller: Weak<()>,
+    run: Box<dyn FnOnce() + Send>,
+}
+
+impl Job {
+    fn is_awaited(&self) -> bool {
+        self.caller.strong_count() > 0
+    }
+}
 
 #[derive(Default)]
 struct Queue {
@@ -88,17 +99,17 @@ impl HashPool {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Busy> {
         let ((tell, told), wrong) = (oneshot::channel(), Arc::clone(&self.wrong));
-        self.add(Box::new(move || {
-            if tell.is_closed() {
-                return;
-            }
-            let answer = known().or_else(|| match wrong.are_many() {
+        let run = Box::new(move || {
+            let answer = known().or_else(|| match wrong.are_many() && !keeps_to_one_thread() {
                 true => with_low_priority(work),
                 false => Some(work()),
             });
             // The caller may have left meanwhile.
             let _ = tell.send(answer);
-        }))?;
+        });
+        let waiting = Arc::new(());
+        let caller = Arc::downgrade(&waiting);
+        self.add(Job { caller, run })?;
         timeout(wait, told)
             .await
             .ok()
@@ -109,6 +120,9 @@ impl HashPool {
 
     fn add(&self, job: Job) -> Result<(), Busy> {
         let mut queue = self.queue.lock();
+        if queue.jobs.len() >= WAITING_MAX {
+            queue.jobs.retain(Job::is_awaited);
+        }
         if queue.jobs.len() >= WAITING_MAX {
             return Err(Busy);
         }
@@ -134,7 +148,7 @@ fn run_all(queue: &Mutex<Queue>) {
             return;
         };
         drop(waiting);
-        if catch_unwind(AssertUnwindSafe(job)).is_err() {
+        if job.is_awaited() && catch_unwind(AssertUnwindSafe(job.run)).is_err() {
             tracing::error!("the hashing of a password panicked");
         }
     }
@@ -142,9 +156,11 @@ fn run_all(queue: &Mutex<Queue>) {
 
 /// Uses a new thread, because a thread cannot raise its priority again. Returns `None` if that fails.
 fn with_low_priority<T: Send>(work: impl FnOnce() -> T + Send) -> Option<T> {
+    let runtime = Handle::current();
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().name("muster-later".to_owned());
         let spawned = thread.spawn_scoped(scope, || {
+            let _entered = runtime.enter();
             lower_priority();
             work()
         });
@@ -195,6 +211,15 @@ mod tests {
         drop(second);
         let order = blocking(move || [heard.recv(), heard.recv()]).await;
         assert_eq!(order.unwrap(), [Ok(1), Ok(3)]);
+    }
+
+    #[tokio::test]
+    async fn callers_that_have_left_do_not_fill_the_queue() {
+        let hashing = pool();
+        for _ in 0..WAITING_MAX {
+            assert_eq!(hashing.run(Duration::MAX, || None, || 0).now_or_never(), None);
+        }
+        assert_eq!(hashing.run(Duration::MAX, || None, || 1).await, Ok(1));
     }
 
     #[tokio::test]

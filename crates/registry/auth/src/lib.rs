@@ -17,7 +17,7 @@
 //!   [`Auth::begin_provider_login`] lets people sign in to the console through such an issuer.
 //! - With [`LdapConfig`], a name without a local user logs in at an LDAP directory, and gets a token of the user `LDAP_<name>`. Each member
 //!   periodically asks the directory about these people, and ends the tokens of those who were removed or locked.
-//! - Hashing passwords is slow on purpose. It runs on a few threads of low priority. A caller that guesses passwords is refused with
+//! - Hashing passwords is slow on purpose. It runs on a few threads, whose priority is low while many passwords are wrong. A caller that guesses passwords is refused with
 //!   [`LoginError::TooManyAttempts`].
 //! - [`Auth::record`] adds changes and refused requests to the audit log.
 //!
@@ -61,6 +61,7 @@ mod nacos_tokens;
 mod oauth;
 mod open_mode;
 mod password;
+mod password_try;
 mod people;
 mod proto;
 mod provider;

@@ -4,9 +4,10 @@ use crate::accounts::is_admin;
 use crate::auth::Auth;
 use crate::hashing::Busy;
 use crate::password::{self, hex, random};
-use crate::people::{is_shared_login, user_of};
+use crate::password_try::PasswordTry;
+use crate::people::user_of;
 use crate::records::UserRecord;
-use crate::rotation::{self, ValidPassword};
+use crate::rotation::ValidPassword;
 use crate::token::Claims;
 use crate::{AccountError, AuditEvent, LoginError, Mode, Outcome, PASSWORD_BYTES_MAX, logouts, metrics};
 use muster_model::{AuditAction, Principal};
@@ -14,7 +15,6 @@ use muster_runtime::TaskKind;
 use ring::hmac;
 use std::borrow::Cow;
 use std::net::IpAddr;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// A refused login takes at least this long, whatever the reason is. Otherwise the time would tell whether the user exists: a hash of
@@ -166,7 +166,12 @@ impl Auth {
             return Err(LoginError::TooManyAttempts { retry_after });
         }
         let mut valid = inner.accounts.valid_passwords(user);
-        let mut set_ms = self.compare(user, password, &valid, source, deadline).await?;
+        let tried = PasswordTry::new(self, user, password, source);
+        let busy = |Busy| {
+            count("busy");
+            LoginError::Busy
+        };
+        let mut set_ms = tried.compare(&valid, deadline).await.map_err(busy)?;
         // A new password can have been set while the old one was compared, which takes seconds if many wait.
         if set_ms.is_none() || self.password_set_ms(user) != valid.first().map(|current| current.set_ms) {
             let until = deadline.min(inner.clock.now() + CATCH_UP);
@@ -175,21 +180,19 @@ impl Auth {
             let newest = inner.accounts.valid_passwords(user);
             if newest != valid {
                 valid = newest;
-                set_ms = self.compare(user, password, &valid, source, deadline).await?;
+                set_ms = tried.compare(&valid, deadline).await.map_err(busy)?;
             }
         }
         let Some(record) = set_ms.and_then(|set_ms| self.user_with_password(user, set_ms)) else {
             count("wrong");
-            // A running client with an ended password tries it again and again. It must not lock out the others behind its proxy.
-            let now_ms = inner.clock.trusted_ms();
-            if inner.attempts.is_first_try(self.proof(user, password), source, now_ms) {
-                inner.attempts.failed(user, source, now_ms);
-            }
-            self.count_guess(user, password, source);
+            tried.refuse();
+            // Counted before the pause, in which further guesses can arrive.
+            drop(tried);
             tokio::time::sleep_until((start + REFUSAL_TAKES).into()).await;
             return Err(LoginError::Refused);
         };
         count("right");
+        tried.accept();
         self.remember_password(user, password, record.password_set_ms);
         Ok(record)
     }
@@ -215,60 +218,12 @@ impl Auth {
     }
 
     /// Made-up users do not count, so that they cannot fill the counts of others.
-    fn count_guess(&self, user: &str, password: &str, source: IpAddr) {
+    pub(crate) fn count_guess(&self, user: &str, password: &str, source: IpAddr) {
         if self.password_set_ms(user).is_some() {
             let now_ms = self.inner.clock.trusted_ms();
             self.inner
                 .attempts
                 .guessed(user, self.proof(user, password), source, now_ms);
-        }
-    }
-
-    /// Returns when a password was set, if it is one of `valid`. Slow hashes are compared on the threads for hashing.
-    async fn compare(
-        &self,
-        user: &str,
-        password: &str,
-        valid: &[ValidPassword],
-        source: IpAddr,
-        deadline: Instant,
-    ) -> Result<Option<u64>, LoginError> {
-        if password.len() > PASSWORD_BYTES_MAX || is_shared_login(user, password) {
-            return Ok(None);
-        }
-        let generated = find_generated(password, valid);
-        let are_all_generated = !valid.is_empty() && valid.iter().all(|held| password::is_quick(&held.hash));
-        if generated.is_some() || are_all_generated {
-            return Ok(generated);
-        }
-        let comparing = Arc::new(SlowComparison {
-            auth: self.clone(),
-            user: user.to_owned(),
-            password: password.to_owned(),
-            valid: valid.to_vec(),
-            source,
-        });
-        let (asking, hashing) = (Arc::clone(&comparing), comparing);
-        let wait = deadline.saturating_duration_since(self.inner.clock.now());
-        match self
-            .inner
-            .hashing
-            .run(wait, move || asking.known(), move || hashing.make())
-            .await
-        {
-            Ok(Comparison::Right(set_ms)) => {
-                let current = valid.first().filter(|current| current.set_ms == set_ms);
-                if let Some(imported) = current.filter(|current| password::is_bcrypt(&current.hash)) {
-                    self.rehash(user, password, imported.hash.clone());
-                }
-                Ok(Some(set_ms))
-            }
-            Ok(Comparison::Remembered(set_ms)) => Ok(Some(set_ms)),
-            Ok(Comparison::Refused) => Ok(None),
-            Err(Busy) => {
-                count("busy");
-                Err(LoginError::Busy)
-            }
         }
     }
 
@@ -282,7 +237,7 @@ impl Auth {
     }
 
     /// Replaces the hash of an imported password.
-    fn rehash(&self, user: &str, password: &str, old: String) {
+    pub(crate) fn rehash(&self, user: &str, password: &str, old: String) {
         let (auth, user, password) = (self.clone(), user.to_owned(), password.to_owned());
         self.inner.tasks.spawn("rehash", TaskKind::Contained, async move {
             let deadline = auth.inner.clock.now() + REHASH_TIMEOUT;
@@ -303,7 +258,7 @@ impl Auth {
     }
 
     /// As [`Self::known_password`], but not for a source that guesses and has to wait: the answer would be a test without a limit.
-    fn known_password_from(&self, user: &str, password: &str, source: IpAddr) -> Option<UserRecord> {
+    pub(crate) fn known_password_from(&self, user: &str, password: &str, source: IpAddr) -> Option<UserRecord> {
         let is_guessing = self
             .inner
             .attempts
@@ -312,7 +267,7 @@ impl Auth {
             .filter(|_| !is_guessing || self.must_wait(user, source).is_none())
     }
 
-    fn remember_password(&self, user: &str, password: &str, set_ms: u64) {
+    pub(crate) fn remember_password(&self, user: &str, password: &str, set_ms: u64) {
         let passwords = self.inner.passwords.pin();
         if passwords.len() >= crate::auth::REMEMBERED_MAX {
             passwords.clear();
@@ -355,63 +310,8 @@ impl Auth {
     }
 }
 
-/// The result of comparing a password with slow hashes. A right one has the time when it was set.
-enum Comparison {
-    Right(u64),
-    /// An earlier comparison has found it right.
-    Remembered(u64),
-    Refused,
-}
-
-/// A job for the threads that hash.
-struct SlowComparison {
-    auth: Auth,
-    user: String,
-    password: String,
-    valid: Vec<ValidPassword>,
-    source: IpAddr,
-}
-
-impl SlowComparison {
-    /// Returns the result if it needs no hash. Many clients with the same password log in at once, and the first one answers for all.
-    fn known(&self) -> Option<Comparison> {
-        let (auth, user, password) = (&self.auth, &self.user, &self.password);
-        if let Some(record) = auth.known_password_from(user, password, self.source) {
-            return Some(Comparison::Remembered(record.password_set_ms));
-        }
-        let is_wrong = auth
-            .inner
-            .attempts
-            .is_known_wrong((auth.proof(user, password), &self.valid));
-        // Whoever has sent many guesses at once gets no more of them checked.
-        (is_wrong || auth.must_wait(user, self.source).is_some()).then_some(Comparison::Refused)
-    }
-
-    /// Compares, and records the result.
-    fn make(&self) -> Comparison {
-        let (auth, user, password, source) = (&self.auth, &self.user, &self.password, self.source);
-        if let Some(set_ms) = rotation::find(password, &self.valid) {
-            auth.remember_password(user, password, set_ms);
-            return Comparison::Right(set_ms);
-        }
-        let (attempts, proof, now_ms) = (
-            &auth.inner.attempts,
-            auth.proof(user, password),
-            auth.inner.clock.trusted_ms(),
-        );
-        attempts.note_wrong((proof, &self.valid));
-        // Each slow hash counts, also for a repetition. Two passwords that displace each other in the table could otherwise take all
-        // threads. The mark keeps the caller from counting it again.
-        attempts.is_first_try(proof, source, now_ms);
-        attempts.failed(user, source, now_ms);
-        auth.count_guess(user, password, source);
-        auth.inner.hashing.count_wrong();
-        Comparison::Refused
-    }
-}
-
 /// Returns when a password was set, if it is one of `valid` and was generated. That takes microseconds.
-fn find_generated(sent: &str, valid: &[ValidPassword]) -> Option<u64> {
+pub(crate) fn find_generated(sent: &str, valid: &[ValidPassword]) -> Option<u64> {
     let is_same = |held: &&ValidPassword| password::is_quick(&held.hash) && password::verify(sent, Some(&held.hash));
     valid.iter().find(is_same).map(|held| held.set_ms)
 }

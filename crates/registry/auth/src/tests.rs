@@ -424,17 +424,34 @@ async fn an_address_that_guesses_passwords_has_to_wait_and_others_can_log_in() {
 }
 
 #[tokio::test]
-async fn a_guess_counts_although_its_sender_does_not_wait_for_the_answer() {
+async fn logins_whose_senders_leave_count_as_failures_only_if_they_guess() {
     let member = Member::with_admin(Config::default()).await;
     member.user("ann").await;
-    let (auth, source) = (&member.auth, [10, 0, 0, 9].into());
-    for guess in (0..60).map(|guess| format!("guess {guess}")) {
-        let mut login = Box::pin(auth.login("ann", &guess, source, member.deadline()));
-        let _ = (&mut login).now_or_never();
-        // Its turn comes after that of the guess.
-        auth.hash("another", member.deadline()).await.unwrap();
+    let (auth, patient, guessing) = (&member.auth, [10, 0, 0, 8].into(), [10, 0, 0, 9].into());
+    // Keeps the threads for hashing from these logins.
+    let gate = Arc::new(tokio::sync::Mutex::new(()));
+    let (closed, mut blockers) = (gate.lock().await, Vec::new());
+    for _ in 0..std::thread::available_parallelism().unwrap().get() {
+        let gate = gate.clone();
+        let mut blocker = Box::pin(
+            auth.inner
+                .hashing
+                .run(Duration::MAX, || None, move || drop(gate.blocking_lock())),
+        );
+        assert!((&mut blocker).now_or_never().is_none());
+        blockers.push(blocker);
     }
-    assert!(auth.must_wait("ann", source).is_some());
+    for guess in (0..100).map(|guess| format!("guess {guess}")) {
+        assert!(
+            auth.login("ann", "pw", patient, member.deadline())
+                .now_or_never()
+                .is_none()
+        );
+        let _ = auth.login("ann", &guess, guessing, member.deadline()).now_or_never();
+    }
+    drop(closed);
+    assert!(auth.must_wait("ann", patient).is_none());
+    assert!(auth.must_wait("ann", guessing).is_some());
 }
 
 #[tokio::test]

@@ -1,0 +1,135 @@
+//! A login with a password that is not remembered: its slow comparison, and whether it counts as a failure.
+//!
+//! The sender can leave at any moment, and the caller is then cancelled. So a try is counted when it is dropped.
+
+use crate::auth::Auth;
+use crate::hashing::Busy;
+use crate::login::find_generated;
+use crate::people::is_shared_login;
+use crate::rotation::{self, ValidPassword};
+use crate::{PASSWORD_BYTES_MAX, password};
+use parking_lot::Mutex;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Instant;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Finding {
+    Unchecked,
+    Right,
+    Wrong,
+    /// Finding that has taken a slow hash.
+    WrongByHash,
+}
+
+pub(crate) struct PasswordTry {
+    auth: Auth,
+    user: String,
+    password: String,
+    source: IpAddr,
+    finding: Mutex<Finding>,
+}
+
+impl PasswordTry {
+    pub(crate) fn new(auth: &Auth, user: &str, password: &str, source: IpAddr) -> Arc<Self> {
+        Arc::new(Self {
+            auth: auth.clone(),
+            user: user.to_owned(),
+            password: password.to_owned(),
+            source,
+            finding: Mutex::new(Finding::Unchecked),
+        })
+    }
+
+    pub(crate) fn accept(&self) {
+        *self.finding.lock() = Finding::Right;
+    }
+
+    pub(crate) fn refuse(&self) {
+        let mut finding = self.finding.lock();
+        if *finding != Finding::WrongByHash {
+            *finding = Finding::Wrong;
+        }
+    }
+
+    /// Returns when the password was set, if it is one of `valid`. Slow hashes are compared on the threads for hashing.
+    pub(crate) async fn compare(
+        self: &Arc<Self>,
+        valid: &[ValidPassword],
+        deadline: Instant,
+    ) -> Result<Option<u64>, Busy> {
+        if self.password.len() > PASSWORD_BYTES_MAX || is_shared_login(&self.user, &self.password) {
+            return Ok(None);
+        }
+        let generated = find_generated(&self.password, valid);
+        let are_all_generated = !valid.is_empty() && valid.iter().all(|held| password::is_quick(&held.hash));
+        if generated.is_some() || are_all_generated {
+            return Ok(generated);
+        }
+        // Weak, so that a try whose sender leaves is counted at once, and not when its turn comes.
+        let (asked, hashed) = (Arc::downgrade(self), Arc::downgrade(self));
+        let (asked_valid, hashed_valid) = (valid.to_vec(), valid.to_vec());
+        let known = move || asked.upgrade()?.compare_without_hash(&asked_valid);
+        let work = move || hashed.upgrade()?.compare_by_hash(&hashed_valid);
+        let inner = &self.auth.inner;
+        let wait = deadline.saturating_duration_since(inner.clock.now());
+        inner.hashing.run(wait, known, work).await
+    }
+
+    /// Returns the result of the comparison if it needs no hash. Many clients with the same password log in at once, and the first one
+    /// answers for all.
+    fn compare_without_hash(&self, valid: &[ValidPassword]) -> Option<Option<u64>> {
+        let (auth, user, password) = (&self.auth, &self.user, &self.password);
+        if let Some(record) = auth.known_password_from(user, password, self.source) {
+            return Some(Some(record.password_set_ms));
+        }
+        let is_wrong = auth.inner.attempts.is_known_wrong((auth.proof(user, password), valid));
+        // Whoever has sent many guesses at once gets no more of them checked.
+        (is_wrong || auth.must_wait(user, self.source).is_some()).then_some(None)
+    }
+
+    /// Also remembers the result, so that the work is not lost if the sender has left.
+    fn compare_by_hash(&self, valid: &[ValidPassword]) -> Option<u64> {
+        let (auth, user, password) = (&self.auth, &self.user, &self.password);
+        let Some(set_ms) = rotation::find(password, valid) else {
+            auth.inner.attempts.note_wrong((auth.proof(user, password), valid));
+            *self.finding.lock() = Finding::WrongByHash;
+            return None;
+        };
+        self.accept();
+        auth.remember_password(user, password, set_ms);
+        let current = valid.first().filter(|current| current.set_ms == set_ms);
+        if let Some(imported) = current.filter(|current| password::is_bcrypt(&current.hash)) {
+            auth.rehash(user, password, imported.hash.clone());
+        }
+        Some(set_ms)
+    }
+}
+
+impl Drop for PasswordTry {
+    fn drop(&mut self) {
+        let finding = *self.finding.get_mut();
+        let (auth, user, source) = (&self.auth, &self.user, self.source);
+        let (attempts, now_ms) = (&auth.inner.attempts, auth.inner.clock.trusted_ms());
+        let is_first_try = || attempts.is_first_try(auth.proof(user, &self.password), source, now_ms);
+        if finding != Finding::Right {
+            auth.count_guess(user, &self.password, source);
+        }
+        let has_failed = match finding {
+            Finding::Right => false,
+            // Clients of a busy node time out with the right password. But a guesser has learned that this one is not remembered.
+            Finding::Unchecked => attempts.is_guessing(user, source, now_ms) && is_first_try(),
+            // A running client with an ended password tries it again and again. It must not lock out the others behind its proxy.
+            Finding::Wrong => is_first_try(),
+            // Also a repetition counts. Two passwords that displace each other in the table could otherwise take all threads.
+            Finding::WrongByHash => {
+                auth.inner.hashing.count_wrong();
+                is_first_try();
+                true
+            }
+        };
+        if has_failed {
+            attempts.failed(user, source, now_ms);
+        }
+    }
+}
