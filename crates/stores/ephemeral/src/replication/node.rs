@@ -80,6 +80,7 @@ pub(crate) struct Node {
     leases_restarted: AtomicU64,
     /// The pauses of the runtime that reads the beats of clients.
     pub(crate) pauses: Pauses,
+    pub(crate) started: MonotonicMs,
     pub(crate) short_lease_warning: OncePerMinute,
     /// Number of instances that this node is responsible for.
     pub(crate) responsible: AtomicUsize,
@@ -146,6 +147,7 @@ impl Node {
             beats_unreported_since: AtomicU64::new(0),
             leases_restarted: AtomicU64::new(now.0),
             pauses,
+            started: now,
             short_lease_warning: OncePerMinute::default(),
             responsible: AtomicUsize::new(0),
             saved: Arc::default(),

@@ -3,8 +3,7 @@
 //! A member that has other instances in a leaf renews none of them. The holder then reports each instance of that leaf as a beat.
 //! It does the same if a member does not answer, or runs a release before 0.4.0.
 //!
-//! A member that is loading asks for no such reports, although all its leaves differ. It ends no lease, and gives each one its full time
-//! when it becomes ready.
+//! All leaves of a member that is loading differ. So it asks for no such reports at first.
 
 use super::beats::send_to_all;
 use super::messages::{self, DecodeError, RenewRequest, RenewResponse};
@@ -17,6 +16,10 @@ use muster_model::MemberId;
 use muster_transport::{HandlerError, Route};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+/// How long a loading member ignores renewals. It must not be longer, because other members ask this one before they end a lease: a
+/// lease lasts 30 s, and up to 7 s pass between two renewals, both before and after this time.
+const IGNORED_AFTER_START_MS: u64 = 15_000;
 
 /// The renewals that were not sent yet.
 #[derive(Default)]
@@ -73,10 +76,11 @@ fn receive(node: &Arc<Node>, from: MemberId, body: Bytes) -> Result<Bytes, Handl
     if leaves.len() != digests.len() || leaves.len() > LEAVES || leaves.iter().any(|leaf| *leaf as usize >= LEAVES) {
         return Err(DecodeError::OutOfBounds { what: "list of leaves" }.into());
     }
-    if !node.is_ready() {
+    let now = node.clock.now();
+    if !node.is_ready() && now.since_ms(node.started) < IGNORED_AFTER_START_MS {
         return Ok(messages::encode(&RenewResponse::default()));
     }
-    let (holder, seen) = (Holder::new(from), node.clock.now().minus_ms(age_ms.into()));
+    let (holder, seen) = (Holder::new(from), now.minus_ms(age_ms.into()));
     let differing = leaves.into_iter().zip(digests).filter_map(|(leaf, digest)| {
         let is_renewed = holder.is_some_and(|holder| node.store.renew_held(leaf as usize, holder, digest, seen));
         (!is_renewed).then_some(leaf)

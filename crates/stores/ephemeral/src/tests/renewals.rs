@@ -43,19 +43,22 @@ async fn an_idle_cluster_neither_reports_nor_reads_the_instances_of_connections(
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_member_that_loads_makes_nobody_report_the_instances_of_connections() {
+async fn a_loading_member_asks_for_single_reports_only_before_a_lease_could_end() {
     let (network, s) = (Network::new(), service("a"));
     let mut nodes = ready_cluster(&network, 3).await;
     nodes[0].publish(ConnectionId(1), &s, &Vec::from_iter(1..=200));
-    nodes.pop().unwrap().kill(&network);
+    seconds(25).await;
     for node in &nodes {
         refuse(node, Route::EphemeralSnapshot);
     }
+    nodes.pop().unwrap().kill(&network);
     let loading = start(&network, 3, 3, Config::default());
-    seconds(10).await;
+    seconds(2).await;
     let reports = refuse(&nodes[1], Route::EphemeralSeen);
-    seconds(20).await;
-    assert_eq!((loading.is_ready(), reports.load(Ordering::Relaxed)), (false, 0));
+    seconds(12).await;
+    assert_eq!((loading.ports(&s).len(), reports.load(Ordering::Relaxed)), (0, 0));
+    seconds(9).await;
+    assert!(!loading.is_ready() && reports.load(Ordering::Relaxed) > 0);
 }
 
 /// Connections open, and end without a release. With odd seeds, one member knows no renewals.
