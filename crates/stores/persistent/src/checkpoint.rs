@@ -33,6 +33,11 @@ const SEAL_VERSION: u32 = 1;
 /// A checkpoint with more bytes is written in parts. After a crash between them, the state comes from the snapshot and the log.
 const PART_BYTES: usize = 2 << 20;
 
+/// sled's file keeps growing while keys come and go. The table is written anew if it takes more than this factor times the bytes of
+/// its records, and [`SPARE_BYTES`].
+const WASTE_FACTOR: u64 = 2;
+const SPARE_BYTES: u64 = 32 << 20;
+
 /// Writes checkpoints.
 pub(crate) struct Checkpointer {
     tables: Arc<dyn Tables>,
@@ -41,6 +46,8 @@ pub(crate) struct Checkpointer {
     /// checkpoint starts with an empty table.
     table: Option<Box<dyn StateTable>>,
     last: Option<Applied>,
+    /// The size of the table from which it is examined for waste again. That encodes the whole state.
+    examine_from_bytes: u64,
 }
 
 /// A checkpoint that has to be written. Dropping it makes the checkpoint fail.
@@ -65,6 +72,7 @@ impl Checkpointer {
             config,
             table: Some(table),
             last,
+            examine_from_bytes: SPARE_BYTES,
         };
         Ok((checkpointer, state))
     }
@@ -92,7 +100,7 @@ impl Checkpointer {
         let timer = metrics::CHECKPOINT_SECONDS.start_timer();
         let Checkpoint { work, table } = checkpoint;
         let written = self.write_to(table, &work);
-        match written {
+        match written.and_then(|table| self.without_waste(table, &work)) {
             Ok(table) => {
                 timer.observe_duration();
                 metrics::DISK_BYTES.set(table.disk_bytes() as i64);
@@ -123,6 +131,33 @@ impl Checkpointer {
         } else {
             write_changes(&mut *table, work, &seal)?;
         }
+        Ok(table)
+    }
+
+    /// Replaces a table that has the checkpoint `work` by a new one, if most of its file is waste.
+    ///
+    /// Invariant: both have the same checkpoint, so it does not matter which one a crash or a failure leaves.
+    fn without_waste(
+        &mut self,
+        mut table: Box<dyn StateTable>,
+        work: &CheckpointWork,
+    ) -> Result<Box<dyn StateTable>, TableError> {
+        let disk_bytes = table.disk_bytes();
+        if disk_bytes < self.examine_from_bytes {
+            return Ok(table);
+        }
+        let record_bytes: usize = everything(&work.state)
+            .map(|(key, value)| key.len() + value.len())
+            .sum();
+        if disk_bytes > WASTE_FACTOR * record_bytes as u64 + SPARE_BYTES {
+            drop(table);
+            let seal = seal(&work.state, &work.applied);
+            if let Err(error) = self.tables.recreate(&self.config, &mut everything(&work.state), &seal) {
+                tracing::warn!(%error, "cannot compact the checkpoint, which keeps its size");
+            }
+            table = self.tables.open(&self.config)?;
+        }
+        self.examine_from_bytes = SPARE_BYTES.max(table.disk_bytes() / 4 * 5);
         Ok(table)
     }
 }

@@ -7,16 +7,21 @@ use crate::store::Store;
 use muster_runtime::{Shutdown, Tasks};
 use muster_storage::{SledTables, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables, VisitRecord};
 use parking_lot::Mutex;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use std::path::Path;
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-/// Tables in sled. They record the threads that write them, and can be made to panic.
+/// Tables in sled. They record the threads that write them, and can be made to panic, to look large, and to fail when they are
+/// recreated.
 #[derive(Clone, Default)]
 struct Watched {
     threads: Arc<Mutex<Vec<String>>>,
     panics: Arc<Mutex<bool>>,
+    waste_bytes: Arc<Mutex<u64>>,
+    is_disk_full: Arc<Mutex<bool>>,
 }
 
 struct WatchedTable {
@@ -42,6 +47,11 @@ impl Tables for Watched {
         records: &mut dyn Iterator<Item = TableRecord>,
         seal: &[u8],
     ) -> Result<(), TableError> {
+        if *self.is_disk_full.lock() {
+            let (path, source) = (config.dir.clone(), std::io::ErrorKind::StorageFull.into());
+            return Err(TableError::Io { path, source });
+        }
+        *self.waste_bytes.lock() = 0;
         SledTables.recreate(config, records, seal)
     }
 
@@ -67,7 +77,7 @@ impl StateTable for WatchedTable {
     }
 
     fn disk_bytes(&self) -> u64 {
-        self.table.disk_bytes()
+        self.table.disk_bytes() + *self.watched.waste_bytes.lock()
     }
 }
 
@@ -104,6 +114,32 @@ async fn after_a_panic_the_next_checkpoint_contains_everything() {
     let expected = frozen(&store);
     drop((persistent, store));
     assert_eq!(frozen(&open(dir.path()).1), expected);
+}
+
+#[tokio::test]
+async fn a_table_loses_its_waste_and_no_record_also_across_restarts_and_a_full_disk() {
+    const MIB: u64 = 1 << 20;
+    let (dir, watched, mut rng) = (
+        tempfile::tempdir().unwrap(),
+        Watched::default(),
+        StdRng::seed_from_u64(1),
+    );
+    let (mut persistent, mut store) = checkpointed(dir.path(), &watched).await;
+    for index in 2..40 {
+        let is_disk_full = index >= 30;
+        *watched.is_disk_full.lock() = is_disk_full;
+        *watched.waste_bytes.lock() += rng.random_range(5..15) * MIB;
+        apply(&store, index, &[register(&format!("s{}", rng.random_range(0..20)))]);
+        persistent.checkpoint().await.unwrap();
+        let waste = *watched.waste_bytes.lock();
+        assert!(is_disk_full || waste < 45 * MIB, "{index}: {waste}");
+        if rng.random_bool(0.3) || index == 39 {
+            let expected = frozen(&store);
+            drop((persistent, store));
+            (persistent, store) = open_on(Arc::new(watched.clone()), dir.path()).unwrap();
+            assert_eq!(frozen(&store), expected, "{index}");
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]
