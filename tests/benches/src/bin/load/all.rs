@@ -232,7 +232,7 @@ const PARTS: &[Part] = &[
         columns: &[
             ("clients", "/clients"),
             ("phase", "/phase"),
-            ("all served after, s", "/seconds"),
+            ("duration, s", "/seconds"),
             ("failed logins", "/failed_logins"),
             ("failed calls", "/failed_calls"),
             ("unlisted", "/unlisted"),
@@ -244,12 +244,16 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "storm-one-node",
-        runs: &[("", "storm --set http.connections_max=500 --peers muster,nacos,rnacos")],
+        runs: &[
+            ("", "storm --only-start --clients 2000 --peers muster,nacos,rnacos"),
+            ("", "storm --set http.connections_max=500 --peers muster,nacos,rnacos"),
+        ],
         label: "",
         columns: &[
             SERVER,
+            ("clients", "/clients"),
             ("phase", "/phase"),
-            ("all served after, s", "/seconds"),
+            ("duration, s", "/seconds"),
             ("not served", "/unserved"),
             ("failed calls", "/failed_calls"),
             ("unlisted", "/unlisted"),

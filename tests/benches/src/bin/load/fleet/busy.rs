@@ -1,7 +1,7 @@
 //! What the gRPC clients of the fleet cost at one node.
 
 use super::clients::World;
-use super::start_grpc_clients;
+use super::{SETTLE, start_grpc_clients};
 use crate::servers::Servers;
 use anyhow::{Result, ensure};
 use clap::Args;
@@ -36,16 +36,20 @@ impl Busy {
             running.usage()?,
             JoinSet::new(),
         );
-        start_grpc_clients(&world, clients, &mut tasks).await?;
+        // r-nacos needs longer for the start, which is not measured here.
+        let settle = if running.cluster.is_some() { SETTLE } else { 4 * SETTLE };
+        start_grpc_clients(&world, clients, settle, &mut tasks).await?;
         let before = running.usage()?;
         world.counts.store(true, Relaxed);
         tokio::time::sleep(time).await;
         let used = running.usage()?.since(&before);
         let reconnects = world.reconnects.load(Relaxed);
+        // The pushes of r-nacos lack the time of the registration.
+        let delays = Some(world.delays()).filter(|delays| !delays.is_empty());
         let figures = json!({"peer": running.name, "clients": clients, "cpu_percent": used.cpu_percent(time), "mib": used.resident_mib(),
             "kib_each": used.resident_kib.saturating_sub(empty.resident_kib) as f64 / clients as f64,
             "pushes_per_second": world.pushes.load(Relaxed) / self.seconds, "reconnects": reconnects,
-            "push_p99_ms": world.delays().value_at_quantile(0.99) as f64 / 1_000.0});
+            "push_p99_ms": delays.map(|delays| delays.value_at_quantile(0.99) as f64 / 1_000.0)});
         crate::print(&figures, self.json);
         // At a peer, they are only a figure.
         ensure!(

@@ -71,7 +71,7 @@ impl Fleet {
         }
         // Each registration is pushed to the subscribers that have started before.
         sleep(clients::BEAT_EVERY).await;
-        start_grpc_clients(&world, grpc, &mut tasks).await?;
+        start_grpc_clients(&world, grpc, SETTLE, &mut tasks).await?;
         tasks.spawn(audit(world.clone()));
         tasks.spawn(operate(world.clone()));
 
@@ -118,7 +118,12 @@ impl Fleet {
     }
 }
 
-async fn start_grpc_clients(world: &Arc<World>, grpc: usize, tasks: &mut JoinSet<Result<()>>) -> Result<()> {
+async fn start_grpc_clients(
+    world: &Arc<World>,
+    grpc: usize,
+    settle: Duration,
+    tasks: &mut JoinSet<Result<()>>,
+) -> Result<()> {
     // A replacement is two changes, and each is pushed to the subscribers of its service.
     let pushes_each = 2.0 * (grpc * SUBSCRIPTIONS) as f64 / world.services as f64;
     let period = Duration::from_secs_f64(GRPC_CLIENTS as f64 * pushes_each / PUSHES_PER_SECOND);
@@ -129,7 +134,7 @@ async fn start_grpc_clients(world: &Arc<World>, grpc: usize, tasks: &mut JoinSet
             sleep(Duration::from_millis(10)).await;
         }
     }
-    sleep(SETTLE).await;
+    sleep(settle).await;
     let absent = (0..grpc).filter(|number| world.living_since(*number).is_none()).count();
     ensure!(absent <= grpc / 10, "{absent} gRPC clients have not registered");
     Ok(())
