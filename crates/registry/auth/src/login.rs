@@ -4,10 +4,9 @@ use crate::accounts::is_admin;
 use crate::auth::Auth;
 use crate::hashing::Busy;
 use crate::password::{self, hex, random};
-use crate::password_try::PasswordTry;
+use crate::password_try::{PasswordTry, find_generated};
 use crate::people::user_of;
 use crate::records::UserRecord;
-use crate::rotation::ValidPassword;
 use crate::token::Claims;
 use crate::{AccountError, AuditEvent, LoginError, Mode, Outcome, PASSWORD_BYTES_MAX, logouts, metrics};
 use muster_model::{AuditAction, Principal};
@@ -308,12 +307,6 @@ impl Auth {
             outcome,
         });
     }
-}
-
-/// Returns when a password was set, if it is one of `valid` and was generated. That takes microseconds.
-pub(crate) fn find_generated(sent: &str, valid: &[ValidPassword]) -> Option<u64> {
-    let is_same = |held: &&ValidPassword| password::is_quick(&held.hash) && password::verify(sent, Some(&held.hash));
-    valid.iter().find(is_same).map(|held| held.set_ms)
 }
 
 pub(crate) fn count(result: &str) {

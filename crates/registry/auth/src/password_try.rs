@@ -4,7 +4,6 @@
 
 use crate::auth::Auth;
 use crate::hashing::Busy;
-use crate::login::find_generated;
 use crate::people::is_shared_login;
 use crate::rotation::{self, ValidPassword};
 use crate::{PASSWORD_BYTES_MAX, password};
@@ -132,4 +131,10 @@ impl Drop for PasswordTry {
             attempts.failed(user, source, now_ms);
         }
     }
+}
+
+/// Returns when a password was set, if it is one of `valid` and was generated. That takes microseconds.
+pub(crate) fn find_generated(sent: &str, valid: &[ValidPassword]) -> Option<u64> {
+    let is_same = |held: &&ValidPassword| password::is_quick(&held.hash) && password::verify(sent, Some(&held.hash));
+    valid.iter().find(is_same).map(|held| held.set_ms)
 }
