@@ -1,12 +1,11 @@
 //! Runs the hashing of passwords on few threads, so that logins do not slow down other requests.
 //!
-//! The threads take one job after the other from a queue. Tasks do not hand them over, because a task of an overloaded node can wait a
-//! second for its turn. For the same reason, and because its client may have left, a job records its result itself.
+//! The threads take one job after the other from a queue. No async task runs between two jobs, because on an overloaded node a task
+//! can wait a second until it is polled. A job records its result itself, because its client may have left.
 
-use muster_runtime::{Clock, TaskKind, Tasks, blocking, keeps_to_one_thread, lower_priority};
+use muster_runtime::{Clock, TaskKind, Tasks, blocking, catch_panic, keeps_to_one_thread, lower_priority};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
@@ -148,7 +147,7 @@ fn run_all(queue: &Mutex<Queue>) {
             return;
         };
         drop(waiting);
-        if job.is_awaited() && catch_unwind(AssertUnwindSafe(job.run)).is_err() {
+        if job.is_awaited() && catch_panic(job.run).is_err() {
             tracing::error!("the hashing of a password panicked");
         }
     }

@@ -3,8 +3,8 @@
 use crate::accounts::is_admin;
 use crate::auth::Auth;
 use crate::hashing::Busy;
+use crate::login_attempt::{LoginAttempt, find_generated};
 use crate::password::{self, hex, random};
-use crate::password_try::{PasswordTry, find_generated};
 use crate::people::user_of;
 use crate::records::UserRecord;
 use crate::token::Claims;
@@ -165,12 +165,12 @@ impl Auth {
             return Err(LoginError::TooManyAttempts { retry_after });
         }
         let mut valid = inner.accounts.valid_passwords(user);
-        let tried = PasswordTry::new(self, user, password, source);
+        let attempt = LoginAttempt::new(self, user, password, source);
         let busy = |Busy| {
             count("busy");
             LoginError::Busy
         };
-        let mut set_ms = tried.compare(&valid, deadline).await.map_err(busy)?;
+        let mut set_ms = attempt.compare(&valid, deadline).await.map_err(busy)?;
         // A new password can have been set while the old one was compared, which takes seconds if many wait.
         if set_ms.is_none() || self.password_set_ms(user) != valid.first().map(|current| current.set_ms) {
             let until = deadline.min(inner.clock.now() + CATCH_UP);
@@ -179,19 +179,19 @@ impl Auth {
             let newest = inner.accounts.valid_passwords(user);
             if newest != valid {
                 valid = newest;
-                set_ms = tried.compare(&valid, deadline).await.map_err(busy)?;
+                set_ms = attempt.compare(&valid, deadline).await.map_err(busy)?;
             }
         }
         let Some(record) = set_ms.and_then(|set_ms| self.user_with_password(user, set_ms)) else {
             count("wrong");
-            tried.refuse();
+            attempt.refuse();
             // Counted before the pause, in which further guesses can arrive.
-            drop(tried);
+            drop(attempt);
             tokio::time::sleep_until((start + REFUSAL_TAKES).into()).await;
             return Err(LoginError::Refused);
         };
         count("right");
-        tried.accept();
+        attempt.accept();
         self.remember_password(user, password, record.password_set_ms);
         Ok(record)
     }

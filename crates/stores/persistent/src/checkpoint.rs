@@ -46,7 +46,7 @@ pub(crate) struct Checkpointer {
     /// checkpoint starts with an empty table.
     table: Option<Box<dyn StateTable>>,
     last: Option<Applied>,
-    /// The size of the table from which it is examined for waste again. That encodes the whole state.
+    /// The next check for compaction waits until the table has this size on disk. A check is costly, because it encodes the whole state.
     examine_from_bytes: u64,
 }
 
@@ -100,7 +100,7 @@ impl Checkpointer {
         let timer = metrics::CHECKPOINT_SECONDS.start_timer();
         let Checkpoint { work, table } = checkpoint;
         let written = self.write_to(table, &work);
-        match written.and_then(|table| self.without_waste(table, &work)) {
+        match written.and_then(|table| self.compact_if_wasteful(table, &work)) {
             Ok(table) => {
                 timer.observe_duration();
                 metrics::DISK_BYTES.set(table.disk_bytes() as i64);
@@ -137,7 +137,7 @@ impl Checkpointer {
     /// Replaces a table that has the checkpoint `work` by a new one, if most of its file is waste.
     ///
     /// Invariant: both have the same checkpoint, so it does not matter which one a crash or a failure leaves.
-    fn without_waste(
+    fn compact_if_wasteful(
         &mut self,
         mut table: Box<dyn StateTable>,
         work: &CheckpointWork,

@@ -3,7 +3,8 @@
 //! A member that has other instances in a leaf renews none of them. The holder then reports each instance of that leaf as a beat.
 //! It does the same if a member does not answer, or runs a release before 0.4.0.
 //!
-//! All leaves of a member that is loading differ. So it asks for no such reports at first.
+//! A member that is loading the store differs in every leaf, so the holders would report all their instances. To spare them that, it
+//! answers that no leaf differs, for a short time after its start.
 
 use super::beats::send_to_all;
 use super::messages::{self, DecodeError, RenewRequest, RenewResponse};

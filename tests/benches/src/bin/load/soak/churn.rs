@@ -78,7 +78,7 @@ impl Churn {
         }
     }
 
-    /// As [`Self::step`] without reads. A login costs as much as a hundred other writes, so there are fewer.
+    /// As [`Self::step`] without reads. It has fewer logins, because each one needs slow hashes.
     pub(super) async fn write(&mut self, cluster: &Cluster) -> Result<()> {
         let nodes = self.begin(cluster);
         match self.random.below(3_000) {

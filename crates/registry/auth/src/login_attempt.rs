@@ -1,6 +1,6 @@
 //! A login with a password that is not remembered: its slow comparison, and whether it counts as a failure.
 //!
-//! The sender can leave at any moment, and the caller is then cancelled. So a try is counted when it is dropped.
+//! The sender can leave at any moment, and the caller is then cancelled. So an attempt is counted when it is dropped.
 
 use crate::auth::Auth;
 use crate::hashing::Busy;
@@ -13,41 +13,41 @@ use std::sync::Arc;
 use std::time::Instant;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Finding {
+enum Verdict {
     Unchecked,
     Right,
     Wrong,
-    /// Finding that has taken a slow hash.
+    /// The password is wrong, and finding that out has cost a slow hash.
     WrongByHash,
 }
 
-pub(crate) struct PasswordTry {
+pub(crate) struct LoginAttempt {
     auth: Auth,
     user: String,
     password: String,
     source: IpAddr,
-    finding: Mutex<Finding>,
+    verdict: Mutex<Verdict>,
 }
 
-impl PasswordTry {
+impl LoginAttempt {
     pub(crate) fn new(auth: &Auth, user: &str, password: &str, source: IpAddr) -> Arc<Self> {
         Arc::new(Self {
             auth: auth.clone(),
             user: user.to_owned(),
             password: password.to_owned(),
             source,
-            finding: Mutex::new(Finding::Unchecked),
+            verdict: Mutex::new(Verdict::Unchecked),
         })
     }
 
     pub(crate) fn accept(&self) {
-        *self.finding.lock() = Finding::Right;
+        *self.verdict.lock() = Verdict::Right;
     }
 
     pub(crate) fn refuse(&self) {
-        let mut finding = self.finding.lock();
-        if *finding != Finding::WrongByHash {
-            *finding = Finding::Wrong;
+        let mut verdict = self.verdict.lock();
+        if *verdict != Verdict::WrongByHash {
+            *verdict = Verdict::Wrong;
         }
     }
 
@@ -65,7 +65,7 @@ impl PasswordTry {
         if generated.is_some() || are_all_generated {
             return Ok(generated);
         }
-        // Weak, so that a try whose sender leaves is counted at once, and not when its turn comes.
+        // Weak, so that an attempt whose sender leaves is counted at once, and not when its turn comes.
         let (asked, hashed) = (Arc::downgrade(self), Arc::downgrade(self));
         let (asked_valid, hashed_valid) = (valid.to_vec(), valid.to_vec());
         let known = move || asked.upgrade()?.compare_without_hash(&asked_valid);
@@ -92,7 +92,7 @@ impl PasswordTry {
         let (auth, user, password) = (&self.auth, &self.user, &self.password);
         let Some(set_ms) = rotation::find(password, valid) else {
             auth.inner.attempts.note_wrong((auth.proof(user, password), valid));
-            *self.finding.lock() = Finding::WrongByHash;
+            *self.verdict.lock() = Verdict::WrongByHash;
             return None;
         };
         self.accept();
@@ -105,23 +105,23 @@ impl PasswordTry {
     }
 }
 
-impl Drop for PasswordTry {
+impl Drop for LoginAttempt {
     fn drop(&mut self) {
-        let finding = *self.finding.get_mut();
+        let verdict = *self.verdict.get_mut();
         let (auth, user, source) = (&self.auth, &self.user, self.source);
         let (attempts, now_ms) = (&auth.inner.attempts, auth.inner.clock.trusted_ms());
         let is_first_try = || attempts.is_first_try(auth.proof(user, &self.password), source, now_ms);
-        if finding != Finding::Right {
+        if verdict != Verdict::Right {
             auth.count_guess(user, &self.password, source);
         }
-        let has_failed = match finding {
-            Finding::Right => false,
+        let has_failed = match verdict {
+            Verdict::Right => false,
             // Clients of a busy node time out with the right password. But a guesser has learned that this one is not remembered.
-            Finding::Unchecked => attempts.is_guessing(user, source, now_ms) && is_first_try(),
+            Verdict::Unchecked => attempts.is_guessing(user, source, now_ms) && is_first_try(),
             // A running client with an ended password tries it again and again. It must not lock out the others behind its proxy.
-            Finding::Wrong => is_first_try(),
+            Verdict::Wrong => is_first_try(),
             // Also a repetition counts. Two passwords that displace each other in the table could otherwise take all threads.
-            Finding::WrongByHash => {
+            Verdict::WrongByHash => {
                 auth.inner.hashing.count_wrong();
                 is_first_try();
                 true
