@@ -184,6 +184,14 @@ impl Attempts {
         self.tried.insert((proof, Source::from(source), now_ms / WINDOW_MS))
     }
 
+    /// Counts a password whose sender has left before it was compared. Clients of a busy node time out with the right password, so
+    /// that is no failure at first. But a guesser has learned that this one is not remembered.
+    pub(crate) fn abandoned(&self, user: &str, proof: [u8; 32], source: IpAddr, now_ms: u64) {
+        if self.is_guessing(user, source, now_ms) && self.is_first_try(proof, source, now_ms) {
+            self.failed(user, source, now_ms);
+        }
+    }
+
     /// Remembers the result of a slow comparison. Repetitions count for no limit, so they must not cost the time of a hash.
     pub(crate) fn note_wrong(&self, comparison: impl Hash) {
         self.wrong.insert(comparison);

@@ -185,6 +185,13 @@ impl Auth {
             let (auth, name, pairs) = (self.clone(), name.clone(), pairs.clone());
             move || auth.answer_without_hash(&name, &pairs, source)
         };
+        let mut waiting = WaitingSecret {
+            auth: self,
+            name: name.clone(),
+            proof: self.proof(&name, &pairs[0].1),
+            source,
+            is_answered: false,
+        };
         let auth = self.clone();
         let compare = move || {
             let right = pairs.iter().find(|(hash, secret)| password::verify(secret, Some(hash)));
@@ -198,7 +205,9 @@ impl Auth {
             Ok(right.is_none())
         };
         let wait = deadline.saturating_duration_since(inner.clock.now());
-        inner.hashing.run(wait, known, compare).await.map_err(|Busy| {
+        let answer = inner.hashing.run(wait, known, compare).await;
+        waiting.is_answered = answer.is_ok();
+        answer.map_err(|Busy| {
             count("busy");
             LoginError::Busy
         })?
@@ -235,6 +244,25 @@ impl Auth {
         }
         remembered.insert((proof, None));
         remembered.insert((proof, Some(source)));
+    }
+}
+
+/// A secret that waits for its slow comparison. Its sender can leave at any moment, so it is counted when it is dropped.
+struct WaitingSecret<'a> {
+    auth: &'a Auth,
+    name: String,
+    proof: [u8; 32],
+    source: IpAddr,
+    is_answered: bool,
+}
+
+impl Drop for WaitingSecret<'_> {
+    fn drop(&mut self) {
+        if !self.is_answered {
+            let (attempts, now_ms) = (&self.auth.inner.attempts, self.auth.inner.clock.trusted_ms());
+            attempts.guessed(&self.name, self.proof, self.source, now_ms);
+            attempts.abandoned(&self.name, self.proof, self.source, now_ms);
+        }
     }
 }
 

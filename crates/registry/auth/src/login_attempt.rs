@@ -110,25 +110,25 @@ impl Drop for LoginAttempt {
         let verdict = *self.verdict.get_mut();
         let (auth, user, source) = (&self.auth, &self.user, self.source);
         let (attempts, now_ms) = (&auth.inner.attempts, auth.inner.clock.trusted_ms());
-        let is_first_try = || attempts.is_first_try(auth.proof(user, &self.password), source, now_ms);
+        let proof = auth.proof(user, &self.password);
         if verdict != Verdict::Right {
             auth.count_guess(user, &self.password, source);
         }
-        let has_failed = match verdict {
-            Verdict::Right => false,
-            // Clients of a busy node time out with the right password. But a guesser has learned that this one is not remembered.
-            Verdict::Unchecked => attempts.is_guessing(user, source, now_ms) && is_first_try(),
+        match verdict {
+            Verdict::Right => {}
+            Verdict::Unchecked => attempts.abandoned(user, proof, source, now_ms),
             // A running client with an ended password tries it again and again. It must not lock out the others behind its proxy.
-            Verdict::Wrong => is_first_try(),
+            Verdict::Wrong => {
+                if attempts.is_first_try(proof, source, now_ms) {
+                    attempts.failed(user, source, now_ms);
+                }
+            }
             // Also a repetition counts. Two passwords that displace each other in the table could otherwise take all threads.
             Verdict::WrongByHash => {
                 auth.inner.hashing.count_wrong();
-                is_first_try();
-                true
+                attempts.is_first_try(proof, source, now_ms);
+                attempts.failed(user, source, now_ms);
             }
-        };
-        if has_failed {
-            attempts.failed(user, source, now_ms);
         }
     }
 }

@@ -423,24 +423,26 @@ async fn an_address_that_guesses_passwords_has_to_wait_and_others_can_log_in() {
     assert!(!member.token("ann", "pw").await.is_empty());
 }
 
+/// Keeps all threads for hashing busy until the result is dropped.
+async fn block_hashing(auth: &Auth) -> impl Sized {
+    let gate = Arc::new(tokio::sync::Mutex::new(()));
+    let (closed, mut blockers) = (gate.clone().lock_owned().await, Vec::new());
+    for _ in 0..std::thread::available_parallelism().unwrap().get() {
+        let gate = gate.clone();
+        let wait = move || drop(gate.blocking_lock());
+        let mut blocker = Box::pin(auth.inner.hashing.run(Duration::MAX, || None, wait));
+        assert!((&mut blocker).now_or_never().is_none());
+        blockers.push(blocker);
+    }
+    (closed, blockers)
+}
+
 #[tokio::test]
 async fn logins_whose_senders_leave_count_as_failures_only_if_they_guess() {
     let member = Member::with_admin(Config::default()).await;
     member.user("ann").await;
     let (auth, patient, guessing) = (&member.auth, [10, 0, 0, 8].into(), [10, 0, 0, 9].into());
-    // Keeps the threads for hashing from these logins.
-    let gate = Arc::new(tokio::sync::Mutex::new(()));
-    let (closed, mut blockers) = (gate.lock().await, Vec::new());
-    for _ in 0..std::thread::available_parallelism().unwrap().get() {
-        let gate = gate.clone();
-        let mut blocker = Box::pin(
-            auth.inner
-                .hashing
-                .run(Duration::MAX, || None, move || drop(gate.blocking_lock())),
-        );
-        assert!((&mut blocker).now_or_never().is_none());
-        blockers.push(blocker);
-    }
+    let blocked = block_hashing(auth).await;
     for guess in (0..100).map(|guess| format!("guess {guess}")) {
         assert!(
             auth.login("ann", "pw", patient, member.deadline())
@@ -449,7 +451,7 @@ async fn logins_whose_senders_leave_count_as_failures_only_if_they_guess() {
         );
         let _ = auth.login("ann", &guess, guessing, member.deadline()).now_or_never();
     }
-    drop(closed);
+    drop(blocked);
     assert!(auth.must_wait("ann", patient).is_none());
     assert!(auth.must_wait("ann", guessing).is_some());
 }

@@ -322,65 +322,80 @@ impl Node {
         only_term: &mut Option<u64>,
     ) -> Result<Committed, ProposeError> {
         let started = self.clock.now();
-        let overloaded = || ProposeError::Overloaded {
-            waiting: self.config.proposals_waiting_max,
-        };
         if command.len() > COMMAND_BYTES_MAX {
             return Err(ProposeError::TooLarge { bytes: command.len() });
         }
-        let _permit = self.proposals.permits.try_acquire().map_err(|_| overloaded())?;
+        let _permit = self.proposals.permits.try_acquire().map_err(|_| self.overloaded())?;
         let mut pause = BACKOFF;
         loop {
             self.check_running()?;
-            let (answer, answered) = oneshot::channel();
-            let term = current_term(&self.raft);
-            let is_fenced = self.proposals.fenced_term.load(Ordering::Acquire) == term
-                || self.leader.leader() == Some(self.local());
-            let proposal = Proposal {
-                term,
-                command: command.clone(),
-                deadline,
-                answer,
-            };
-            self.proposals.queue.try_send(proposal).map_err(|_| overloaded())?;
-            match tokio::time::timeout_at(deadline.into(), answered).await {
-                Ok(Ok(Outcome::Committed(committed))) => {
-                    tracing::debug!(
-                        stage = "committed",
-                        index = committed.index,
-                        "the leader has applied it"
-                    );
-                    self.wait_applied_here(committed.index, deadline).await;
-                    tracing::debug!(stage = "applied", "this member has applied it, or is late");
-                    return Ok(Committed {
-                        index: committed.index,
-                        response: committed.response,
-                    });
-                }
-                Ok(Ok(Outcome::NotDone(()))) => {}
-                Ok(Ok(Outcome::Overloaded(waiting))) => {
-                    return Err(ProposeError::Overloaded {
-                        waiting: waiting as usize,
-                    });
-                }
-                Ok(Ok(Outcome::DiskFull(full))) => {
-                    return Err(ProposeError::DiskFull {
-                        members: full.ids.into_iter().map(MemberId).collect(),
-                    });
-                }
-                Ok(Ok(Outcome::Refused(reason))) => return Err(ProposeError::Stopped(reason)),
-                // No answer in time, or the batcher has ended, or the answer has an unknown kind.
-                Ok(_) | Err(_) => {
-                    *only_term = is_fenced.then_some(term);
-                    return Err(ProposeError::OutcomeUnknown {
-                        waited: self.waited(started),
-                    });
-                }
+            // Nothing is queued without a leader: a command that is in the queue at the deadline has an unknown outcome.
+            if self.leader.leader().is_some()
+                && let Some(committed) = self.propose_once(&command, started, deadline, only_term).await?
+            {
+                return Ok(committed);
             }
             self.back_off(&mut pause, started, deadline).await?;
             if !self.leader.wait_for_lease(deadline).await {
                 return Err(self.no_leader(started));
             }
+        }
+    }
+
+    /// Returns `None` if the command has certainly not been written, so that it can be proposed again.
+    async fn propose_once(
+        &self,
+        command: &Bytes,
+        started: Instant,
+        deadline: Instant,
+        only_term: &mut Option<u64>,
+    ) -> Result<Option<Committed>, ProposeError> {
+        let (answer, answered) = oneshot::channel();
+        let term = current_term(&self.raft);
+        let is_fenced =
+            self.proposals.fenced_term.load(Ordering::Acquire) == term || self.leader.leader() == Some(self.local());
+        let proposal = Proposal {
+            term,
+            command: command.clone(),
+            deadline,
+            answer,
+        };
+        self.proposals.queue.try_send(proposal).map_err(|_| self.overloaded())?;
+        match tokio::time::timeout_at(deadline.into(), answered).await {
+            Ok(Ok(Outcome::Committed(committed))) => {
+                tracing::debug!(
+                    stage = "committed",
+                    index = committed.index,
+                    "the leader has applied it"
+                );
+                self.wait_applied_here(committed.index, deadline).await;
+                tracing::debug!(stage = "applied", "this member has applied it, or is late");
+                Ok(Some(Committed {
+                    index: committed.index,
+                    response: committed.response,
+                }))
+            }
+            Ok(Ok(Outcome::NotDone(()))) => Ok(None),
+            Ok(Ok(Outcome::Overloaded(waiting))) => Err(ProposeError::Overloaded {
+                waiting: waiting as usize,
+            }),
+            Ok(Ok(Outcome::DiskFull(full))) => Err(ProposeError::DiskFull {
+                members: full.ids.into_iter().map(MemberId).collect(),
+            }),
+            Ok(Ok(Outcome::Refused(reason))) => Err(ProposeError::Stopped(reason)),
+            // No answer in time, or the batcher has ended, or the answer has an unknown kind.
+            Ok(_) | Err(_) => {
+                *only_term = is_fenced.then_some(term);
+                Err(ProposeError::OutcomeUnknown {
+                    waited: self.waited(started),
+                })
+            }
+        }
+    }
+
+    fn overloaded(&self) -> ProposeError {
+        ProposeError::Overloaded {
+            waiting: self.config.proposals_waiting_max,
         }
     }
 

@@ -58,6 +58,10 @@ async fn a_member_that_is_cut_off_reports_no_leader_and_refuses_writes() {
     let deadline = cluster.clock.now() + Duration::from_millis(300);
     let refused = cluster.node(follower).propose(command("lost"), deadline).await;
     assert!(matches!(refused, Err(ProposeError::NoLeader { .. })), "{refused:?}");
+    // The last retry of a write can begin just before its deadline.
+    let deadline = cluster.clock.now();
+    let late = cluster.node(follower).propose(command("late"), deadline).await;
+    assert!(matches!(late, Err(ProposeError::NoLeader { .. })), "{late:?}");
     cluster.network.heal();
     cluster.propose(follower, "after").await.unwrap();
     cluster.stop().await;

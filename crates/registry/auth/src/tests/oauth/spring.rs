@@ -86,6 +86,22 @@ async fn guesses_that_are_sent_at_once_are_not_all_hashed_and_do_not_keep_out_a_
 }
 
 #[tokio::test]
+async fn secrets_whose_senders_leave_count_as_failures_only_if_they_guess() {
+    let member = member_with(plain("right")).await;
+    let (auth, patient, guessing) = (&member.auth, [10, 0, 0, 8].into(), [10, 0, 0, 9].into());
+    let blocked = block_hashing(auth).await;
+    for guess in (0..100).map(|guess| format!("guess {guess}")) {
+        let right = auth.authenticate_client("shop", Some("right"), patient, member.deadline());
+        assert!(right.now_or_never().is_none());
+        let wrong = auth.authenticate_client("shop", Some(&guess), guessing, member.deadline());
+        let _ = wrong.now_or_never();
+    }
+    drop(blocked);
+    assert!(auth.must_wait("client:shop", patient).is_none());
+    assert!(auth.must_wait("client:shop", guessing).is_some());
+}
+
+#[tokio::test]
 async fn a_secret_that_cannot_work_is_refused() {
     let member = Member::with_admin(Config::default()).await;
     let for_users = OAuthClientEdit {
