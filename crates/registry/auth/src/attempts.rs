@@ -78,7 +78,7 @@ impl Counts {
     }
 }
 
-/// Hashes of the latest values. A new one can displace any other one.
+/// Hashes of the latest values, in pairs. A new one displaces the older one of its pair, so two values cannot displace each other.
 struct Recent {
     hashes: Hashes,
     latest: Box<[AtomicU64]>,
@@ -92,15 +92,28 @@ impl Recent {
         }
     }
 
+    fn pair(&self, hash: u64) -> [&AtomicU64; 2] {
+        let first = hash as usize % (COUNTS / 2) * 2;
+        [&self.latest[first], &self.latest[first + 1]]
+    }
+
+    fn holds(&self, hash: u64) -> bool {
+        self.pair(hash).iter().any(|held| held.load(Ordering::Relaxed) == hash)
+    }
+
     fn contains(&self, value: impl Hash) -> bool {
-        let hash = self.hashes.hash_one(value);
-        self.latest[hash as usize % COUNTS].load(Ordering::Relaxed) == hash
+        self.holds(self.hashes.hash_one(value))
     }
 
     /// Returns whether the value is new.
     fn insert(&self, value: impl Hash) -> bool {
         let hash = self.hashes.hash_one(value);
-        self.latest[hash as usize % COUNTS].swap(hash, Ordering::Relaxed) != hash
+        let is_new = !self.holds(hash);
+        if is_new {
+            let [newer, older] = self.pair(hash);
+            older.store(newer.swap(hash, Ordering::Relaxed), Ordering::Relaxed);
+        }
+        is_new
     }
 }
 
@@ -179,17 +192,23 @@ impl Attempts {
         self.guesses.is_full((user, Source::from(source)), now_ms / WINDOW_MS)
     }
 
-    /// Whether the source has not yet failed with this password in this window. `proof` stands for user and password.
-    pub(crate) fn is_first_try(&self, proof: [u8; 32], source: IpAddr, now_ms: u64) -> bool {
+    /// Notes a failure, and returns whether it is the first of the source with this password in this window.
+    /// `proof` stands for user and password.
+    pub(crate) fn note_try(&self, proof: [u8; 32], source: IpAddr, now_ms: u64) -> bool {
         self.tried.insert((proof, Source::from(source), now_ms / WINDOW_MS))
     }
 
-    /// Counts a password whose sender has left before it was compared. Clients of a busy node time out with the right password, so
-    /// that is no failure at first. But a guesser has learned that this one is not remembered.
-    pub(crate) fn abandoned(&self, user: &str, proof: [u8; 32], source: IpAddr, now_ms: u64) {
-        if self.is_guessing(user, source, now_ms) && self.is_first_try(proof, source, now_ms) {
+    /// Counts a password that is not remembered, before it is compared. Returns whether it has counted as a failure.
+    ///
+    /// A guesser need not wait for the answer, because the delay already shows that the guess is not a remembered password. So if the
+    /// source guesses, each new password fails at once.
+    pub(crate) fn arrived(&self, user: &str, proof: [u8; 32], source: IpAddr, now_ms: u64) -> bool {
+        self.guessed(user, proof, source, now_ms);
+        let has_failed = self.is_guessing(user, source, now_ms) && self.note_try(proof, source, now_ms);
+        if has_failed {
             self.failed(user, source, now_ms);
         }
+        has_failed
     }
 
     /// Remembers the result of a slow comparison. Repetitions count for no limit, so they must not cost the time of a hash.
@@ -230,6 +249,19 @@ mod tests {
 
     fn fail(attempts: &Attempts, user: &str, from: &str, times: u64) {
         (0..times).for_each(|_| attempts.failed(user, source(from), NOW_MS));
+    }
+
+    #[test]
+    fn many_users_who_repeat_their_passwords_behind_one_proxy_do_not_fail() {
+        let (attempts, proxy) = (Attempts::new(Networks::default()), source("10.0.0.1"));
+        for _ in 0..20 {
+            for user in 0..1_000_u16 {
+                let mut proof = [0; 32];
+                proof[..2].copy_from_slice(&user.to_le_bytes());
+                attempts.arrived(&user.to_string(), proof, proxy, NOW_MS);
+            }
+        }
+        assert_eq!(attempts.wait("1", proxy, NOW_MS), None);
     }
 
     #[test]

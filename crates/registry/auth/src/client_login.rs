@@ -185,29 +185,24 @@ impl Auth {
             let (auth, name, pairs) = (self.clone(), name.clone(), pairs.clone());
             move || auth.answer_without_hash(&name, &pairs, source)
         };
-        let mut waiting = WaitingSecret {
-            auth: self,
-            name: name.clone(),
-            proof: self.proof(&name, &pairs[0].1),
-            source,
-            is_answered: false,
-        };
+        let proof = self.proof(&name, &pairs[0].1);
+        let has_failed = inner.attempts.arrived(&name, proof, source, inner.clock.trusted_ms());
         let auth = self.clone();
         let compare = move || {
             let right = pairs.iter().find(|(hash, secret)| password::verify(secret, Some(hash)));
             match right {
                 Some((hash, secret)) => auth.remember_secret(hash, secret, source),
                 None => {
-                    auth.inner.attempts.failed(&name, source, auth.inner.clock.trusted_ms());
+                    if !has_failed {
+                        auth.inner.attempts.failed(&name, source, auth.inner.clock.trusted_ms());
+                    }
                     auth.inner.hashing.count_wrong();
                 }
             }
             Ok(right.is_none())
         };
         let wait = deadline.saturating_duration_since(inner.clock.now());
-        let answer = inner.hashing.run(wait, known, compare).await;
-        waiting.is_answered = answer.is_ok();
-        answer.map_err(|Busy| {
+        inner.hashing.run(wait, known, compare).await.map_err(|Busy| {
             count("busy");
             LoginError::Busy
         })?
@@ -244,25 +239,6 @@ impl Auth {
         }
         remembered.insert((proof, None));
         remembered.insert((proof, Some(source)));
-    }
-}
-
-/// A secret that waits for its slow comparison. Its sender can leave at any moment, so it is counted when it is dropped.
-struct WaitingSecret<'a> {
-    auth: &'a Auth,
-    name: String,
-    proof: [u8; 32],
-    source: IpAddr,
-    is_answered: bool,
-}
-
-impl Drop for WaitingSecret<'_> {
-    fn drop(&mut self) {
-        if !self.is_answered {
-            let (attempts, now_ms) = (&self.auth.inner.attempts, self.auth.inner.clock.trusted_ms());
-            attempts.guessed(&self.name, self.proof, self.source, now_ms);
-            attempts.abandoned(&self.name, self.proof, self.source, now_ms);
-        }
     }
 }
 

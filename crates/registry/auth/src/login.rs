@@ -201,7 +201,7 @@ impl Auth {
         self.inner.accounts.for_login(self.inner.accounts.user(user)?, set_ms)
     }
 
-    fn password_set_ms(&self, user: &str) -> Option<u64> {
+    pub(crate) fn password_set_ms(&self, user: &str) -> Option<u64> {
         self.inner.accounts.user(user).map(|record| record.password_set_ms)
     }
 
@@ -217,7 +217,7 @@ impl Auth {
     }
 
     /// Made-up users do not count, so that they cannot fill the counts of others.
-    pub(crate) fn count_guess(&self, user: &str, password: &str, source: IpAddr) {
+    fn count_guess(&self, user: &str, password: &str, source: IpAddr) {
         if self.password_set_ms(user).is_some() {
             let now_ms = self.inner.clock.trusted_ms();
             self.inner

@@ -1,6 +1,6 @@
 //! A login with a password that is not remembered: its slow comparison, and whether it counts as a failure.
 //!
-//! The sender can leave at any moment, and the caller is then cancelled. So an attempt is counted when it is dropped.
+//! The sender can leave at any moment, and the caller is then cancelled. So a wrong password is counted when its attempt is dropped.
 
 use crate::auth::Auth;
 use crate::hashing::Busy;
@@ -14,8 +14,8 @@ use std::time::Instant;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Verdict {
-    Unchecked,
-    Right,
+    /// The password is right, or was not compared. Clients of a busy node time out with the right password.
+    NotWrong,
     Wrong,
     /// The password is wrong, and finding that out has cost a slow hash.
     WrongByHash,
@@ -26,22 +26,28 @@ pub(crate) struct LoginAttempt {
     user: String,
     password: String,
     source: IpAddr,
+    /// The attempt has counted as a failure when it arrived.
+    has_failed: bool,
     verdict: Mutex<Verdict>,
 }
 
 impl LoginAttempt {
     pub(crate) fn new(auth: &Auth, user: &str, password: &str, source: IpAddr) -> Arc<Self> {
+        let (attempts, now_ms) = (&auth.inner.attempts, auth.inner.clock.trusted_ms());
+        // Made-up users do not count as guessed, so that they cannot fill the counts of others.
+        let is_user = auth.password_set_ms(user).is_some();
         Arc::new(Self {
             auth: auth.clone(),
             user: user.to_owned(),
             password: password.to_owned(),
             source,
-            verdict: Mutex::new(Verdict::Unchecked),
+            has_failed: is_user && attempts.arrived(user, auth.proof(user, password), source, now_ms),
+            verdict: Mutex::new(Verdict::NotWrong),
         })
     }
 
     pub(crate) fn accept(&self) {
-        *self.verdict.lock() = Verdict::Right;
+        *self.verdict.lock() = Verdict::NotWrong;
     }
 
     pub(crate) fn refuse(&self) {
@@ -107,28 +113,22 @@ impl LoginAttempt {
 
 impl Drop for LoginAttempt {
     fn drop(&mut self) {
-        let verdict = *self.verdict.get_mut();
         let (auth, user, source) = (&self.auth, &self.user, self.source);
         let (attempts, now_ms) = (&auth.inner.attempts, auth.inner.clock.trusted_ms());
-        let proof = auth.proof(user, &self.password);
-        if verdict != Verdict::Right {
-            auth.count_guess(user, &self.password, source);
-        }
-        match verdict {
-            Verdict::Right => {}
-            Verdict::Unchecked => attempts.abandoned(user, proof, source, now_ms),
+        let note_try = || attempts.note_try(auth.proof(user, &self.password), source, now_ms);
+        let is_failure = match *self.verdict.lock() {
+            Verdict::NotWrong => false,
             // A running client with an ended password tries it again and again. It must not lock out the others behind its proxy.
-            Verdict::Wrong => {
-                if attempts.is_first_try(proof, source, now_ms) {
-                    attempts.failed(user, source, now_ms);
-                }
-            }
-            // Also a repetition counts. Two passwords that displace each other in the table could otherwise take all threads.
+            Verdict::Wrong => note_try(),
+            // Also a repetition counts. Passwords that displace each other in the table could otherwise take all threads.
             Verdict::WrongByHash => {
                 auth.inner.hashing.count_wrong();
-                attempts.is_first_try(proof, source, now_ms);
-                attempts.failed(user, source, now_ms);
+                note_try();
+                true
             }
+        };
+        if is_failure && !self.has_failed {
+            attempts.failed(user, source, now_ms);
         }
     }
 }

@@ -438,22 +438,25 @@ async fn block_hashing(auth: &Auth) -> impl Sized {
 }
 
 #[tokio::test]
-async fn logins_whose_senders_leave_count_as_failures_only_if_they_guess() {
+async fn logins_without_an_answer_count_as_failures_only_if_they_guess() {
     let member = Member::with_admin(Config::default()).await;
     member.user("ann").await;
     let (auth, patient, guessing) = (&member.auth, [10, 0, 0, 8].into(), [10, 0, 0, 9].into());
     let blocked = block_hashing(auth).await;
-    for guess in (0..100).map(|guess| format!("guess {guess}")) {
+    let (guesses, mut waiting): (Vec<_>, _) = ((0..100).map(|guess| format!("guess {guess}")).collect(), Vec::new());
+    for guess in &guesses {
         assert!(
             auth.login("ann", "pw", patient, member.deadline())
                 .now_or_never()
                 .is_none()
         );
-        let _ = auth.login("ann", &guess, guessing, member.deadline()).now_or_never();
+        let mut login = Box::pin(auth.login("ann", guess, guessing, member.deadline()));
+        let _ = (&mut login).now_or_never();
+        waiting.push(login);
     }
-    drop(blocked);
     assert!(auth.must_wait("ann", patient).is_none());
     assert!(auth.must_wait("ann", guessing).is_some());
+    drop(blocked);
 }
 
 #[tokio::test]

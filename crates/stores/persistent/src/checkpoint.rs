@@ -33,10 +33,12 @@ const SEAL_VERSION: u32 = 1;
 /// A checkpoint with more bytes is written in parts. After a crash between them, the state comes from the snapshot and the log.
 const PART_BYTES: usize = 2 << 20;
 
-/// sled's file keeps growing while keys come and go. The table is written anew if it takes more than this factor times the bytes of
-/// its records, and [`SPARE_BYTES`].
-const WASTE_FACTOR: u64 = 2;
+/// sled's file keeps growing while keys come and go. So a table is compacted when it has this factor times the size that it had when it
+/// was new, plus [`SPARE_BYTES`].
+const GROWTH_FACTOR: u64 = 2;
 const SPARE_BYTES: u64 = 32 << 20;
+/// After a start, the size of a new table is estimated as this factor times the bytes of its records.
+const OVERHEAD_FACTOR: u64 = 2;
 
 /// Writes checkpoints.
 pub(crate) struct Checkpointer {
@@ -46,8 +48,8 @@ pub(crate) struct Checkpointer {
     /// checkpoint starts with an empty table.
     table: Option<Box<dyn StateTable>>,
     last: Option<Applied>,
-    /// The next check for compaction waits until the table has this size on disk. A check is costly, because it encodes the whole state.
-    examine_from_bytes: u64,
+    /// The size of the table on the disk when it was new.
+    compact_bytes: u64,
 }
 
 /// A checkpoint that has to be written. Dropping it makes the checkpoint fail.
@@ -59,22 +61,22 @@ pub(crate) struct Checkpoint {
 impl Checkpointer {
     /// Opens the table and loads the state. A damaged table is moved aside and counted, and the state is empty.
     pub(crate) fn open(tables: Arc<dyn Tables>, config: TableConfig) -> Result<(Self, ReplicatedState), TableError> {
-        let (table, state, last) = match load(&*tables, &config) {
+        let loaded = match load(&*tables, &config) {
             Err(TableError::Damaged { path, reason }) => {
                 metrics::REBUILT.inc();
                 tracing::error!(path = %path.display(), reason, "the checkpoint is damaged and was moved aside; the state is rebuilt from the raft snapshot and log");
-                (tables.start_over(&config)?, ReplicatedState::default(), None)
+                LoadedCheckpoint::empty(tables.start_over(&config)?)
             }
             loaded => loaded?,
         };
         let checkpointer = Self {
             tables,
             config,
-            table: Some(table),
-            last,
-            examine_from_bytes: SPARE_BYTES,
+            table: Some(loaded.table),
+            last: loaded.applied,
+            compact_bytes: loaded.record_bytes * OVERHEAD_FACTOR,
         };
-        Ok((checkpointer, state))
+        Ok((checkpointer, loaded.state))
     }
 
     /// Returns the log position of the last checkpoint.
@@ -99,8 +101,7 @@ impl Checkpointer {
     pub(crate) fn write(&mut self, checkpoint: Checkpoint) -> Result<(), TableError> {
         let timer = metrics::CHECKPOINT_SECONDS.start_timer();
         let Checkpoint { work, table } = checkpoint;
-        let written = self.write_to(table, &work);
-        match written.and_then(|table| self.compact_if_wasteful(table, &work)) {
+        match self.write_to(table, &work) {
             Ok(table) => {
                 timer.observe_duration();
                 metrics::DISK_BYTES.set(table.disk_bytes() as i64);
@@ -117,12 +118,18 @@ impl Checkpointer {
     }
 
     fn write_to(
-        &self,
+        &mut self,
         table: Option<Box<dyn StateTable>>,
         work: &CheckpointWork,
     ) -> Result<Box<dyn StateTable>, TableError> {
         let seal = seal(&work.state, &work.applied);
         let (mut table, fresh) = match table {
+            // The old table goes first, because a second copy could fill the disk. After a crash before the new one is complete, the
+            // state comes from the snapshot and the log.
+            Some(table) if table.disk_bytes() > GROWTH_FACTOR * self.compact_bytes + SPARE_BYTES => {
+                drop(table);
+                (self.tables.discard(&self.config)?, true)
+            }
             Some(table) => (table, false),
             None => (self.tables.start_over(&self.config)?, true),
         };
@@ -131,57 +138,56 @@ impl Checkpointer {
         } else {
             write_changes(&mut *table, work, &seal)?;
         }
-        Ok(table)
-    }
-
-    /// Replaces a table that has the checkpoint `work` by a new one, if most of its file is waste.
-    ///
-    /// Invariant: both have the same checkpoint, so it does not matter which one a crash or a failure leaves.
-    fn compact_if_wasteful(
-        &mut self,
-        mut table: Box<dyn StateTable>,
-        work: &CheckpointWork,
-    ) -> Result<Box<dyn StateTable>, TableError> {
-        let disk_bytes = table.disk_bytes();
-        if disk_bytes < self.examine_from_bytes {
-            return Ok(table);
+        if fresh {
+            self.compact_bytes = table.disk_bytes();
         }
-        let record_bytes: usize = everything(&work.state)
-            .map(|(key, value)| key.len() + value.len())
-            .sum();
-        if disk_bytes > WASTE_FACTOR * record_bytes as u64 + SPARE_BYTES {
-            drop(table);
-            let seal = seal(&work.state, &work.applied);
-            if let Err(error) = self.tables.recreate(&self.config, &mut everything(&work.state), &seal) {
-                tracing::warn!(%error, "cannot compact the checkpoint, which keeps its size");
-            }
-            table = self.tables.open(&self.config)?;
-        }
-        self.examine_from_bytes = SPARE_BYTES.max(table.disk_bytes() / 4 * 5);
         Ok(table)
     }
 }
 
-type LoadedCheckpoint = (Box<dyn StateTable>, ReplicatedState, Option<Applied>);
+struct LoadedCheckpoint {
+    table: Box<dyn StateTable>,
+    state: ReplicatedState,
+    applied: Option<Applied>,
+    record_bytes: u64,
+}
+
+impl LoadedCheckpoint {
+    fn empty(table: Box<dyn StateTable>) -> Self {
+        Self {
+            table,
+            state: ReplicatedState::default(),
+            applied: None,
+            record_bytes: 0,
+        }
+    }
+}
 
 /// Returns the position of the checkpoint, after reading all of it.
 pub(crate) fn position(tables: &dyn Tables, config: &TableConfig) -> Result<Option<Position>, TableError> {
-    let (_, _, applied) = load(tables, config)?;
-    Ok(applied.map(|applied| applied.position))
+    Ok(load(tables, config)?.applied.map(|applied| applied.position))
 }
 
 fn load(tables: &dyn Tables, config: &TableConfig) -> Result<LoadedCheckpoint, TableError> {
     let mut table = tables.open(config)?;
-    let mut loading = Loading::default();
-    let seal = table.load(&mut |key, value| loading.add(key, value).map_err(|error| error.0))?;
+    let (mut loading, mut record_bytes) = (Loading::default(), 0);
+    let seal = table.load(&mut |key, value| {
+        record_bytes += (key.len() + value.len()) as u64;
+        loading.add(key, value).map_err(|error| error.0)
+    })?;
     let Some(seal) = seal else {
-        return Ok((table, ReplicatedState::default(), None));
+        return Ok(LoadedCheckpoint::empty(table));
     };
-    let loaded = loading.finish(&seal).map_err(|error| TableError::Damaged {
+    let (state, applied) = loading.finish(&seal).map_err(|error| TableError::Damaged {
         path: config.dir.clone(),
         reason: error.0,
-    });
-    loaded.map(|(state, applied)| (table, state, Some(applied)))
+    })?;
+    Ok(LoadedCheckpoint {
+        table,
+        state,
+        applied: Some(applied),
+        record_bytes,
+    })
 }
 
 fn service_key(tag: u8, key: &ServiceKey) -> Vec<u8> {

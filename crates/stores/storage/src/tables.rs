@@ -80,6 +80,9 @@ pub trait Tables: Send + Sync + 'static {
     /// Moves the table to `<dir>.damaged`, replaces what an earlier call moved there, and opens an empty table.
     fn start_over(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError>;
 
+    /// Deletes a closed table, which frees its space, and opens an empty one. A crash leaves one of the two.
+    fn discard(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError>;
+
     /// Replaces a closed table by a new one. Unlike [`StateTable::replace`], it leaves no byte of the old records in any file.
     fn recreate(
         &self,

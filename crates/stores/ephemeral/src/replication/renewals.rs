@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// How long a loading member ignores renewals. It must not be longer, because other members ask this one before they end a lease: a
-/// lease lasts 30 s, and up to 7 s pass between two renewals, both before and after this time.
-const IGNORED_AFTER_START_MS: u64 = 15_000;
+/// lease lasts 30 s, up to 7 s pass between two renewals, both before and after this time, and a restart of 3 s goes unnoticed.
+const IGNORED_AFTER_START_MS: u64 = 12_000;
 
 /// The renewals that were not sent yet.
 #[derive(Default)]

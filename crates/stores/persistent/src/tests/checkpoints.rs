@@ -14,14 +14,13 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-/// Tables in sled. They record the threads that write them, and can be made to panic, to look large, and to fail when they are
-/// recreated.
+/// Tables in sled. They record the threads that write them, and can be made to panic and to look large.
 #[derive(Clone, Default)]
 struct Watched {
     threads: Arc<Mutex<Vec<String>>>,
     panics: Arc<Mutex<bool>>,
     waste_bytes: Arc<Mutex<u64>>,
-    is_disk_full: Arc<Mutex<bool>>,
+    discarded: Arc<Mutex<u64>>,
 }
 
 struct WatchedTable {
@@ -47,12 +46,13 @@ impl Tables for Watched {
         records: &mut dyn Iterator<Item = TableRecord>,
         seal: &[u8],
     ) -> Result<(), TableError> {
-        if *self.is_disk_full.lock() {
-            let (path, source) = (config.dir.clone(), std::io::ErrorKind::StorageFull.into());
-            return Err(TableError::Io { path, source });
-        }
-        *self.waste_bytes.lock() = 0;
         SledTables.recreate(config, records, seal)
+    }
+
+    fn discard(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
+        *self.waste_bytes.lock() = 0;
+        *self.discarded.lock() += 1;
+        Ok(self.around(SledTables.discard(config)?))
     }
 
     fn start_over(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
@@ -73,6 +73,7 @@ impl StateTable for WatchedTable {
     }
 
     fn replace(&mut self, records: &mut dyn Iterator<Item = TableRecord>, seal: &[u8]) -> Result<(), TableError> {
+        assert!(!*self.watched.panics.lock(), "on purpose");
         self.table.replace(records, seal)
     }
 
@@ -117,7 +118,7 @@ async fn after_a_panic_the_next_checkpoint_contains_everything() {
 }
 
 #[tokio::test]
-async fn a_table_loses_its_waste_and_no_record_also_across_restarts_and_a_full_disk() {
+async fn a_table_loses_its_waste_and_no_record_also_across_restarts_and_failures() {
     const MIB: u64 = 1 << 20;
     let (dir, watched, mut rng) = (
         tempfile::tempdir().unwrap(),
@@ -126,13 +127,18 @@ async fn a_table_loses_its_waste_and_no_record_also_across_restarts_and_a_full_d
     );
     let (mut persistent, mut store) = checkpointed(dir.path(), &watched).await;
     for index in 2..40 {
-        let is_disk_full = index >= 30;
-        *watched.is_disk_full.lock() = is_disk_full;
         *watched.waste_bytes.lock() += rng.random_range(5..15) * MIB;
         apply(&store, index, &[register(&format!("s{}", rng.random_range(0..20)))]);
+        if rng.random_bool(0.2) {
+            *watched.panics.lock() = true;
+            persistent.checkpoint().await.unwrap_err();
+            *watched.panics.lock() = false;
+            // The next checkpoint starts with an empty table.
+            *watched.waste_bytes.lock() = 0;
+        }
         persistent.checkpoint().await.unwrap();
         let waste = *watched.waste_bytes.lock();
-        assert!(is_disk_full || waste < 45 * MIB, "{index}: {waste}");
+        assert!(waste < 45 * MIB, "{index}: {waste}");
         if rng.random_bool(0.3) || index == 39 {
             let expected = frozen(&store);
             drop((persistent, store));
@@ -140,6 +146,8 @@ async fn a_table_loses_its_waste_and_no_record_also_across_restarts_and_a_full_d
             assert_eq!(frozen(&store), expected, "{index}");
         }
     }
+    // About 380 MiB of waste were added.
+    assert!((3..=12).contains(&*watched.discarded.lock()));
 }
 
 #[tokio::test(start_paused = true)]

@@ -39,6 +39,10 @@ impl Tables for EncryptedTables {
         Ok(self.around(self.tables.start_over(config)?, config))
     }
 
+    fn discard(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
+        Ok(self.around(self.tables.discard(config)?, config))
+    }
+
     fn recreate(
         &self,
         config: &TableConfig,

@@ -4,6 +4,7 @@
 //! <dir>/            the files of sled
 //! <dir>.lock        locked while the table is open
 //! <dir>.new         the table that is about to replace it
+//! <dir>.unfinished  a table that is about to be deleted
 //! <dir>.damaged     the last damaged table
 //! ```
 //! A checkpoint is one atomic batch, which contains the changed records and the seal, and a sync. A large checkpoint is
@@ -72,6 +73,12 @@ impl Tables for SledTables {
 
     fn start_over(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
         Ok(Box::new(SledTable::start_over(config)?))
+    }
+
+    fn discard(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
+        let lock = lock(&config.dir)?;
+        move_aside(&config.dir, "unfinished").map_err(|source| io_error(&config.dir, source))?;
+        Ok(Box::new(SledTable::open_locked(config, lock)?))
     }
 
     fn recreate(
@@ -149,12 +156,7 @@ impl SledTable {
         let parent = config.dir.parent().unwrap_or(Path::new("."));
         let space = Space::of(parent).and_then(|space| space.check_bulk(SEGMENT_BYTES as u64));
         space.map_err(|source| io_error(&config.dir, source))?;
-        let aside = sibling(&config.dir, "damaged");
-        let moved = remove_dir_if_there(&aside).and_then(|()| match fs::rename(&config.dir, &aside) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            other => other,
-        });
-        moved.map_err(|source| io_error(&config.dir, source))?;
+        move_aside(&config.dir, "damaged").map_err(|source| io_error(&config.dir, source))?;
         Self::open_locked(config, lock)
     }
 
@@ -462,6 +464,18 @@ fn open_when_free(dir: &Path, cache_bytes: u64) -> Result<Db, TableError> {
             }
             other => return other,
         }
+    }
+}
+
+/// Moves a table to the sibling with this suffix, so that the next one is empty.
+fn move_aside(dir: &Path, suffix: &str) -> io::Result<()> {
+    let aside = sibling(dir, suffix);
+    // What an interrupted `recreate` has left would otherwise take the place of the table.
+    remove_dir_if_there(&sibling(dir, "new"))?;
+    remove_dir_if_there(&aside)?;
+    match fs::rename(dir, &aside) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        other => other,
     }
 }
 

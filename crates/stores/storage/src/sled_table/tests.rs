@@ -343,6 +343,24 @@ fn flipped_bits_are_detected() {
 }
 
 #[test]
+fn a_table_that_is_given_up_is_not_replaced_by_what_a_crash_has_left() {
+    for give_up in [SledTables::start_over, SledTables::discard] {
+        let dir = tempfile::tempdir().unwrap();
+        for name in ["state", "state.new"] {
+            let config = TableConfig {
+                dir: dir.path().join(name),
+                ..config(&dir)
+            };
+            let mut table = SledTable::open(&config).unwrap();
+            table.checkpoint(&put(b"a", b"1"), b"seal").unwrap();
+        }
+        let mut table = give_up(&SledTables, &config(&dir)).unwrap();
+        assert_eq!(table.load(&mut |_, _| Err("a record".to_owned())).unwrap(), None);
+        assert!(!dir.path().join("state.unfinished").exists());
+    }
+}
+
+#[test]
 fn a_crash_while_a_table_is_recreated_leaves_the_old_or_the_new_one() {
     for (old, new, found) in [
         ("state", "state.new", b"old"),

@@ -152,6 +152,10 @@ impl Tables for FaultyDisk {
     }
 
     fn start_over(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
+        self.discard(config)
+    }
+
+    fn discard(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
         self.open_table(config, |table| *table = KeptTable::default())
     }
 }

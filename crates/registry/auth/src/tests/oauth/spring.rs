@@ -86,7 +86,7 @@ async fn guesses_that_are_sent_at_once_are_not_all_hashed_and_do_not_keep_out_a_
 }
 
 #[tokio::test]
-async fn secrets_whose_senders_leave_count_as_failures_only_if_they_guess() {
+async fn secrets_without_an_answer_count_as_failures_only_if_they_guess() {
     let member = member_with(plain("right")).await;
     let (auth, patient, guessing) = (&member.auth, [10, 0, 0, 8].into(), [10, 0, 0, 9].into());
     let blocked = block_hashing(auth).await;
