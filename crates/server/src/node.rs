@@ -38,7 +38,7 @@ const CORES_PER_PEER_THREAD: usize = 4;
 /// If the data folder contains this file when the node stops, the node leaves the cluster. In Kubernetes, a pod creates it when the
 /// number of nodes was reduced.
 const LEAVE_FILE: &str = "leave";
-/// How long a node tries to leave the cluster.
+/// How long a node tries to leave the cluster, in addition to the time that the earlier steps of its stop have not used.
 const LEAVE_WITHIN: Duration = Duration::from_secs(10);
 /// How often a node that stops looks whether its clients still have a node to move to.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -62,7 +62,7 @@ pub(crate) enum AfterStop {
 /// # Errors
 /// The node cannot start, or a required part has failed.
 pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> anyhow::Result<AfterStop> {
-    let node = Node::start(&settings).await?;
+    let mut node = Node::start(&settings).await?;
     let mut deadlines = deadlines(&settings);
     let ended = tokio::select! {
         () = stop => {
@@ -71,6 +71,11 @@ pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> a
         }
         failed = node.core.fails() => Err(failed),
     };
+    if node.leave_file.exists() {
+        let within = deadlines.before_leadership() + LEAVE_WITHIN;
+        node.leave_by = Some(node.until(within));
+        deadlines.leadership += within;
+    }
     if let Err(failed) = &ended
         && node.core.consensus.reloads()
     {
@@ -86,9 +91,6 @@ pub(crate) async fn run(settings: Settings, stop: impl Future<Output = ()>) -> a
     systemd::notify("STOPPING=1");
     if let Err(failed) = &ended {
         tracing::error!(error = format!("{failed:#}"), "a required part has failed");
-    }
-    if node.leave_file.exists() {
-        deadlines.leadership += LEAVE_WITHIN;
     }
     let late = run_steps(steps(&node, deadlines)).await;
     tracing::info!(late = late.len(), "stopped");
@@ -162,6 +164,8 @@ struct Node {
     caller_cache: Duration,
     console_label: muster_console::ClusterLabel,
     leave_file: PathBuf,
+    /// Set when the node stops for good.
+    leave_by: Option<Instant>,
     last_stop: LastStop,
     client_tls: [ClientTls; 2],
     /// `None` if the lists do not follow pods.
@@ -252,6 +256,7 @@ impl Node {
             caller_cache: settings.drains.caller_cache(),
             console_label: settings.console_label(),
             leave_file,
+            leave_by: None,
             last_stop,
             client_tls: settings.tls.demands(),
             pods,
@@ -438,8 +443,8 @@ impl Node {
     }
 
     /// Takes this node out of the Raft group. A failure does not stop the shutdown, so the log says what an operator must do.
-    async fn leave_cluster(&self) {
-        let Err(error) = self.core.consensus.leave(self.until(LEAVE_WITHIN)).await else {
+    async fn leave_cluster(&self, deadline: Instant) {
+        let Err(error) = self.core.consensus.leave(deadline).await else {
             tracing::info!("this node has left the cluster");
             return;
         };
@@ -509,8 +514,8 @@ impl Parts for Node {
     }
 
     async fn transfer_leadership(&self) {
-        if self.leave_file.exists() {
-            self.leave_cluster().await;
+        if let Some(deadline) = self.leave_by {
+            self.leave_cluster(deadline).await;
         }
         let status = self.core.consensus.status();
         if status.role != Role::Leader || status.members.len() == 1 {

@@ -33,6 +33,13 @@ pub(crate) struct Deadlines {
     pub(crate) tasks: Duration,
 }
 
+impl Deadlines {
+    /// The time that the settings give to the steps before the transfer of leadership.
+    pub(crate) fn before_leadership(&self) -> Duration {
+        self.grpc + self.http + self.push + self.ephemeral
+    }
+}
+
 /// What a node does in each step.
 pub(crate) trait Parts: Clone + Send + Sync + 'static {
     /// Reports this node as not ready, so that others do not assign clients to it. From now on, the instances of a

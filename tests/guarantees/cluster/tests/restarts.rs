@@ -4,8 +4,8 @@ use crate::operators::change_cluster;
 use anyhow::{Context, ensure};
 use muster_cluster::{Beating, Watch, written};
 use muster_testkit::{
-    Cluster, GrpcClient, Listed, PATIENCE, Publisher, Signal, Spec, Subscriber, Writer, always, cluster, eventually,
-    log_lines, login, muster,
+    Cluster, GrpcClient, Listed, PATIENCE, Place, Publisher, Signal, Spec, Subscriber, Writer, always, cluster,
+    cluster_at, eventually, free_port, log_lines, login, muster,
 };
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -224,17 +224,47 @@ async fn a_node_with_the_file_leave_leaves_the_cluster_when_it_stops_and_can_joi
         has_all(&cluster, 4, &acknowledged).await;
         std::fs::write(cluster.node(4).data_dir.join("leave"), "").unwrap();
         cluster.stop(4).await.unwrap();
-        eventually(PATIENCE, "the other nodes are the members", || async {
-            for id in cluster.running() {
-                let status = cluster.status(id).await?;
-                let members = status["members"].as_array().context("no members")?;
-                ensure!(members.len() == 3, "node {id}: {members:?}");
-            }
-            Ok(())
-        })
-        .await
-        .unwrap();
+        three_members_remain(&cluster).await;
     }
+}
+
+async fn three_members_remain(cluster: &Cluster) {
+    let remaining = eventually(PATIENCE, "the other nodes are the members", || async {
+        for id in 1..=3 {
+            let status = cluster.status(id).await?;
+            let members = status["members"].as_array().context("no members")?;
+            let is_ready = |member: &Value| member["voter"] == true && member["ready"] == true;
+            ensure!(
+                members.len() == 3 && members.iter().all(is_ready),
+                "node {id}: {members:?}"
+            );
+        }
+        Ok(())
+    });
+    remaining.await.unwrap();
+}
+
+/// Kubernetes stops both pods at once when it scales from five nodes to three. A machine can stall meanwhile.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_nodes_leave_at_once_although_the_others_do_not_answer_for_a_while() {
+    let places = (0..5).map(|_| Place::loopback(free_port().unwrap())).collect();
+    // No client has to move, so this time is left for leaving.
+    let mut cluster = cluster_at(places, &["--set=shutdown.grpc_ms=60000"]).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
+    let signal = |cluster: &mut Cluster, ids: &[u64], signal: Signal| {
+        ids.iter().for_each(|id| cluster.node_mut(*id).signal(signal).unwrap());
+    };
+    for id in [4, 5] {
+        std::fs::write(cluster.node(id).data_dir.join("leave"), "").unwrap();
+    }
+    signal(&mut cluster, &[1, 2, 3], Signal::Stop);
+    signal(&mut cluster, &[4, 5], Signal::Term);
+    tokio::time::sleep(Duration::from_secs(18)).await;
+    signal(&mut cluster, &[1, 2, 3], Signal::Continue);
+    for id in [4, 5] {
+        cluster.node_mut(id).ended(PATIENCE).await.unwrap();
+    }
+    three_members_remain(&cluster).await;
 }
 
 /// A node that lost its disk knows only the initial members, and none of them is the leader.

@@ -209,15 +209,16 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "week",
-        runs: &[("", "week")],
+        runs: &[("", "week --writes 1209600")],
         label: "",
         columns: &[
             ("writes so far", "/writes"),
             ("MiB", "/mib"),
             ("of these, program", "/program_mib"),
             ("history", "/history_mib"),
+            ("tombstones", "/tombstones"),
             ("largest data folder, MiB", "/folder_mib"),
-            ("of these, sled", "/sled_mib"),
+            ("sled at the end, MiB", "/sled_mib"),
         ],
         plot: None,
     },

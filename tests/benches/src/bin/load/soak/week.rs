@@ -75,6 +75,7 @@ impl Week {
             "mib": samples[samples.len() / 2].resident,
             "program_mib": file_backed_mib(node.pid().context("the node has ended")?)?,
             "history_mib": gauge(cluster, WATCHED, "muster_config_history_bytes").await? / MIB,
+            "tombstones": gauge(cluster, WATCHED, "muster_ephemeral_tombstones").await? as u64,
             "folder_mib": samples.iter().map(|sample| sample.folder).reduce(f64::max),
             "sled_mib": gauge(cluster, WATCHED, "muster_persistent_disk_bytes").await? / MIB,
         });

@@ -249,9 +249,14 @@ impl Load {
             let calls_each = self.mixed.len() / self.specs.len();
             for (number, spec) in self.specs.iter().enumerate().skip(service).step_by(SERVICES) {
                 let (address, beat) = (format!("{}:{}", spec.ip, spec.port), spec.beat());
-                ensure!(listed.all.contains(&address), "{address} is not listed");
-                let mut calls = accepted.range(number * calls_each..(number + 1) * calls_each);
-                if calls.any(|(index, sent)| self.mixed[*index] == beat && sent.elapsed() < BEAT_TIMEOUT) {
+                let calls = accepted.range(number * calls_each..(number + 1) * calls_each);
+                let beats = calls.filter(|(index, _)| self.mixed[**index] == beat);
+                let silence = beats.map(|(_, sent)| sent.elapsed()).min();
+                ensure!(
+                    listed.all.contains(&address),
+                    "{address} is not listed; the age of its last answered beat is {silence:?}"
+                );
+                if silence.is_some_and(|silence| silence < BEAT_TIMEOUT) {
                     ensure!(listed.healthy.contains(&address), "{address} beats, and is unhealthy");
                     count += 1;
                 }
