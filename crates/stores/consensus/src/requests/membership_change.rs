@@ -197,15 +197,21 @@ impl Node {
         if let Err(refused) = self.check_majority(&remaining, deadline).await {
             return refused;
         }
-        if let Err(failed) = self.take_out(node.id, deadline).await {
-            return failed;
+        match self.remove_and_add(&node, confirmed_index, deadline).await {
+            // An earlier step may have removed the member. If it heard that nothing was done, it would take that for an operator's removal.
+            Err(Outcome::NotDone(())) => Outcome::Unknown(()),
+            changed => done(node.id, changed),
         }
+    }
+
+    async fn remove_and_add(&self, node: &NodeMessage, confirmed_index: u64, deadline: Instant) -> Result<(), Outcome> {
+        self.take_out(node.id, deadline).await?;
         // The member may have diverged. Then it needs a snapshot instead of the log.
         self.dispute.allow_purge(confirmed_index);
         let until = deadline.min(self.clock.now() + PURGE_WITHIN);
         self.wait_until(until, |_| self.pending_purge().is_none()).await;
-        let change = ChangeMembers::AddNodes(BTreeMap::from([(node.id, Peer::from(&node))]));
-        done(node.id, self.change_membership(change, true, deadline).await)
+        let change = ChangeMembers::AddNodes(BTreeMap::from([(node.id, Peer::from(node))]));
+        self.change_membership(change, true, deadline).await
     }
 
     /// Forwards the request of a member that knows only the founders to the leader.

@@ -268,6 +268,26 @@ async fn a_member_that_asks_to_join_is_recorded_only_when_the_leader_can_call_it
     cluster.stop().await;
 }
 
+/// A member without a log is removed and added again. A slow moment between the two steps costs the leader its lease.
+#[tokio::test(start_paused = true)]
+async fn an_emptied_member_is_taken_back_although_the_leader_loses_its_lease_meanwhile() {
+    for slow_after_ms in (0..1_600).step_by(200) {
+        let mut cluster = Cluster::started(3).await;
+        let (leader, emptied) = (cluster.leader().await, cluster.follower().await);
+        cluster.crash(emptied).await;
+        cluster.replace_disk(emptied);
+        cluster.delay_all_links(Duration::from_millis(200));
+        cluster.start(emptied).await;
+        tokio::time::sleep(Duration::from_millis(slow_after_ms)).await;
+        cluster.delay_all_links(Duration::from_millis(1_100));
+        tokio::time::sleep(Duration::from_millis(1_500)).await;
+        cluster.delay_all_links(Duration::ZERO);
+        cluster.voters(emptied, &[1, 2, 3]).await;
+        cluster.voters(leader, &[1, 2, 3]).await;
+        cluster.stop().await;
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_member_is_added_although_the_leader_changes_while_it_catches_up() {
     let mut cluster = Cluster::started(3).await;

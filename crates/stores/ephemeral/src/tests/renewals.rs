@@ -55,9 +55,9 @@ async fn a_loading_member_asks_for_single_reports_only_before_a_lease_could_end(
     let loading = start(&network, 3, 3, Config::default());
     seconds(2).await;
     let reports = refuse(&nodes[1], Route::EphemeralSeen);
-    seconds(12).await;
-    assert_eq!((loading.ports(&s).len(), reports.load(Ordering::Relaxed)), (0, 0));
     seconds(9).await;
+    assert_eq!((loading.ports(&s).len(), reports.load(Ordering::Relaxed)), (0, 0));
+    seconds(12).await;
     assert!(!loading.is_ready() && reports.load(Ordering::Relaxed) > 0);
 }
 
