@@ -108,12 +108,16 @@ impl Recent {
     /// Returns whether the value is new.
     fn insert(&self, value: impl Hash) -> bool {
         let hash = self.hashes.hash_one(value);
-        let is_new = !self.holds(hash);
-        if is_new {
-            let [newer, older] = self.pair(hash);
-            older.store(newer.swap(hash, Ordering::Relaxed), Ordering::Relaxed);
+        if self.holds(hash) {
+            return false;
         }
-        is_new
+        let [newer, older] = self.pair(hash);
+        let displaced = newer.swap(hash, Ordering::Relaxed);
+        // Another thread may have inserted the same value just now.
+        if displaced != hash {
+            older.store(displaced, Ordering::Relaxed);
+        }
+        displaced != hash
     }
 }
 

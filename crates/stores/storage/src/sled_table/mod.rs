@@ -152,10 +152,6 @@ impl SledTable {
 
     fn start_over(config: &TableConfig) -> Result<Self, TableError> {
         let lock = lock(&config.dir)?;
-        // Keep the old table on a full disk: an empty one takes space, too.
-        let parent = config.dir.parent().unwrap_or(Path::new("."));
-        let space = Space::of(parent).and_then(|space| space.check_bulk(SEGMENT_BYTES as u64));
-        space.map_err(|source| io_error(&config.dir, source))?;
         move_aside(&config.dir, "damaged").map_err(|source| io_error(&config.dir, source))?;
         Self::open_locked(config, lock)
     }
@@ -469,6 +465,8 @@ fn open_when_free(dir: &Path, cache_bytes: u64) -> Result<Db, TableError> {
 
 /// Moves a table to the sibling with this suffix, so that the next one is empty.
 fn move_aside(dir: &Path, suffix: &str) -> io::Result<()> {
+    // Keep the old table on a full disk: an empty one takes space, too.
+    Space::of(dir.parent().unwrap_or(Path::new(".")))?.check_bulk(SEGMENT_BYTES as u64)?;
     let aside = sibling(dir, suffix);
     // What an interrupted `recreate` has left would otherwise take the place of the table.
     remove_dir_if_there(&sibling(dir, "new"))?;
