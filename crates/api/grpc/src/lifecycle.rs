@@ -13,7 +13,7 @@
 //! [`departure`](crate::departure) has the rules for asking it.
 //!
 //! Pure: the time is an argument, and the result says what to do. The server checks every connection once a second, so a
-//! silent client is gone after 27 s at the latest.
+//! silent client is gone after 27 s at the latest, unless the node itself pauses.
 
 use crate::departure::{Departure, Step};
 use crate::metrics::GRPC_ENDED;
@@ -40,6 +40,9 @@ const SILENT_LOOKS_MAX: u8 = 3;
 
 /// Time that a probed client has to respond, as in Nacos.
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The checks that take [`PROBE_TIMEOUT`] on a node that runs. After a pause of the node, the answer may still wait to be read.
+const PROBE_CHECKS: u8 = 5;
 
 /// Time from the opening of a stream to its setup, which clients send first.
 pub(crate) const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -141,13 +144,29 @@ struct StreamState {
     setup: Option<Setup>,
 }
 
+/// A probe that ends the connection unless the client responds.
+struct Probe {
+    sent: Instant,
+    checks: u8,
+}
+
+impl Probe {
+    fn new(sent: Instant) -> Self {
+        Self { sent, checks: 0 }
+    }
+
+    fn is_overdue(&self, now: Instant) -> bool {
+        self.checks >= PROBE_CHECKS && now.saturating_duration_since(self.sent) >= PROBE_TIMEOUT
+    }
+}
+
 /// The state of one connection.
 pub(crate) struct Lifecycle {
     streams: Vec<StreamState>,
     last_stream: u32,
     last_active: Instant,
-    /// When the client was probed, if it has not responded yet.
-    probed: Option<Instant>,
+    /// The probe to which the client has not responded yet.
+    probed: Option<Probe>,
     /// Checks since the client was probed after [`QUIET_MAX`], that one included.
     unanswered_checks: u8,
     /// Checks in a row that have found the machine of the client silent.
@@ -334,7 +353,7 @@ impl Lifecycle {
         if !self.answers_probes() || self.probed.is_some() {
             return self.is_suspected.then_some(Action::Nothing);
         }
-        self.probed = Some(now);
+        self.probed = Some(Probe::new(now));
         Some(Action::Probe)
     }
 
@@ -382,10 +401,13 @@ impl Lifecycle {
         if since(self.last_active) >= QUIET_MAX && self.answers_probes() {
             self.unanswered_checks = self.unanswered_checks.saturating_add(1);
         }
-        match self.probed {
-            Some(then) if since(then) >= PROBE_TIMEOUT => Action::End(EndReason::Silent),
+        if let Some(probe) = &mut self.probed {
+            probe.checks = probe.checks.saturating_add(1);
+        }
+        match &self.probed {
+            Some(probe) if probe.is_overdue(now) => Action::End(EndReason::Silent),
             None if since(self.last_active) >= SILENCE_MAX => {
-                self.probed = Some(now);
+                self.probed = Some(Probe::new(now));
                 Action::Probe
             }
             // One early probe tells a quiet client from one that hangs. It starts no timeout, so it cannot end the connection.

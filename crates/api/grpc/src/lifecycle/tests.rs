@@ -34,7 +34,9 @@ fn a_silent_client_is_probed_and_then_ended() {
     assert_eq!(lifecycle.check(start + seconds(7)), Action::Probe);
     assert_eq!(lifecycle.check(start + seconds(19)), Action::Nothing);
     assert_eq!(lifecycle.check(start + seconds(20)), Action::Probe);
-    assert_eq!(lifecycle.check(start + seconds(24)), Action::Nothing);
+    for second in 21..25 {
+        assert_eq!(lifecycle.check(start + seconds(second)), Action::Nothing);
+    }
     assert_eq!(lifecycle.check(start + seconds(25)), Action::End(EndReason::Silent));
 }
 
@@ -52,7 +54,21 @@ fn a_client_that_is_not_known_to_answer_is_left_alone_for_twenty_seconds() {
         assert_eq!(lifecycle.answering_changed(true), None);
     }
     assert_eq!(lifecycle.check(start + seconds(20)), Action::Probe);
+    for second in 21..25 {
+        assert_eq!(lifecycle.check(start + seconds(second)), Action::Nothing);
+    }
     assert_eq!(lifecycle.check(start + seconds(25)), Action::End(EndReason::Silent));
+}
+
+#[test]
+fn a_pause_of_the_node_does_not_use_up_the_time_that_a_probed_client_has() {
+    let start = start();
+    let (mut lifecycle, _) = naming(start);
+    assert_eq!(lifecycle.check(start + seconds(20)), Action::Probe);
+    for second in 60..64 {
+        assert_eq!(lifecycle.check(start + seconds(second)), Action::Nothing);
+    }
+    assert_eq!(lifecycle.check(start + seconds(64)), Action::End(EndReason::Silent));
 }
 
 #[test]
@@ -349,6 +365,9 @@ fn a_node_that_is_behind_keeps_a_client_for_as_long_as_it_lives() {
         assert_eq!(check(&mut lifecycle, after), Action::Nothing);
     }
     assert_eq!(check(&mut lifecycle, 620), Action::Probe);
+    for after in 621..625 {
+        assert_eq!(check(&mut lifecycle, after), Action::Nothing);
+    }
     assert_eq!(check(&mut lifecycle, 625), Action::End(EndReason::Silent));
 }
 
@@ -378,7 +397,9 @@ fn a_suspected_client_is_probed_once_and_has_the_same_time_as_a_silent_one() {
     let (mut lifecycle, _) = naming(start);
     assert_eq!(lifecycle.suspect(start), Some(Action::Probe));
     assert_eq!(lifecycle.suspect(start + seconds(1)), Some(Action::Nothing));
-    assert_eq!(lifecycle.check(start + seconds(4)), Action::Nothing);
+    for second in 1..5 {
+        assert_eq!(lifecycle.check(start + seconds(second)), Action::Nothing);
+    }
     assert_eq!(lifecycle.check(start + seconds(5)), Action::End(EndReason::Silent));
     lifecycle.active(start + seconds(5));
     assert_eq!(lifecycle.check(start + seconds(6)), Action::Nothing);
