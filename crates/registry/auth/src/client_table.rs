@@ -1,7 +1,8 @@
 //! The clients that this member has seen lately. `running_clients.rs` judges their logins.
 
+use foldhash::quality::RandomState;
 use muster_model::Login;
-use std::hash::{BuildHasher, RandomState};
+use std::hash::BuildHasher;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
@@ -49,7 +50,8 @@ pub trait ConnectedClients: Send + Sync {
 pub(crate) struct RunningClients {
     pub(crate) connected: OnceLock<Weak<dyn ConnectedClients>>,
     /// By a hash of the login.
-    pub(crate) of_http: papaya::HashMap<u64, HttpClient>,
+    pub(crate) of_http: papaya::HashMap<u64, HttpClient, RandomState>,
+    /// Not SipHash, which costs each request 900 instructions. A collision only lists two clients as one.
     hasher: RandomState,
     began: Instant,
 }
@@ -66,8 +68,8 @@ impl RunningClients {
     pub(crate) fn new(began: Instant) -> Self {
         Self {
             connected: OnceLock::new(),
-            of_http: papaya::HashMap::new(),
-            hasher: RandomState::new(),
+            of_http: papaya::HashMap::default(),
+            hasher: RandomState::default(),
             began,
         }
     }
