@@ -7,11 +7,20 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// A file system in memory that is mounted at the data folder of a node. It is unmounted when this value is dropped.
+/// A file system in memory that is mounted at a folder. It is unmounted when this value is dropped.
 #[derive(Debug)]
 pub struct SmallDisk(PathBuf);
 
 impl SmallDisk {
+    /// Mounts an empty disk at `folder`.
+    ///
+    /// # Errors
+    /// Fails without root.
+    pub fn at(folder: &Path, mebibytes: u32) -> anyhow::Result<Self> {
+        mount(folder, mebibytes).context("a small disk needs root")?;
+        Ok(Self(folder.to_owned()))
+    }
+
     /// Stops a node, moves its files to a small disk, and starts it again.
     ///
     /// # Errors
@@ -22,8 +31,7 @@ impl SmallDisk {
         let aside = folder.with_extension("aside");
         fs::rename(&folder, &aside)?;
         fs::create_dir(&folder)?;
-        mount(&folder, mebibytes).context("a small disk needs root")?;
-        let disk = Self(folder);
+        let disk = Self::at(&folder, mebibytes)?;
         run(Command::new("cp").arg("-a").arg(aside.join(".")).arg(&disk.0))?;
         cluster.restart(node).await?;
         Ok(disk)

@@ -6,6 +6,7 @@
 
 use anyhow::ensure;
 use muster_cluster::{nothing_lost, paths_below, written};
+use muster_storage::{SledTables, TableConfig, Tables};
 use muster_testkit::{
     Cluster, Listed, PATIENCE, SmallDisk, Spec, Writer, always, cluster, cluster_prepared, eventually, log_lines,
 };
@@ -31,6 +32,28 @@ async fn serves_ephemeral_instances(cluster: &Cluster, node: u64) -> anyhow::Res
     let listed = cluster.v1(node).list(&name).await?;
     ensure!(listed.all.len() == 1, "node {node} does not list it");
     Ok(true)
+}
+
+#[test]
+fn a_checkpoint_is_not_discarded_for_a_compaction_while_the_disk_has_no_room_for_a_new_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = SmallDisk::at(folder.path(), DISK_MEBIBYTES).unwrap();
+    let config = TableConfig {
+        dir: folder.path().join("state"),
+        cache_bytes: 1 << 20,
+    };
+    let seal = || SledTables.open(&config).unwrap().load(&mut |_, _| Ok(())).unwrap();
+    let mut table = SledTables.open(&config).unwrap();
+    let mut records = [(b"key".to_vec(), b"value".to_vec())].into_iter();
+    table.replace(&mut records, b"sealed").unwrap();
+    drop(table);
+
+    disk.fill(LEFT_BYTES).unwrap();
+    assert!(SledTables.discard(&config).is_err());
+    disk.make_room().unwrap();
+    assert_eq!(seal().unwrap(), b"sealed");
+    drop(SledTables.discard(&config).unwrap());
+    assert_eq!(seal(), None);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

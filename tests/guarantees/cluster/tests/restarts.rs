@@ -4,8 +4,8 @@ use crate::operators::change_cluster;
 use anyhow::{Context, ensure};
 use muster_cluster::{Beating, Watch, written};
 use muster_testkit::{
-    Cluster, GrpcClient, Listed, PATIENCE, Place, Publisher, Signal, Spec, Subscriber, Writer, always, cluster,
-    cluster_at, eventually, free_port, log_lines, login, muster,
+    Cluster, GrpcClient, Listed, PATIENCE, Publisher, Signal, Spec, Subscriber, Writer, always, cluster,
+    cluster_prepared, eventually, log_lines, login, muster,
 };
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -247,9 +247,9 @@ async fn three_members_remain(cluster: &Cluster) {
 /// Kubernetes stops both pods at once when it scales from five nodes to three. A machine can stall meanwhile.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_nodes_leave_at_once_although_the_others_do_not_answer_for_a_while() {
-    let places = (0..5).map(|_| Place::loopback(free_port().unwrap())).collect();
     // No client has to move, so this time is left for leaving.
-    let mut cluster = cluster_at(places, &["--set=shutdown.grpc_ms=60000"]).await.unwrap();
+    let arguments = ["--set=shutdown.grpc_ms=60000"];
+    let mut cluster = cluster_prepared(5, &arguments, |_| Ok(())).await.unwrap();
     cluster.voters(PATIENCE).await.unwrap();
     let signal = |cluster: &mut Cluster, ids: &[u64], signal: Signal| {
         ids.iter().for_each(|id| cluster.node_mut(*id).signal(signal).unwrap());
