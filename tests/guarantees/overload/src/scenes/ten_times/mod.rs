@@ -35,6 +35,8 @@ const LEADER_WITHIN: Duration = Duration::from_secs(10);
 const CONVERGED_WITHIN: Duration = Duration::from_secs(20);
 /// After this time without a beat, an instance is unhealthy.
 const BEAT_TIMEOUT: Duration = Duration::from_secs(15);
+/// After this time without a beat, an instance is removed.
+const DELETE_TIMEOUT: Duration = Duration::from_secs(30);
 const WITHIN: Duration = Duration::from_secs(10);
 /// For buffers of connections, and for the newest log entries (64 MiB) and their queue.
 const KIB_MORE_MAX: f64 = 300.0 * 1_024.0;
@@ -146,7 +148,7 @@ pub(crate) async fn run(ground: &Ground) -> Result<Report> {
         "no instance that beats is lost",
         listed.is_ok(),
         match &listed {
-            Ok(count) => format!("{} listed; all {count} with a recent beat are healthy", size.instances),
+            Ok(count) => format!("all {count} of {} with a recent beat are healthy", size.instances),
             Err(error) => format!("{error:#}"),
         },
     );
@@ -234,9 +236,10 @@ impl Load {
         Ok(())
     }
 
-    /// Checks that all instances are listed, and that those with a recent accepted beat are healthy. Returns the number of the latter.
+    /// Checks that each instance is listed and healthy for as long as its last accepted beat demands. Returns the number of those that
+    /// must be healthy.
     ///
-    /// Clients give up many requests during the load, so an instance can be without a beat for longer than its timeout.
+    /// Clients give up many requests during the load, so an instance can be without a beat for longer than both timeouts.
     async fn check_listed(&self, node: SocketAddr, accepted: &BTreeMap<usize, Instant>) -> Result<usize> {
         let mut connection = Connection::open(node, WITHIN).await?;
         let mut count = 0;
@@ -252,11 +255,12 @@ impl Load {
                 let calls = accepted.range(number * calls_each..(number + 1) * calls_each);
                 let beats = calls.filter(|(index, _)| self.mixed[**index] == beat);
                 let silence = beats.map(|(_, sent)| sent.elapsed()).min();
+                let Some(silence) = silence else { continue };
                 ensure!(
-                    listed.all.contains(&address),
-                    "{address} is not listed; the age of its last answered beat is {silence:?}"
+                    listed.all.contains(&address) || silence >= DELETE_TIMEOUT,
+                    "{address} is not listed {silence:?} after an accepted beat"
                 );
-                if silence.is_some_and(|silence| silence < BEAT_TIMEOUT) {
+                if silence < BEAT_TIMEOUT {
                     ensure!(listed.healthy.contains(&address), "{address} beats, and is unhealthy");
                     count += 1;
                 }
