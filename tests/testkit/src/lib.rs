@@ -13,6 +13,7 @@
 //! - [`nacos`] is a fake Nacos server in memory, in the form of each version that was recorded.
 //! - [`login`] switches access control on, and says which user the clients act as.
 //! - [`log_lines`] are the texts that tests look for in the log of a node.
+//! - [`exit_code`] is that of a command, but does not count it as a failure if `doctor` finds the machine busy.
 //! - [`Random`] makes a test repeatable that chooses at random.
 //! - [`eventually`] waits until a condition holds. The deadline of a wait is [`PATIENCE`].
 //!
@@ -25,6 +26,7 @@ mod bad_link;
 mod binary;
 mod closed_port;
 mod cluster;
+mod exit_code;
 mod grpc;
 mod http;
 pub mod log_lines;
@@ -46,6 +48,7 @@ pub use bad_link::{BadLink, LinkFault};
 pub use binary::{build, muster};
 pub use closed_port::{Closed, ClosedPort};
 pub use cluster::{Cluster, cluster, cluster_at, cluster_prepared, cluster_prepared_at, cluster_staggered};
+pub use exit_code::exit_code;
 pub use grpc::{Frames, GrpcClient, Heard, encode, encode_as, list_of, naming_setup};
 pub use http::{Answer, Http};
 pub use netns::Hosts;

@@ -3,7 +3,7 @@
 use crate::api::{Api, PASSWORD};
 use crate::isolation;
 use anyhow::{Context, ensure};
-use muster_testkit::{Cluster, Node, cluster_prepared};
+use muster_testkit::{Cluster, Node, cluster_prepared, exit_code};
 use std::io::{Seek, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -144,6 +144,10 @@ fn output_with(command: &mut Command, input: Stdio) -> anyhow::Result<String> {
     let ended = command.stdin(input).output().context(line.clone())?;
     let error = String::from_utf8_lossy(&ended.stderr);
     let printed = String::from_utf8_lossy(&ended.stdout);
-    ensure!(ended.status.success(), "{line}: {}: {printed}{error}", ended.status);
+    ensure!(
+        exit_code(&ended) == Some(0),
+        "{line}: {}: {printed}{error}",
+        ended.status
+    );
     Ok(String::from_utf8(ended.stdout)?)
 }

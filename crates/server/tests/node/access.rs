@@ -38,8 +38,9 @@ impl<'n> Operator<'n> {
         // A command that needs no password may have ended already.
         let _ = writeln!(child.stdin.take().unwrap(), "{password}");
         let ended = child.wait_with_output().unwrap();
+        let code = muster_testkit::exit_code(&ended);
         let said = [ended.stdout, ended.stderr].concat();
-        (ended.status.code(), String::from_utf8(said).unwrap())
+        (code, String::from_utf8(said).unwrap())
     }
 }
 

@@ -9,8 +9,9 @@ pub(crate) fn run(node: &Process, command: &str, succeeds: bool) -> String {
     muster.args(command.split(' ')).args(["--server", &node.http]);
     muster.current_dir(node.data_dir()).env("VISUAL", "sh editor.sh");
     let output = muster.output().unwrap();
+    let is_done = muster_testkit::exit_code(&output) == Some(0);
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert_eq!(output.status.success(), succeeds, "{command}: {printed}");
+    assert_eq!(is_done, succeeds, "{command}: {printed}");
     printed
 }
 

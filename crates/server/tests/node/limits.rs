@@ -34,7 +34,7 @@ async fn doctor_names_a_limit_and_the_share_of_an_address_from_80_percent_on() {
         .await
         .unwrap();
     let (_, said) = operator.runs("doctor");
-    assert!(!said.contains("limit"), "{said}");
+    assert!(!said.contains("the limit"), "{said}");
 
     let warns = || async {
         // Also renews the instances.

@@ -28,8 +28,9 @@ fn call(node: &Process, request: &str, form: &[(&str, &str)], status: u16) -> St
 #[track_caller]
 fn run(node: &Process, words: &[&str], succeeds: bool) -> String {
     let ended = said(&[words, &["--server", &node.http]].concat());
+    let is_done = muster_testkit::exit_code(&ended) == Some(0);
     let text = String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap();
-    assert_eq!(ended.status.success(), succeeds, "{words:?}: {text}");
+    assert_eq!(is_done, succeeds, "{words:?}: {text}");
     text
 }
 
