@@ -2,8 +2,7 @@
 
 use crate::access::Operator;
 use crate::process::Process;
-use muster_testkit::eventually;
-use std::time::Duration;
+use muster_testkit::{PATIENCE, eventually};
 
 #[tokio::test]
 async fn doctor_names_a_limit_and_the_share_of_an_address_from_80_percent_on() {
@@ -30,9 +29,7 @@ async fn doctor_names_a_limit_and_the_share_of_an_address_from_80_percent_on() {
         anyhow::ensure!(node.ask("GET", "/metrics", "").contains(series));
         Ok(())
     };
-    eventually(Duration::from_secs(60), "the metric", is_measured)
-        .await
-        .unwrap();
+    eventually(PATIENCE, "the metric", is_measured).await.unwrap();
     let (_, said) = operator.runs("doctor");
     assert!(!said.contains("the limit"), "{said}");
 
@@ -45,9 +42,7 @@ async fn doctor_names_a_limit_and_the_share_of_an_address_from_80_percent_on() {
         anyhow::ensure!(code == Some(1) && has_total && has_share, "{said}");
         Ok(())
     };
-    eventually(Duration::from_secs(60), "two warnings", warns)
-        .await
-        .unwrap();
+    eventually(PATIENCE, "two warnings", warns).await.unwrap();
     assert_eq!(
         node.line("one address uses most of its share of a limit")["source"],
         "127.0.0.1"

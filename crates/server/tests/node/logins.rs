@@ -2,9 +2,8 @@
 
 use crate::access::Operator;
 use crate::process::Process;
-use muster_testkit::eventually;
+use muster_testkit::{PATIENCE, eventually};
 use serde_json::Value;
-use std::time::Duration;
 
 /// Starts a node with the user `shop`, whose password is `secret`.
 fn start() -> Process {
@@ -49,7 +48,7 @@ async fn until_doctor_says(admin: &Operator<'_>, expected_code: i32, part: &str)
         anyhow::ensure!(code == Some(expected_code) && said.contains(part), "{said}");
         Ok(())
     };
-    eventually(Duration::from_secs(60), part, says).await.unwrap();
+    eventually(PATIENCE, part, says).await.unwrap();
 }
 
 #[tokio::test]

@@ -1,10 +1,9 @@
 //! Requests that a proxy on the machine of the node forwards. Istio's sidecar connects from 127.0.0.6.
 
 use crate::process::Process;
-use muster_testkit::eventually;
+use muster_testkit::{PATIENCE, eventually};
 use std::fs;
 use std::net::SocketAddr;
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpSocket;
 
@@ -29,7 +28,7 @@ async fn status(node: &Process, source: &str, request: &str, headers: &str) -> u
 async fn through_a_sidecar_the_first_administrator_needs_the_bootstrap_token() {
     let node = Process::start(&["--set=access.mode=enforced".to_owned()]);
     let file = node.data_dir().join("bootstrap-token");
-    let token = eventually(Duration::from_secs(60), "the token", || async {
+    let token = eventually(PATIENCE, "the token", || async {
         let token = fs::read_to_string(&file)?;
         anyhow::ensure!(!token.is_empty());
         Ok(token)
