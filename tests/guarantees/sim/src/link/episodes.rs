@@ -287,6 +287,8 @@ impl Stage {
         if self.below(2) == 0 {
             self.switch_off().await;
         }
+        // The end of the link takes the copies out of Nacos, which has no clients any more.
+        self.nacos_lists.store(false, Ordering::Relaxed);
         self.own.link.finish(false).await.context("a safe link can be removed")
     }
 
