@@ -187,7 +187,7 @@ fn fix() -> Vec<Step> {
 }
 
 /// Suites in `tests/guarantees/cluster` with thousands of clients or instances, or with two clusters.
-const BUSY: [&str; 4] = ["balance::three_minutes", "crowds::", "convergence::", "sites::"];
+const BUSY: [&str; 3] = ["crowds::", "convergence::", "sites::"];
 
 /// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time. The tests in
 /// [`BUSY`] run alone, and so do tests that are chosen by name.
