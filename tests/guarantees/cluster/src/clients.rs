@@ -2,7 +2,7 @@
 
 use anyhow::ensure;
 use muster_testkit::{Cluster, Spec, V1};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -21,6 +21,8 @@ pub struct Written {
     /// Registrations that two nodes refused one after the other.
     pub failed: Vec<String>,
     pub slowest: Duration,
+    /// When the last successful registration of each client began, by its node and whether its instances are ephemeral.
+    last_success: BTreeMap<(u8, bool), Instant>,
 }
 
 /// One client for each node and each kind of instance. It sends one registration after the other to its own node, and if this node
@@ -52,6 +54,17 @@ impl Clients {
             }
         }
         Self { written, ending, tasks }
+    }
+
+    /// Checks that each client has registered an instance since `then`.
+    ///
+    /// # Errors
+    /// Says how many have.
+    pub fn have_written_since(&self, then: Instant) -> anyhow::Result<()> {
+        let written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
+        let count = written.last_success.values().filter(|begun| **begun >= then).count();
+        ensure!(count == self.tasks.len(), "{count} of {} clients", self.tasks.len());
+        Ok(())
     }
 
     /// Lets each client finish its present write. Returns what happened to all writes.
@@ -116,6 +129,7 @@ impl Client {
             ));
             return;
         }
+        written.last_success.insert((self.home, self.ephemeral), begun);
         written.at_the_second += refusals.len();
         written.acknowledged.insert((spec.service.clone(), spec.address()));
     }

@@ -75,8 +75,7 @@ async fn undisturbed() -> Cluster {
 async fn a_healthy_start_logs_no_warnings_and_a_lost_member_is_one_line() {
     let mut cluster = undisturbed().await;
     // Nodes rightly warn of a busy machine, and of the late calls that it causes.
-    let says_busy = |id| ["cpu_starved", "slow_disk"].map(|cause| cluster.node(id).log().contains(cause));
-    let is_busy = cluster.ids().into_iter().flat_map(says_busy).any(|says| says);
+    let is_busy = muster_cluster::was_busy(&cluster);
     for id in cluster.ids() {
         let log = cluster.node(id).log();
         let is_warning = |line: &str| line.contains(" WARN ") || line.contains(" ERROR ");

@@ -1,0 +1,11 @@
+//! What the nodes say about the load of the machine.
+
+use muster_testkit::Cluster;
+
+/// Whether a node has warned that it gets too little CPU time, or that its disk is slow. Its promises about time then do not hold.
+pub fn was_busy(cluster: &Cluster) -> bool {
+    cluster.ids().into_iter().any(|id| {
+        let log = cluster.node(id).log();
+        log.contains("cpu_starved") || log.contains("slow_disk")
+    })
+}
