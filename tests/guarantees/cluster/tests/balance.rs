@@ -9,7 +9,6 @@ use serde_json::json;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use tokio::time::error::Elapsed;
 use tokio::time::sleep;
 
 const RESET: &str = "ConnectResetRequest";
@@ -37,11 +36,9 @@ async fn stay(node: &str, port: u16) -> anyhow::Result<String> {
     sleep(Duration::from_millis(50)).await;
     let mut client = GrpcClient::connect(node).await?;
     sleep(Duration::from_secs(1)).await;
-    let service = format!("spread-{}", port / 100);
-    // The node may have carried out a request that was not answered in time. Closing the connection would then remove the instance.
-    while let Err(error) = client.register(&service, "127.0.0.1", port).await {
-        ensure!(error.is::<Elapsed>(), error);
-    }
+    client
+        .register(&format!("spread-{}", port / 100), "127.0.0.1", port)
+        .await?;
     let asked = client
         .until(Duration::from_secs(3_600), |heard| heard.kind == RESET)
         .await?;
@@ -187,14 +184,17 @@ async fn become_even_after_a_rolling_restart(count: u16) {
     let mean = u64::from(count) / 3;
     let before = counts(&cluster).await;
     assert!(before[2] < mean / 2, "{before:?}");
-    // The tests of the balancer's rules check that this takes at most three minutes.
-    let even = eventually(3 * PATIENCE, "the connections are even", || async {
+    let are_even = || async {
         let counts = counts(&cluster).await;
         ensure!(
             counts.iter().all(|it| it.abs_diff(mean) * 100 <= mean * 15),
             "{counts:?}"
         );
         Ok(())
+    };
+    // The tests of the balancer's rules check how long this takes.
+    let even = eventually(3 * PATIENCE, "the connections are even", || {
+        always(Duration::from_secs(10), "they stay even", are_even)
     });
     tokio::select! {
         reached = even => reached.unwrap(),

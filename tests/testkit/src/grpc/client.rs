@@ -2,7 +2,7 @@
 
 use super::frames::{Frames, encode};
 use crate::v1::Listed;
-use crate::wait::Waiting;
+use crate::wait::{Waiting, answer_within};
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use h2::client::SendRequest;
@@ -19,7 +19,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-/// How long SDKs wait for an answer.
+/// How long SDKs wait for an answer. A busy machine has more time.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// How much a server may send before it is read: enough for a long list.
 const WINDOW_BYTES: u32 = 4 << 20;
@@ -165,7 +165,8 @@ impl GrpcClient {
         let mut requests = self.requests.clone().ready().await?;
         let (response, mut stream) = requests.send_request(self.request("/BiRequestStream/requestBiStream")?, false)?;
         stream.send_data(encode("ConnectionSetupRequest", setup.to_string()), false)?;
-        let response = tokio::time::timeout(ANSWER_WITHIN, response).await??;
+        let response = answer_within(ANSWER_WITHIN, response).await;
+        let response = response.context("the stream is not answered")??;
         ensure!(response.status() == 200, "the stream: {}", response.status());
         let (sender, heard) = mpsc::unbounded_channel();
         let (answers, to_answer) = mpsc::unbounded_channel();
@@ -214,7 +215,7 @@ impl GrpcClient {
             let (kind, json) = frames.take()?.context("an answer without a payload")?;
             Ok((kind, serde_json::from_slice(&json)?))
         };
-        tokio::time::timeout(ANSWER_WITHIN, answer)
+        answer_within(ANSWER_WITHIN, answer)
             .await
             .with_context(|| format!("no answer within {ANSWER_WITHIN:?}"))?
     }
