@@ -6,8 +6,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Nodes tell each other about beats once a second. The rest is for lists that were sent before.
+/// Nodes tell each other about beats once a second.
 const SPREAD_WITHIN: Duration = Duration::from_millis(1_500);
+/// How long a gap between two beats excuses an instance. On a busy machine, a list that shows the gap is read many seconds later.
+const REMEMBERED_FOR: Duration = Duration::from_secs(20);
 
 /// A successful beat.
 #[derive(Clone, Copy, Debug)]
@@ -16,7 +18,7 @@ struct Beat {
     answered: Instant,
 }
 
-/// The latest beats, by service and address: those of the last 1.5 s and the one before.
+/// The latest beats, by service and address: those of the last 20 s and the one before.
 type BeatsOfAll = BTreeMap<(String, String), VecDeque<Beat>>;
 
 /// The latest beats of each instance.
@@ -29,12 +31,12 @@ impl LastBeats {
         let of_one = beats.entry((spec.service.clone(), spec.address())).or_default();
         let answered = Instant::now();
         of_one.push_back(Beat { sent, answered });
-        while of_one.get(1).is_some_and(|it| it.answered.elapsed() > SPREAD_WITHIN) {
+        while of_one.get(1).is_some_and(|it| it.answered.elapsed() > REMEMBERED_FOR) {
             of_one.pop_front();
         }
     }
 
-    /// Removes the instances from `lacking` whose beats are, or just were, further apart than `timeout` allows. Returns how many.
+    /// Removes the instances from `lacking` whose beats are, or lately were, further apart than `timeout` allows. Returns how many.
     /// Their absence proves nothing, because the machine was too busy to send or process beats. Instances that send no beats stay
     /// in `lacking`.
     pub(crate) fn excuse(&self, service: &str, timeout: Duration, lacking: &mut BTreeSet<String>) -> usize {
@@ -45,11 +47,11 @@ impl LastBeats {
                 return false;
             };
             let still = of_one.back().is_some_and(|last| last.sent.elapsed() > limit);
-            let until_now = of_one
+            let lately = of_one
                 .iter()
                 .zip(of_one.iter().skip(1))
-                .any(|(before, after)| after.sent - before.sent > limit && after.answered.elapsed() <= SPREAD_WITHIN);
-            still || until_now
+                .any(|(before, after)| after.sent - before.sent > limit && after.answered.elapsed() <= REMEMBERED_FOR);
+            still || lately
         };
         let before = lacking.len();
         lacking.retain(|address| !is_silent(address));
