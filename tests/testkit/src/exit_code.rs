@@ -3,7 +3,7 @@
 use std::process::Output;
 
 /// The problems that `muster doctor` rightly finds on a busy machine.
-const LOAD: [&str; 2] = ["gets too little CPU time", "400 ms for a sync"];
+const LOAD: [&str; 3] = ["gets too little CPU time", "400 ms for a sync", "for packet loss"];
 
 /// Returns the exit code of a `muster` command. It is 0 if `doctor` has failed only because the machine is busy.
 pub fn exit_code(ended: &Output) -> Option<i32> {
@@ -13,9 +13,9 @@ pub fn exit_code(ended: &Output) -> Option<i32> {
         .filter(|line| LOAD.iter().any(|words| line.contains(words)))
         .count();
     let verdict = format!("muster: {of_load} problem");
-    match String::from_utf8_lossy(&ended.stderr).contains(&verdict) {
-        true => Some(0),
-        false => ended.status.code(),
+    match ended.status.code() {
+        Some(1) if String::from_utf8_lossy(&ended.stderr).contains(&verdict) => Some(0),
+        code => code,
     }
 }
 

@@ -13,7 +13,7 @@
 //! [`departure`](crate::departure) has the rules for asking it.
 //!
 //! Pure: the time is an argument, and the result says what to do. The server checks every connection once a second, so a
-//! silent client is gone after 27 s at the latest, unless the node itself pauses.
+//! silent client is gone after 27 s at the latest, unless the node itself pauses or is overloaded.
 
 use crate::departure::{Departure, Step};
 use crate::metrics::GRPC_ENDED;

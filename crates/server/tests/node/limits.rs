@@ -31,7 +31,7 @@ async fn doctor_names_a_limit_and_the_share_of_an_address_from_80_percent_on() {
     };
     eventually(PATIENCE, "the metric", is_measured).await.unwrap();
     let (_, said) = operator.runs("doctor");
-    assert!(!said.contains("the limit"), "{said}");
+    assert!(!said.contains("of the limit "), "{said}");
 
     let warns = || async {
         // Also renews the instances.

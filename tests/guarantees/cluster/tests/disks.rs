@@ -49,7 +49,8 @@ fn a_checkpoint_is_not_discarded_for_a_compaction_while_the_disk_has_no_room_for
     drop(table);
 
     disk.fill(LEFT_BYTES).unwrap();
-    assert!(SledTables.discard(&config).is_err());
+    let refusal = SledTables.discard(&config).map(drop).unwrap_err();
+    assert!(refusal.to_string().contains("reserved for the raft log"), "{refusal}");
     disk.make_room().unwrap();
     assert_eq!(seal().unwrap(), b"sealed");
     drop(SledTables.discard(&config).unwrap());

@@ -251,9 +251,10 @@ impl Load {
             let listed = Listed::parse(&serde_json::from_slice(&answer)?)?;
             let calls_each = self.mixed.len() / self.specs.len();
             for (number, spec) in self.specs.iter().enumerate().skip(service).step_by(SERVICES) {
-                let (address, beat) = (format!("{}:{}", spec.ip, spec.port), spec.beat());
+                let (address, list) = (format!("{}:{}", spec.ip, spec.port), http::list(&spec.service));
                 let calls = accepted.range(number * calls_each..(number + 1) * calls_each);
-                let beats = calls.filter(|(index, _)| self.mixed[**index] == beat);
+                // A registration renews the lease, too.
+                let beats = calls.filter(|(index, _)| self.mixed[**index] != list);
                 let silence = beats.map(|(_, sent)| sent.elapsed()).min();
                 let Some(silence) = silence else { continue };
                 ensure!(
