@@ -9,3 +9,8 @@ pub fn was_busy(cluster: &Cluster) -> bool {
         log.contains("cpu_starved") || log.contains("slow_disk")
     })
 }
+
+/// Whether a test may allow for slow nodes: they are unoptimised and were busy. So the part `optimized` makes no exception.
+pub fn is_too_slow(cluster: &Cluster) -> bool {
+    cfg!(debug_assertions) && was_busy(cluster)
+}

@@ -7,7 +7,7 @@
 //! may both consider themselves responsible for a client.
 
 use anyhow::{Context, ensure};
-use muster_cluster::{Beating, Clients, Holders, Watch, Written, cluster_on_hosts, was_busy};
+use muster_cluster::{Beating, Clients, Holders, Watch, Written, cluster_on_hosts, is_too_slow};
 use muster_testkit::{Cluster, Hosts, PATIENCE, Spec, always, eventually};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -92,10 +92,8 @@ async fn play(cluster: &Cluster, hosts: &Hosts, cuts: &[Cut], cut_for: Duration)
         total.acknowledged.extend(written.acknowledged);
         watch.verdict(&format!("{cut:?}"))?;
     }
-    // The part `optimized` makes no exception.
-    let is_too_slow = cfg!(debug_assertions) && was_busy(cluster);
     ensure!(
-        total.failed.is_empty() || is_too_slow,
+        total.failed.is_empty() || is_too_slow(cluster),
         "{} writes failed twice: {:#?}",
         total.failed.len(),
         total.failed
