@@ -594,9 +594,9 @@ async fn doctor_and_audit_reach_all_members_through_a_proxy() {
         node.program = Some(env!("CARGO_BIN_EXE_muster").into());
         Ok(())
     };
-    let mut cluster = cluster_prepared(3, &["--set=access.mode=observe"], program)
-        .await
-        .unwrap();
+    // The hash of a password has a low priority, and counts against the time for its write.
+    let arguments = ["--set=access.mode=observe", "--set=http.write_timeout_ms=60000"];
+    let mut cluster = cluster_prepared(3, &arguments, program).await.unwrap();
     let url = proxy(cluster.addresses());
     let (admin, stranger) = (User::at(&url), User::at(&url));
     let first = cluster.address(1);

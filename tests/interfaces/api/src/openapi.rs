@@ -184,7 +184,10 @@ pub(crate) fn filled(endpoint: &Endpoint, with: impl Fn(&Parameter) -> bool) -> 
 /// A rig with instances of both kinds, and settings, under the name of the examples.
 async fn furnished() -> Rig {
     let rig = Rig::open().await;
-    rig.register("orders", "10.0.0.1:8080", Kind::Ephemeral).await;
+    // It sends no beats, and must not change while a test runs.
+    let lasting = "/v1/ns/instance?serviceName=orders&ip=10.0.0.1&port=8080\
+        &metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000";
+    rig.call("POST", lasting).await.is(200, "ok");
     rig.register("ledger", "10.0.0.1:8080", Kind::Persistent).await;
     let cluster = "/v1/ns/cluster?serviceName=orders&clusterName=DEFAULT&checkPort=80&useInstancePort4Check=true\
         &healthChecker=%7B%22type%22:%22HTTP%22,%22path%22:%22/%22%7D";

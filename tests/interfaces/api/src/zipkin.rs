@@ -1,7 +1,6 @@
 //! The APIs of the collector, with the bodies that clients have sent.
 
 use super::access::{ask, bearer};
-use super::eureka_servers::eventually;
 use super::rig::{Answer, Rig};
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -39,6 +38,18 @@ async fn send_to(rig: &Rig, path: &str, headers: &str, body: &[u8]) -> Answer {
     let length = body.len();
     let head = format!("POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {length}\r\n{headers}\r\n");
     rig.raw(&[head.as_bytes(), body].concat()).await
+}
+
+/// Stops the clock during a large request. The collector's thread has a low priority, so a busy machine would let it time out.
+async fn without_deadline(request: impl Future<Output = Answer>) -> Answer {
+    tokio::time::pause();
+    let (_running, ended) = std::sync::mpsc::channel::<()>();
+    // tokio does not advance the paused time while a blocking task runs.
+    #[allow(clippy::disallowed_methods, reason = "never waited for")]
+    drop(tokio::task::spawn_blocking(move || ended.recv()));
+    let answer = request.await;
+    tokio::time::resume();
+    answer
 }
 
 async fn get(rig: &Rig, path: &str) -> Answer {
@@ -218,13 +229,10 @@ fn default_batch() -> String {
 async fn a_default_batch_of_opentelemetry_is_stored_whole() {
     let rig = Rig::with(|config| config.request_bytes_max = 64 << 20).await;
     rig.serve();
-    let answer = send_to(&rig, "/v1/traces", "", default_batch().as_bytes()).await;
-    // The collector's thread has a low priority. On a busy machine it goes on after the request has timed out.
-    if answer.status != 504 {
-        answer.is(200, "{}");
-    }
-    let is_stored = async || get(&rig, "trace/1fe").await.body.contains("exception.stacktrace");
-    eventually("the last stack trace is stored", is_stored).await;
+    let batch = default_batch();
+    let sending = send_to(&rig, "/v1/traces", "", batch.as_bytes());
+    without_deadline(sending).await.is(200, "{}");
+    assert!(get(&rig, "trace/1fe").await.body.contains("exception.stacktrace"));
 }
 
 #[tokio::test]
@@ -346,7 +354,8 @@ async fn a_wrong_body_is_explained_and_changes_nothing() {
         .write_all(&vec![b' '; muster_collector::BODY_BYTES_MAX + 1])
         .unwrap();
     let bomb = encoder.finish().unwrap();
-    assert_eq!(send(&rig, "Content-Encoding: gzip\r\n", &bomb).await.status, 413);
+    let sending = send(&rig, "Content-Encoding: gzip\r\n", &bomb);
+    assert_eq!(without_deadline(sending).await.status, 413);
 }
 
 #[tokio::test]

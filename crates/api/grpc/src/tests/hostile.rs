@@ -195,6 +195,7 @@ async fn a_client_that_never_reads_is_disconnected_and_affects_nobody_else() {
     let addresses: Vec<&str> = addresses.iter().map(String::as_str).collect();
     // About 180 KB each, of which 64 KB fit into the window of a client that reads nothing.
     rig.publish(info.id, "s", &addresses);
+    let begun = tokio::time::Instant::now();
     rig.subscribe(&stalled_info, "s");
     rig.subscribe(&info, "s");
     for round in 1..20 {
@@ -218,7 +219,8 @@ async fn a_client_that_never_reads_is_disconnected_and_affects_nobody_else() {
         assert!(passed < 70, "the connection is never closed");
         time.pass(Duration::from_secs(1)).await;
     }
-    assert!(passed >= 58, "the connection was closed after {passed} s");
+    let kept = begun.elapsed();
+    assert!(kept.as_secs() >= 60, "the connection was closed after {kept:?}");
     // Unread responses do not keep the connection open.
     time.pass(Duration::from_secs(2)).await;
     rig.until_still("the client that does not read is gone", |rig| {
@@ -324,6 +326,7 @@ async fn an_address_with_too_many_requests_is_refused_and_its_checks_are_answere
 #[tokio::test]
 async fn a_client_with_a_response_unread_for_a_minute_is_disconnected_although_it_sends_requests() {
     let rig = Rig::open().await;
+    let begun = tokio::time::Instant::now();
     let (mut stalled, _stream, _held) = unread(&rig, 1 << 20).await;
     let time = StillTime::begin();
     let mut passed = 0;
@@ -332,7 +335,8 @@ async fn a_client_with_a_response_unread_for_a_minute_is_disconnected_although_i
         assert!(passed < 70, "the connection is never closed");
         time.pass(Duration::from_secs(1)).await;
     }
-    assert!(passed >= 58, "the connection was closed after {passed} s");
+    let kept = begun.elapsed();
+    assert!(kept.as_secs() >= 60, "the connection was closed after {kept:?}");
 }
 
 #[tokio::test]
