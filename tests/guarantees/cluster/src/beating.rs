@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Nodes tell each other about beats once a second.
+/// Nodes tell each other about beats once a second. The rest is for lists that were sent before.
 const SPREAD_WITHIN: Duration = Duration::from_millis(1_500);
-/// How long a gap between two beats excuses an instance. On a busy machine, a list that shows the gap is read many seconds later.
-const REMEMBERED_FOR: Duration = Duration::from_secs(20);
+/// How long a pushed list may wait for a client that is slow, or on a busy machine.
+const READ_WITHIN: Duration = Duration::from_secs(20);
 
 /// A successful beat.
 #[derive(Clone, Copy, Debug)]
@@ -31,15 +31,20 @@ impl LastBeats {
         let of_one = beats.entry((spec.service.clone(), spec.address())).or_default();
         let answered = Instant::now();
         of_one.push_back(Beat { sent, answered });
-        while of_one.get(1).is_some_and(|it| it.answered.elapsed() > REMEMBERED_FOR) {
+        while of_one.get(1).is_some_and(|it| it.answered.elapsed() > READ_WITHIN) {
             of_one.pop_front();
         }
     }
 
-    /// Removes the instances from `lacking` whose beats are, or lately were, further apart than `timeout` allows. Returns how many.
+    /// Removes the instances from `lacking` whose beats are, or just were, further apart than `timeout` allows. Returns how many.
     /// Their absence proves nothing, because the machine was too busy to send or process beats. Instances that send no beats stay
     /// in `lacking`.
     pub(crate) fn excuse(&self, service: &str, timeout: Duration, lacking: &mut BTreeSet<String>) -> usize {
+        self.excuse_for(SPREAD_WITHIN, service, timeout, lacking)
+    }
+
+    /// A gap between two beats counts for `span` after its end.
+    fn excuse_for(&self, span: Duration, service: &str, timeout: Duration, lacking: &mut BTreeSet<String>) -> usize {
         let beats = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let limit = timeout.saturating_sub(SPREAD_WITHIN);
         let is_silent = |address: &String| {
@@ -50,7 +55,7 @@ impl LastBeats {
             let lately = of_one
                 .iter()
                 .zip(of_one.iter().skip(1))
-                .any(|(before, after)| after.sent - before.sent > limit && after.answered.elapsed() <= REMEMBERED_FOR);
+                .any(|(before, after)| after.sent - before.sent > limit && after.answered.elapsed() <= span);
             still || lately
         };
         let before = lacking.len();
@@ -92,6 +97,11 @@ impl Beating {
     /// nothing.
     pub fn excuse(&self, service: &str, timeout: Duration, lacking: &mut BTreeSet<String>) -> usize {
         self.last.excuse(service, timeout, lacking)
+    }
+
+    /// As [`Beating::excuse`], for a list that may have waited to be read. After a fault that stops all beats, it would excuse all.
+    pub fn excuse_in_old_list(&self, service: &str, timeout: Duration, lacking: &mut BTreeSet<String>) -> usize {
+        self.last.excuse_for(READ_WITHIN, service, timeout, lacking)
     }
 
     /// Returns how many beats have failed at a node. Each was sent again to the next one.

@@ -118,8 +118,8 @@ impl Watched {
         let lacking = living.difference(&list.healthy).cloned();
         let (mut unhealthy, mut missing): (BTreeSet<_>, BTreeSet<_>) = lacking.partition(|it| list.all.contains(it));
         for beating in &self.beating {
-            let silent = beating.excuse(name, self.beat_timeout, &mut unhealthy)
-                + beating.excuse(name, self.delete_timeout, &mut missing);
+            let silent = beating.excuse_in_old_list(name, self.beat_timeout, &mut unhealthy)
+                + beating.excuse_in_old_list(name, self.delete_timeout, &mut missing);
             self.silent.fetch_add(silent, Ordering::Relaxed);
         }
         ensure!(

@@ -1,8 +1,9 @@
 //! Clusters of three and five nodes in which one link is cut, in one direction or in both. Needs root and `ip netns`.
 //!
 //! Each node has a client for each kind of instance, which writes all the time. If its node refuses a write, the client sends it to
-//! one other node, which must accept it. Unoptimised nodes on a busy machine may both be too slow, but each client
-//! still writes during the cut.
+//! one other node, which must accept it. Unoptimised nodes on a busy machine may both be too slow, but each client still
+//! writes during the cut.
+//!
 //! Living instances are never missing or unhealthy, whichever node receives their beats, although two nodes that do not see each other
 //! may both consider themselves responsible for a client.
 
