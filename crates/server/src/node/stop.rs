@@ -1,6 +1,6 @@
 //! What a node does when it stops. [`crate::shutdown`] has the order of the steps.
 
-use super::{AfterStop, LOOK_EVERY, Node};
+use super::start::{LOOK_EVERY, Node};
 use crate::addresses::ready_peers;
 use crate::shutdown::{Parts, run_steps, steps};
 use crate::systemd;
@@ -14,6 +14,14 @@ const LEAVE_WITHIN: Duration = Duration::from_secs(10);
 /// A node stops waiting for its clients to move after this many looks in a row without a ready member.
 /// A busy node can miss the others for a moment.
 const LOOKS_WITHOUT_PEER: u32 = 20;
+
+/// What the process does after its node has stopped.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum AfterStop {
+    Exit,
+    /// The node has found a fault that the next start heals.
+    Restart,
+}
 
 /// Stops `node` gracefully. `ended` is an error if it stops because a required part has failed.
 pub(super) async fn stop(mut node: Node, ended: anyhow::Result<()>) -> anyhow::Result<AfterStop> {
