@@ -65,7 +65,8 @@ async fn a_subscriber_whose_datagrams_are_dropped_learns_a_change_within_three_s
         "pref",
         "1",
         "ipproto",
-        "udp",
+        // UDP. A minimal system lacks the names of protocols.
+        "17",
         "blackhole",
     ];
     assert!(Command::new("ip").args(rule).status().unwrap().success());
