@@ -9,7 +9,9 @@ use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 /// Niceness of background threads. A busy thread with niceness 0 gets ten times the CPU time of one with 10.
-const BACKGROUND_NICE: i32 = 10;
+///
+/// An unoptimised build needs many times the CPU time. With a tenth of the share, it would miss its timeouts on any busy machine.
+const BACKGROUND_NICE: i32 = if cfg!(debug_assertions) { 1 } else { 10 };
 
 thread_local! {
     static ONE_THREAD: Cell<bool> = const { Cell::new(false) };

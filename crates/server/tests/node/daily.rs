@@ -594,8 +594,7 @@ async fn doctor_and_audit_reach_all_members_through_a_proxy() {
         node.program = Some(env!("CARGO_BIN_EXE_muster").into());
         Ok(())
     };
-    // The hash of a password has a low priority, and counts against the time for its write.
-    let arguments = ["--set=access.mode=observe", "--set=http.write_timeout_ms=60000"];
+    let arguments = ["--set=access.mode=observe"];
     let mut cluster = cluster_prepared(3, &arguments, program).await.unwrap();
     let url = proxy(cluster.addresses());
     let (admin, stranger) = (User::at(&url), User::at(&url));
