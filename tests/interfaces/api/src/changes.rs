@@ -2,9 +2,9 @@
 
 use super::rig::{JAVA, Rig};
 use muster_model::{Kind, MemberId};
+use muster_testkit::PATIENCE;
 use muster_transport::memory::Network;
 use serde_json::{Value, json};
-use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -246,7 +246,7 @@ async fn read_until(stream: &mut TcpStream, text: &str) -> String {
             assert_ne!(stream.read_buf(&mut bytes).await.unwrap(), 0, "the stream has ended");
         }
     };
-    let in_time = tokio::time::timeout(Duration::from_secs(30), reading).await.is_ok();
+    let in_time = tokio::time::timeout(PATIENCE, reading).await.is_ok();
     let read = String::from_utf8_lossy(&bytes).into_owned();
     assert!(in_time, "{text:?} is missing in {read}");
     read

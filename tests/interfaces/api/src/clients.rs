@@ -6,6 +6,7 @@ use muster_model::{Kind, Principal};
 use muster_net::connections::ConnectionList;
 use muster_push::{SubscriptionInfo, SubscriptionKey, Target};
 use muster_runtime::{SourceShare, TaskKind, Tasks};
+use muster_testkit::PATIENCE;
 use muster_wire::grpc::{Any, Metadata, Payload};
 use serde_json::{Value, json};
 use std::sync::Arc;
@@ -155,7 +156,7 @@ impl Connected {
             connections_max: 10,
             source_share: SourceShare::default(),
             message_bytes_max: 100_000,
-            write_timeout: Duration::from_secs(3),
+            write_timeout: PATIENCE,
             move_timeout: Duration::from_secs(10),
             tls: None,
         };

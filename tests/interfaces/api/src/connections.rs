@@ -6,6 +6,7 @@ use bytes::Bytes;
 use muster_http::listings::UNREAD_CACHED_BYTES_MAX;
 use muster_model::{Kind, Networks};
 use muster_runtime::SourceShare;
+use muster_testkit::PATIENCE;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -256,7 +257,7 @@ async fn shutdown_answers_running_requests_and_accepts_no_new_ones() {
     busy.write_all(body.as_bytes()).await.unwrap();
     read_answer(&mut busy).await.unwrap().is(200, "ok");
     assert_eq!(busy.read(&mut [0; 1]).await.unwrap_or(0), 0);
-    assert!(rig.tasks.ended_within(Duration::from_secs(5)).await);
+    assert!(rig.tasks.ended_within(PATIENCE).await);
     assert!(TcpStream::connect(rig.address).await.is_err());
 }
 
@@ -267,6 +268,8 @@ async fn a_connection_that_does_not_end_is_closed_when_the_drain_is_over() {
     let head = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 10\r\n\r\n";
     stuck.write_all(head.as_bytes()).await.unwrap();
     stuck.read_exact(&mut [0; 25]).await.unwrap();
+    tokio::time::pause();
     rig.shutdown.begin();
+    // Before the timeout for the body, which would also close it.
     assert!(rig.tasks.ended_within(Duration::from_secs(5)).await);
 }

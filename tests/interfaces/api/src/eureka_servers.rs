@@ -13,6 +13,7 @@ use muster_eureka::Server;
 use muster_model::Kind;
 use muster_naming::testing::{key, service};
 use muster_runtime::TaskKind;
+use muster_testkit::PATIENCE;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use std::convert::Infallible;
@@ -110,7 +111,7 @@ pub(super) async fn eventually(what: &str, mut holds: impl AsyncFnMut() -> bool)
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    let waited = tokio::time::timeout(Duration::from_secs(60), waiting).await;
+    let waited = tokio::time::timeout(PATIENCE, waiting).await;
     assert!(waited.is_ok(), "{what}");
 }
 

@@ -143,8 +143,7 @@ impl Node {
         } else {
             PASSWORD
         };
-        // No answer depends on how busy the machine is.
-        let rig = Rig::enforced_by(way, |config| config.write_timeout *= 20).await;
+        let rig = Rig::enforced_by(way, |_| {}).await;
         let admin = rig.admin_token().await.to_owned();
         let config = "/v1/cs/configs?dataId=orders.yaml&group=DEFAULT_GROUP&content=port:%208080";
         rig.call_by(&admin, "POST", config, "").await.is(200, "true");

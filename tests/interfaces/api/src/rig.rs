@@ -14,6 +14,7 @@ use muster_net::connections::ConnectionList;
 use muster_push::{Delivery, Push, SendOutcome, Sink};
 use muster_runtime::{Clock, Shutdown, SourceShare, Tasks};
 use muster_server::apis::{self, States, starting};
+use muster_testkit::PATIENCE;
 use muster_transport::Transport;
 use muster_transport::memory::Network;
 use std::net::SocketAddr;
@@ -348,7 +349,7 @@ impl Rig {
             source_share: SourceShare::default(),
             allowed_origins: vec!["https://portal.example".to_owned()],
             span_networks: Networks::default(),
-            write_timeout: Duration::from_secs(3),
+            write_timeout: PATIENCE,
             version: "0.1.0".to_owned(),
             standalone: false,
             set_log_level: |_, _| Ok(()),

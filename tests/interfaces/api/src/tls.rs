@@ -3,7 +3,7 @@
 use super::rig::{Rig, read_answer};
 use muster_net::testing::{Authority, Folder, TlsClient};
 use muster_net::tls::{Config, Protocol, Tls};
-use std::time::Duration;
+use muster_testkit::PATIENCE;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -64,5 +64,5 @@ async fn shutdown_ends_unfinished_handshakes() {
     assert_eq!(rig.raw(LIVE).await.status, 400);
     rig.shutdown.begin();
     assert_eq!(still.read(&mut [0; 1]).await.unwrap_or(0), 0);
-    assert!(rig.tasks.ended_within(Duration::from_secs(5)).await);
+    assert!(rig.tasks.ended_within(PATIENCE).await);
 }

@@ -40,7 +40,7 @@ async fn send_to(rig: &Rig, path: &str, headers: &str, body: &[u8]) -> Answer {
     rig.raw(&[head.as_bytes(), body].concat()).await
 }
 
-/// Stops the clock during a large request. The collector's thread has a low priority, so a busy machine would let it time out.
+/// Stops the clock during a large request. The collector has a timeout of its own, which a busy machine would reach.
 async fn without_deadline(request: impl Future<Output = Answer>) -> Answer {
     tokio::time::pause();
     let (_running, ended) = std::sync::mpsc::channel::<()>();
