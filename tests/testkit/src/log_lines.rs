@@ -4,6 +4,7 @@
 //! checks that the product still contains them.
 
 pub const CHECKPOINT_DAMAGED: &str = "the checkpoint is damaged and was moved aside";
+pub const CPU_STARVED: &str = "cpu_starved";
 pub const DISK_SPACE_LOW: &str = "disk space is low; persistent writes are refused";
 pub const EPHEMERAL_SNAPSHOT_IGNORED: &str = "ignored the snapshot file of the ephemeral store";
 pub const INCOMPLETE_WRITE_REMOVED: &str = "removed an incomplete last write";
@@ -17,4 +18,5 @@ pub const PANICKED: &str = "thread panicked";
 pub const PEER_REFUSED: &str = "refused a connection to the port for members";
 pub const READMISSION_REFUSED: &str = "the cluster has not added this member again yet";
 pub const READMITTED: &str = "this member had no log, but the cluster knows it; the leader has added it again";
+pub const SLOW_DISK: &str = "slow_disk";
 pub const SNAPSHOT_DAMAGED: &str = "a snapshot is damaged and ignored";

@@ -1,12 +1,13 @@
 //! What the nodes say about the load of the machine.
 
 use muster_testkit::Cluster;
+use muster_testkit::log_lines::{CPU_STARVED, SLOW_DISK};
 
 /// Whether a node has warned that it gets too little CPU time, or that its disk is slow. Its promises about time then do not hold.
 pub fn was_busy(cluster: &Cluster) -> bool {
     cluster.ids().into_iter().any(|id| {
         let log = cluster.node(id).log();
-        log.contains("cpu_starved") || log.contains("slow_disk")
+        log.contains(CPU_STARVED) || log.contains(SLOW_DISK)
     })
 }
 

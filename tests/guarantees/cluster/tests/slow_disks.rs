@@ -45,11 +45,15 @@ async fn writes_resume(sync_delay: Duration) -> anyhow::Result<()> {
         begun.elapsed()
     );
 
-    let doctor = Command::new(muster()?)
-        .args(["doctor", "--server", &cluster.address(1)])
-        .output()?;
-    let said = String::from_utf8_lossy(&doctor.stdout);
-    ensure!(said.contains("for a sync"), "{said}");
+    eventually(PATIENCE, "doctor names the slow disks", || async {
+        let doctor = Command::new(muster()?)
+            .args(["doctor", "--server", &cluster.address(1)])
+            .output()?;
+        let said = String::from_utf8_lossy(&doctor.stdout);
+        ensure!(said.contains("for a sync"), "{said}");
+        Ok(())
+    })
+    .await?;
 
     let (stopped, begun) = (cluster.leader(PATIENCE).await?, Instant::now());
     let other = stopped % 3 + 1;
