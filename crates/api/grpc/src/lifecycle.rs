@@ -41,7 +41,8 @@ const SILENT_LOOKS_MAX: u8 = 3;
 /// Time that a probed client has to respond, as in Nacos.
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The checks that take [`PROBE_TIMEOUT`] on a node that runs. After a pause of the node, the answer may still wait to be read.
+/// A probe is overdue only after this many checks. They take [`PROBE_TIMEOUT`], and longer if the node was paused. So a pause does not
+/// count against a client whose answer still waits to be read.
 const PROBE_CHECKS: u8 = 5;
 
 /// Time from the opening of a stream to its setup, which clients send first.
