@@ -99,7 +99,8 @@ impl Beating {
         self.last.excuse(service, timeout, lacking)
     }
 
-    /// As [`Beating::excuse`], for a list that may have waited to be read. After a fault that stops all beats, it would excuse all.
+    /// As [`Beating::excuse`], for a list that may have waited to be read. Do not use it after a fault that stops all beats:
+    /// it would excuse every instance.
     pub fn excuse_in_old_list(&self, service: &str, timeout: Duration, lacking: &mut BTreeSet<String>) -> usize {
         self.last.excuse_for(READ_WITHIN, service, timeout, lacking)
     }

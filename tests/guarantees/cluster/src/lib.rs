@@ -25,7 +25,7 @@ pub use clients::{Clients, Written};
 pub use damage::{damage_something, paths_below};
 pub use holders::Holders;
 pub use hosts::cluster_on_hosts;
-pub use load::{is_too_slow, was_busy};
+pub use load::{Load, was_busy};
 pub use metric::metric;
 pub use waits::{nothing_lost, written};
 pub use watch::Watch;

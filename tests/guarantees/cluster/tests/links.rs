@@ -8,7 +8,7 @@
 //! may both consider themselves responsible for a client.
 
 use anyhow::{Context, ensure};
-use muster_cluster::{Beating, Clients, Holders, Watch, Written, cluster_on_hosts, is_too_slow};
+use muster_cluster::{Beating, Clients, Holders, Load, Watch, Written, cluster_on_hosts};
 use muster_testkit::{Cluster, Hosts, PATIENCE, Spec, always, eventually};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -78,6 +78,7 @@ async fn play(cluster: &Cluster, hosts: &Hosts, cuts: &[Cut], cut_for: Duration)
     let mut total = Written::default();
     for (number, cut) in (1..).zip(cuts) {
         let leader = cluster.leader(PATIENCE).await?;
+        let load = Load::now(cluster).await?;
         let written = one_cut(cluster, hosts, number, *cut, cut_for).await?;
         eprintln!(
             "{cut:?} with leader {leader}: {} writes, {} of them at the second node, {} refused by both, the slowest {:?}",
@@ -86,19 +87,17 @@ async fn play(cluster: &Cluster, hosts: &Hosts, cuts: &[Cut], cut_for: Duration)
             written.failed.len(),
             written.slowest
         );
-        total
-            .failed
-            .extend(written.failed.iter().map(|it| format!("{cut:?}: {it}")));
+        ensure!(
+            written.failed.is_empty() || load.excuses(cluster),
+            "{cut:?}: {} writes failed twice: {:#?}",
+            written.failed.len(),
+            written.failed
+        );
+        total.failed.extend(written.failed);
         total.at_the_second += written.at_the_second;
         total.acknowledged.extend(written.acknowledged);
         watch.verdict(&format!("{cut:?}"))?;
     }
-    ensure!(
-        total.failed.is_empty() || is_too_slow(cluster),
-        "{} writes failed twice: {:#?}",
-        total.failed.len(),
-        total.failed
-    );
     eprintln!(
         "{} cuts: {} writes, {} of them at the second node, {} refused by both",
         cuts.len(),
