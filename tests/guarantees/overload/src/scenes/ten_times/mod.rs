@@ -79,6 +79,7 @@ pub(crate) async fn run(ground: &Ground) -> Result<Report> {
     );
     let watch = Watch::start(&cluster, Duration::from_millis(500))?;
     let load = Arc::new(Load::new(size.instances));
+    let registered = Instant::now();
     load.register(node).await?;
     let pids: Vec<u32> = cluster.node(leader).pid().into_iter().collect();
     let usage = Usage::of(&pids)?;
@@ -143,7 +144,7 @@ pub(crate) async fn run(ground: &Ground) -> Result<Report> {
             Err(error) => format!("{error:#}"),
         },
     );
-    let listed = load.check_listed(node, &calls.accepted).await;
+    let listed = load.check_listed(node, registered, &calls.accepted).await;
     report.hold(
         "no instance that beats is lost",
         listed.is_ok(),
@@ -236,11 +237,16 @@ impl Load {
         Ok(())
     }
 
-    /// Checks that each instance is listed and healthy for as long as its last accepted beat demands. Returns the number of those that
-    /// must be healthy.
+    /// Checks that each instance is listed and healthy for as long as its registration or its last accepted beat demands. Returns the
+    /// number of those with a recent beat.
     ///
     /// Clients give up many requests during the load, so an instance can be without a beat for longer than both timeouts.
-    async fn check_listed(&self, node: SocketAddr, accepted: &BTreeMap<usize, Instant>) -> Result<usize> {
+    async fn check_listed(
+        &self,
+        node: SocketAddr,
+        registered: Instant,
+        accepted: &BTreeMap<usize, Instant>,
+    ) -> Result<usize> {
         let mut connection = Connection::open(node, WITHIN).await?;
         let mut count = 0;
         for service in 0..SERVICES {
@@ -255,15 +261,15 @@ impl Load {
                 let calls = accepted.range(number * calls_each..(number + 1) * calls_each);
                 // A registration renews the lease, too.
                 let beats = calls.filter(|(index, _)| self.mixed[**index] != list);
-                let silence = beats.map(|(_, sent)| sent.elapsed()).min();
-                let Some(silence) = silence else { continue };
+                let last_beat = beats.map(|(_, sent)| *sent).max();
+                let silence = last_beat.unwrap_or(registered).elapsed();
                 ensure!(
                     listed.all.contains(&address) || silence >= DELETE_TIMEOUT,
                     "{address} is not listed {silence:?} after an accepted beat"
                 );
                 if silence < BEAT_TIMEOUT {
                     ensure!(listed.healthy.contains(&address), "{address} beats, and is unhealthy");
-                    count += 1;
+                    count += usize::from(last_beat.is_some());
                 }
             }
         }
