@@ -3,7 +3,7 @@
 use super::rig::{Rig, read_answer};
 use muster_net::testing::{Authority, Folder, TlsClient};
 use muster_net::tls::{Config, Protocol, Tls};
-use muster_testkit::PATIENCE;
+use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
@@ -62,7 +62,9 @@ async fn shutdown_ends_unfinished_handshakes() {
     let mut still = TcpStream::connect(rig.address).await.unwrap();
     // The server accepts connections in order. When this later one has an answer, the unfinished one was accepted, too.
     assert_eq!(rig.raw(LIVE).await.status, 400);
+    tokio::time::pause();
     rig.shutdown.begin();
+    // Before the timeout of the handshake, which would also end it.
+    assert!(rig.tasks.ended_within(Duration::from_secs(5)).await);
     assert_eq!(still.read(&mut [0; 1]).await.unwrap_or(0), 0);
-    assert!(rig.tasks.ended_within(PATIENCE).await);
 }
