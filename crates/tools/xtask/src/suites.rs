@@ -10,7 +10,7 @@ use std::process::Command;
 pub(crate) enum Suite {
     /// The tests of this package.
     Package(&'static str),
-    /// This program of the workspace. It builds the server itself, unless `--release` asks for an optimised one.
+    /// This program of the workspace. It builds the server itself. With `--release`, it is given an optimised one.
     Program(&'static str),
     Script(&'static str),
     /// A script whose first argument is the server.
