@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
-"""Checks the YAML files and the systemd unit in deploy/. Needs PyYAML.
+"""Checks the YAML files and the systemd unit in deploy/. Needs PyYAML, helm, kubernetes-validate and systemd-analyze.
 
-If helm is installed, also checks that the chart creates the objects of kubernetes/muster.yaml. If kubernetes-validate is installed, also
-checks all objects against the schemas of Kubernetes. `pip install kubernetes-validate` installs it with the schemas.
+The chart must create the objects of kubernetes/muster.yaml, and all objects must fit the schemas of Kubernetes.
 """
 
 import json
@@ -350,6 +349,8 @@ def check_compose() -> None:
 
 
 def main():
+    if missing := [tool for tool in ("helm", "kubernetes-validate", "systemd-analyze") if not shutil.which(tool)]:
+        sys.exit(f"not installed: {', '.join(missing)}; .ci/run installs them")
     check_compose()
     templates = CHART / "templates"
     for path in sorted([*DEPLOY.rglob("*.yaml"), *HERE.glob("alerts/*.yaml")]):
@@ -358,36 +359,27 @@ def main():
     check_alerts()
     check_scaling(MANIFEST.read_text())
     manifests = [MANIFEST.read_text(), (DEPLOY / "proxies/ingress.yaml").read_text()]
-    if shutil.which("helm"):
-        run("helm", "lint", "--strict", CHART)
-        expected, created = objects(manifests[0]), objects(run("helm", "template", "muster", CHART))
-        keys = sorted(expected.keys() | created.keys())
-        different = [" ".join(key) for key in keys if expected.get(key) != created.get(key)]
-        if different:
-            sys.exit(f"the chart and {MANIFEST.name} differ: {', '.join(different)}")
-        manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=ALL_OPTIONS))
-        check_settings(manifests[-1])
-        check_pod(manifests[-1])
-        manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=MORE_OPTIONS))
-        check_more_options(manifests[-1])
-        check_subchart()
-        check_ambient_mode()
-        check_users()
-        check_numbers()
-        check_probes()
-        check_ip_versions()
-        manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=PROBES))
-    else:
-        print("skipped: the templates of the chart, because helm is not installed")
-    if shutil.which("kubernetes-validate"):
-        for manifest in manifests:
-            print(run("kubernetes-validate", "--strict", "-", text=manifest), end="")
-    else:
-        print("skipped: the schemas of Kubernetes, because kubernetes-validate is not installed")
-    if shutil.which("systemd-analyze"):
-        check_unit()
-    else:
-        print("skipped: the systemd unit, because systemd-analyze is not installed")
+    run("helm", "lint", "--strict", CHART)
+    expected, created = objects(manifests[0]), objects(run("helm", "template", "muster", CHART))
+    keys = sorted(expected.keys() | created.keys())
+    different = [" ".join(key) for key in keys if expected.get(key) != created.get(key)]
+    if different:
+        sys.exit(f"the chart and {MANIFEST.name} differ: {', '.join(different)}")
+    manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=ALL_OPTIONS))
+    check_settings(manifests[-1])
+    check_pod(manifests[-1])
+    manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=MORE_OPTIONS))
+    check_more_options(manifests[-1])
+    check_subchart()
+    check_ambient_mode()
+    check_users()
+    check_numbers()
+    check_probes()
+    check_ip_versions()
+    manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=PROBES))
+    for manifest in manifests:
+        print(run("kubernetes-validate", "--strict", "-", text=manifest), end="")
+    check_unit()
 
 
 if __name__ == "__main__":
