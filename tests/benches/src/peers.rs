@@ -8,7 +8,7 @@ use crate::push::{Http, now};
 use crate::usage::Usage;
 use anyhow::{Context, Result, bail, ensure};
 use clap::ValueEnum;
-use muster_testkit::{Cluster, Node, SDK_OFFSET, cluster_prepared, free_port};
+use muster_testkit::{Cluster, Node, PATIENCE, SDK_OFFSET, cluster_prepared, free_port};
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
@@ -16,8 +16,6 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tempfile::TempDir;
 
-/// The longest time that a server needs to start on a busy machine.
-const READY_WITHIN: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 const PACKAGED_PROGRAM: &str = "target/muster/muster";
 const LOG: &str = "log";
@@ -129,27 +127,27 @@ impl Program {
     /// Stops it with SIGTERM.
     ///
     /// # Errors
-    /// Fails if it does not end within 30 s.
+    /// Fails if it does not end within [`PATIENCE`].
     pub async fn stop(&mut self) -> Result<()> {
         let asked = Command::new("kill").arg(self.child.id().to_string()).status()?;
         ensure!(asked.success(), "kill: {asked}");
         let begun = now();
-        while begun.elapsed() < READY_WITHIN {
+        while begun.elapsed() < PATIENCE {
             if self.child.try_wait()?.is_some() {
                 return Ok(());
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
-        bail!("it does not end within {READY_WITHIN:?}")
+        bail!("it does not end within {PATIENCE:?}")
     }
 }
 
 /// Starts a program that answers HTTP at `port`, in its own folder.
 ///
 /// # Errors
-/// Fails if it does not start, or does not answer within 30 s.
+/// Fails if it does not start, or does not answer within [`PATIENCE`].
 pub async fn start_program(command: Command, port: u16) -> Result<Program> {
-    start_within(command, port, READY_WITHIN, Program::takes_instances).await
+    start_within(command, port, PATIENCE, Program::takes_instances).await
 }
 
 /// Starts Nacos without data. `compat` is the folder of the compatibility tests. It uses a free port if `port` is `None`.
@@ -365,7 +363,7 @@ impl Running {
     /// Fails unless this is a cluster of muster with a leader and a follower.
     pub async fn kill_follower(&mut self) -> Result<()> {
         let cluster = self.cluster.as_mut().context("only muster has followers")?;
-        let leader = cluster.leader(READY_WITHIN).await?;
+        let leader = cluster.leader(PATIENCE).await?;
         let follower = cluster.running().into_iter().find(|id| *id != leader);
         cluster.kill(follower.context("no follower runs")?).await?;
         self.pids = pids_of(cluster);

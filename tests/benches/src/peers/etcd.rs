@@ -35,7 +35,7 @@ pub(super) async fn start(program: &Path, nodes: u64) -> Result<Running> {
         programs.push(spawn(command, port)?);
     }
     for program in &mut programs {
-        program.answers(super::READY_WITHIN, is_ready).await?;
+        program.answers(muster_testkit::PATIENCE, is_ready).await?;
     }
     let addresses: Vec<_> = ports.into_iter().map(loopback).collect();
     let pids = programs.iter().map(Program::pid).collect();
