@@ -27,7 +27,9 @@ pub(crate) struct Observer {
     pub(crate) now: MonotonicMs,
     /// Since when this node has run without a pause. `None` if leases do not end at all.
     pub(crate) listens_since: Option<MonotonicMs>,
-    pub(crate) has_quorum: bool,
+    /// Whether the node has had no quorum for several seconds. A shorter loss, as just before a member learns of its removal, only
+    /// shows that this node has missed the beats that went to the others.
+    pub(crate) is_cut_off: bool,
 }
 
 impl Observer {
@@ -40,11 +42,11 @@ impl Observer {
             return false;
         };
         let silent_ms = self.now.since_ms(lease.last_seen());
-        match self.has_quorum {
+        match self.is_cut_off {
             // The members decide together. Over a broken link, this node alone can miss the beats of a living instance.
-            true => lease.is_removal_held() && silent_ms > lease.delete_ms() + REMOVED_WITHIN_MS,
+            false => lease.is_removal_held() && silent_ms > lease.delete_ms() + REMOVED_WITHIN_MS,
             // Nobody marks the instance unhealthy at its beat timeout.
-            false => {
+            true => {
                 silent_ms > lease.timeout_ms()
                     && (lease.is_removal_held() || self.now.since_ms(listens_since) > lease.timeout_ms())
             }

@@ -325,6 +325,24 @@ async fn a_node_without_a_quorum_reports_the_instances_without_beats_as_lapsed_a
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_node_that_has_only_just_lost_its_quorum_doubts_no_short_lease() {
+    let network = Network::new();
+    let nodes = ready_cluster(&network, 3).await;
+    nodes[1]
+        .store
+        .register(&service("a"), timed(1, 1_000, 3_000, 6_000))
+        .unwrap();
+    tokio::spawn(beats(nodes[1].store.clone(), service("a"), vec![1], 1_000));
+    seconds(5).await;
+    network.isolate(MemberId(1));
+    seconds(8).await;
+    assert!(!nodes[0].membership.view().quorum);
+    assert_eq!(nodes[0].notified.take_lease_changes(), 0);
+    seconds(4).await;
+    assert_eq!(lapsed(&nodes[0], Doubt::Overdue), [1]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn each_kind_of_renewal_ends_a_lapse_at_once_and_reports_the_service() {
     let node = start(&Network::new(), 1, 3, Config::default());
     eventually("it serves alone", Duration::from_secs(20), || node.is_ready()).await;
