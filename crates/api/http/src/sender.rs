@@ -272,7 +272,7 @@ fn authorization<'h>(headers: &'h HeaderMap, expected: &str) -> Option<&'h str> 
     let (scheme, rest) = value.split_at_checked(expected.len())?;
     let credentials = rest.strip_prefix(b" ")?.trim_ascii();
     // `HeaderValue::to_str` checks byte by byte, which takes 350 instructions for a token.
-    let is_expected = scheme.eq_ignore_ascii_case(expected.as_bytes()) && credentials.is_ascii();
+    let is_expected = scheme.eq_ignore_ascii_case(expected.as_bytes());
     str::from_utf8(credentials).ok().filter(|_| is_expected)
 }
 

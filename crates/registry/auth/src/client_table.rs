@@ -88,9 +88,10 @@ impl RunningClients {
         let token = &login.token_id[login.token_id.len().saturating_sub(ID_DIGITS)..];
         let has_own_token = token.len() == ID_DIGITS;
         let source = (!has_own_token).then_some(request.source);
-        let key = self
-            .hasher
-            .hash_one((&login.user, login.password_set_ms, token, source));
+        let key = match source {
+            None => self.hasher.hash_one((token, login.password_set_ms)),
+            Some(source) => self.hasher.hash_one((&login.user, login.password_set_ms, source)),
+        };
         let clients = self.of_http.pin();
         let new = || HttpClient {
             login: Arc::clone(login),
