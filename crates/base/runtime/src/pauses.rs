@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 /// The number of pauses that are remembered. They reach back for at least a minute.
 const PAUSES_MAX: usize = 1_200;
-/// The most that one pause adds to [`Pauses::late_share`]. A process that was suspended once is not short of CPU time.
+/// The most that the longest pause adds to [`Pauses::late_share`]. A process that was suspended once is not short of CPU time.
 const WEIGHT_MAX: Duration = Duration::from_millis(500);
 
 /// The pauses of one tokio runtime. The runtime for clients can be overloaded while that for peers is not. Cheap to clone.
@@ -34,7 +34,7 @@ struct Timer {
 struct Pause {
     began: Instant,
     ended: Instant,
-    /// One period for each tick that the pause has made late, up to [`WEIGHT_MAX`].
+    /// One period for each tick that the pause has made late.
     weight: Duration,
 }
 
@@ -75,12 +75,18 @@ impl Pauses {
         Some(last.ended)
     }
 
-    /// Returns the share of the timers of the last `window` that were late, from 0 to 1. One pause counts for at most half a second.
+    /// Returns the share of the timers of the last `window` that were late, from 0 to 1. The longest pause counts for at most
+    /// half a second. The others count in full: the less CPU time a process gets, the fewer and longer its pauses are.
     pub fn late_share(&self, window: Duration) -> f64 {
         let timer = self.timer.lock();
         let now = self.clock.now();
         let recent = timer.newest_first(now).take_while(|pause| now < pause.ended + window);
-        let late: Duration = recent.map(|pause| pause.weight).sum();
+        let (mut all, mut longest) = (Duration::ZERO, Duration::ZERO);
+        for pause in recent {
+            all += pause.weight;
+            longest = longest.max(pause.weight);
+        }
+        let late = all - longest.saturating_sub(WEIGHT_MAX);
         late.div_duration_f64(window).min(1.0)
     }
 }
@@ -108,11 +114,11 @@ impl Timer {
     /// Returns the pause that is not recorded yet.
     fn overdue(&self, now: Instant) -> Option<Pause> {
         let excess = now.checked_duration_since(self.due + Pauses::SHORTEST)?;
-        let late_ticks = 1 + excess.min(WEIGHT_MAX).div_duration_f64(self.period) as u32;
+        let late_ticks = 1.0 + excess.div_duration_f64(self.period).floor();
         Some(Pause {
             began: self.due,
             ended: now,
-            weight: (self.period * late_ticks).min(WEIGHT_MAX),
+            weight: self.period.mul_f64(late_ticks),
         })
     }
 
@@ -190,6 +196,18 @@ mod tests {
                 sleep(ms(10)).await;
             }
             assert!((35..=45).contains(&percent()), "{period}: {}", percent());
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn most_timers_are_late_if_the_process_runs_only_every_few_seconds() {
+        for seconds in 1..=5 {
+            let (pauses, _) = watch(100);
+            for _ in 0..12 {
+                advance(ms(seconds * 1_000)).await;
+                sleep(ms(10)).await;
+            }
+            assert!(pauses.late_share(WINDOW) > 0.5, "every {seconds} s");
         }
     }
 
