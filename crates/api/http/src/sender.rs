@@ -271,14 +271,25 @@ fn authorization<'h>(headers: &'h HeaderMap, expected: &str) -> Option<&'h str> 
     let value = headers.get(header::AUTHORIZATION)?.as_bytes();
     let (scheme, rest) = value.split_at_checked(expected.len())?;
     let credentials = rest.strip_prefix(b" ")?.trim_ascii();
-    // `HeaderValue::to_str` checks byte by byte, which takes 350 instructions for a token.
-    let is_expected = scheme.eq_ignore_ascii_case(expected.as_bytes());
+    // This takes 120 instructions for a token. `HeaderValue::to_str` and `is_ascii` of the slice take 350.
+    let is_ascii = credentials.iter().fold(0_u8, |bits, byte| bits | byte).is_ascii();
+    let is_expected = scheme.eq_ignore_ascii_case(expected.as_bytes()) && is_ascii;
     str::from_utf8(credentials).ok().filter(|_| is_expected)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_bearer_header_that_is_not_ascii_does_not_hide_the_token_in_a_parameter() {
+        let form = Form::parse(b"accessToken=parameter", &[]);
+        for (value, token) in [("Bearer header", "header"), ("Bearer h\u{e9}ader", "parameter")] {
+            let value = HeaderValue::from_bytes(value.as_bytes()).unwrap();
+            let headers = HeaderMap::from_iter([(header::AUTHORIZATION, value)]);
+            assert_eq!(sent_token(&headers, &form), Some(token));
+        }
+    }
 
     #[test]
     fn the_functions_for_operators_at_the_path_of_configurations_are_not_of_applications() {

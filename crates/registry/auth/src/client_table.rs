@@ -90,7 +90,9 @@ impl RunningClients {
         let source = (!has_own_token).then_some(request.source);
         let key = match source {
             None => self.hasher.hash_one((token, login.password_set_ms)),
-            Some(source) => self.hasher.hash_one((&login.user, login.password_set_ms, source)),
+            Some(source) => self
+                .hasher
+                .hash_one((&login.user, login.password_set_ms, token, source)),
         };
         let clients = self.of_http.pin();
         let new = || HttpClient {
