@@ -2,6 +2,7 @@
 
 use crate::store::record::{Record, key_hash};
 use crate::time::MonotonicMs;
+use muster_membership::Contact;
 use muster_model::{InstanceKey, ServiceKey};
 use parking_lot::RwLock;
 use std::collections::HashMap;
@@ -27,26 +28,28 @@ pub(crate) struct Observer {
     pub(crate) now: MonotonicMs,
     /// Since when this node has run without a pause. `None` if leases do not end at all.
     pub(crate) listens_since: Option<MonotonicMs>,
-    /// Whether the node has had no quorum for several seconds. A shorter loss, as just before a member learns of its removal, only
-    /// shows that this node has missed the beats that went to the others.
-    pub(crate) is_cut_off: bool,
+    pub(crate) contact: Contact,
 }
 
 impl Observer {
-    /// Whether the instance would be gone or unhealthy by now if nothing kept it.
+    /// Whether the instance would be gone or unhealthy by now if nothing kept it. `known` has the result of the last check.
     ///
     /// Invariant: this node's own start or pause makes no lease lapse. For a held removal, other members have listened meanwhile.
-    pub(crate) fn is_lapsed(self, record: &Record) -> bool {
+    pub(crate) fn is_lapsed(self, record: &Record, known: &Lapses) -> bool {
         let lease = &record.lease;
         let Some(listens_since) = self.listens_since else {
             return false;
         };
         let silent_ms = self.now.since_ms(lease.last_seen());
-        match self.is_cut_off {
+        match self.contact {
             // The members decide together. Over a broken link, this node alone can miss the beats of a living instance.
-            false => lease.is_removal_held() && silent_ms > lease.delete_ms() + REMOVED_WITHIN_MS,
+            Contact::Fresh | Contact::Fading => {
+                lease.is_removal_held() && silent_ms > lease.delete_ms() + REMOVED_WITHIN_MS
+            }
+            // The node has missed the beats that went to the others, as just before it learns of its removal. That shows nothing new.
+            Contact::Lost => known.find(&record.service, &record.key).is_some(),
             // Nobody marks the instance unhealthy at its beat timeout.
-            true => {
+            Contact::CutOff => {
                 silent_ms > lease.timeout_ms()
                     && (lease.is_removal_held() || self.now.since_ms(listens_since) > lease.timeout_ms())
             }

@@ -242,7 +242,7 @@ impl Check<'_> {
         let removal = self.removal_state(record, has_ended);
         record.lease.set_removal_held(removal == RemovalState::Held);
         findings.held += usize::from(removal == RemovalState::Held);
-        if due.is_some() && self.observer.is_lapsed(record) {
+        if due.is_some() && self.observer.is_lapsed(record, &self.node.lapses) {
             let doubt = match removal {
                 RemovalState::Held => Doubt::Held,
                 RemovalState::Forbidden | RemovalState::NotDue | RemovalState::Due => Doubt::Overdue,

@@ -11,7 +11,7 @@ use crate::store::merge::{Incoming, MergeOutcome};
 use crate::store::record::Record;
 use crate::store::{Applied, Store};
 use crate::time::{MonotonicClock, MonotonicMs, OncePerMinute};
-use muster_membership::{Contact, Membership};
+use muster_membership::Membership;
 use muster_model::{ChangeSink, MemberId, ServiceKey, Trace};
 use muster_runtime::{HybridClock, Pauses, Tasks};
 use muster_storage::Disk;
@@ -187,7 +187,7 @@ impl Node {
         Observer {
             now,
             listens_since: leases_end.then(|| self.leases_restarted()),
-            is_cut_off: self.membership.view().contact(self.clock.instant()) == Contact::CutOff,
+            contact: self.membership.view().contact(self.clock.instant()),
         }
     }
 

@@ -343,6 +343,19 @@ async fn a_node_that_has_only_just_lost_its_quorum_doubts_no_short_lease() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn held_instances_stay_in_doubt_while_a_node_loses_its_quorum() {
+    let network = Network::new();
+    let nodes = holding_on(&network).await;
+    network.isolate(MemberId(1));
+    for _ in 0..30 {
+        millis(500).await;
+        let list = nodes[0].store.instances(&service("a"));
+        assert_eq!(nodes[0].store.doubts(&service("a"), &list).len(), 40);
+    }
+    assert_eq!(lapsed(&nodes[0], Doubt::Overdue), Vec::from_iter(1..=40));
+}
+
+#[tokio::test(start_paused = true)]
 async fn each_kind_of_renewal_ends_a_lapse_at_once_and_reports_the_service() {
     let node = start(&Network::new(), 1, 3, Config::default());
     eventually("it serves alone", Duration::from_secs(20), || node.is_ready()).await;
