@@ -332,7 +332,8 @@ async fn a_node_that_has_only_just_lost_its_quorum_doubts_no_short_lease() {
         .store
         .register(&service("a"), timed(1, 1_000, 3_000, 6_000))
         .unwrap();
-    tokio::spawn(beats(nodes[1].store.clone(), service("a"), vec![1], 1_000));
+    let living = beats(nodes[1].store.clone(), service("a"), vec![1], 1_000);
+    nodes[1].tasks.spawn_untracked(living);
     seconds(5).await;
     network.isolate(MemberId(1));
     seconds(8).await;
