@@ -29,6 +29,8 @@ pub(crate) struct Observer {
     /// Since when this node has run without a pause. `None` if leases do not end at all.
     pub(crate) listens_since: Option<MonotonicMs>,
     pub(crate) contact: Contact,
+    /// Whether this node has lately been away for seconds in all, as when it gets too little CPU time.
+    pub(crate) has_missed_beats: bool,
 }
 
 impl Observer {
@@ -41,18 +43,21 @@ impl Observer {
             return false;
         };
         let silent_ms = self.now.since_ms(lease.last_seen());
+        let was_lapsed = || known.find(&record.service, &record.key).is_some();
         match self.contact {
             // The members decide together. Over a broken link, this node alone can miss the beats of a living instance.
             Contact::Fresh | Contact::Fading => {
                 lease.is_removal_held() && silent_ms > lease.delete_ms() + REMOVED_WITHIN_MS
             }
-            // The node has missed the beats that went to the others, as just before it learns of its removal. That shows nothing new.
-            Contact::Lost => known.find(&record.service, &record.key).is_some(),
             // Nobody marks the instance unhealthy at its beat timeout.
-            Contact::CutOff => {
+            Contact::CutOff if !self.has_missed_beats => {
                 silent_ms > lease.timeout_ms()
-                    && (lease.is_removal_held() || self.now.since_ms(listens_since) > lease.timeout_ms())
+                    && (self.now.since_ms(listens_since) > lease.timeout_ms()
+                        || lease.is_removal_held()
+                        || was_lapsed())
             }
+            // The silence may be this node's own, as just before it learns of its removal. That shows nothing new.
+            Contact::Lost | Contact::CutOff => was_lapsed(),
         }
     }
 }

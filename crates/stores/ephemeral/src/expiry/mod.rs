@@ -27,10 +27,12 @@ use muster_model::ServiceKey;
 use responsibility_history::{ResponsibilityHistory, may_end};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// A process that was away for 5 s has missed beats. A pause is measured up to half a second too short.
 const STALL_MS: u64 = 4_500;
+/// Short pauses within the usual beat timeout make a node miss beats, as a long one does.
+const PAUSES_ADD_UP_FOR: Duration = Duration::from_secs(15);
 /// How long a lease outlives its end while a living member does not answer. This is longer than a dead member counts as
 /// living (3 s), and short enough that an instance is removed within 35 s: 30 s, this time and the interval of the
 /// checks.
@@ -165,7 +167,7 @@ async fn check(
         node,
         history,
         may_end: may_end_leases(node),
-        observer: node.observer(now),
+        observer: observer(node, now),
         silence: &node.brake.silence(),
         extras,
         now,
@@ -197,6 +199,18 @@ async fn check(
         }
     }
     findings
+}
+
+fn observer(node: &Node, now: MonotonicMs) -> Observer {
+    let instant = node.clock.instant();
+    let leases_end = node.is_ready() && node.expiry.load(Ordering::Acquire);
+    let lately = instant.checked_sub(PAUSES_ADD_UP_FOR).unwrap_or(instant);
+    Observer {
+        now,
+        listens_since: leases_end.then(|| node.leases_restarted()),
+        contact: node.membership.view().contact(instant),
+        has_missed_beats: ms(node.pauses.away_since(lately)) > STALL_MS,
+    }
 }
 
 /// The facts that are the same for all records of one check.

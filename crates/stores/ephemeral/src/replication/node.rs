@@ -5,7 +5,7 @@ use super::messages::{Batch, DecodeError};
 use super::peers::{Peers, TRACES_MAX, TracedChange};
 use crate::brake::Brake;
 use crate::config::{Config, Rules};
-use crate::doubt::{Lapses, Observer};
+use crate::doubt::Lapses;
 use crate::metrics;
 use crate::store::merge::{Incoming, MergeOutcome};
 use crate::store::record::Record;
@@ -180,15 +180,6 @@ impl Node {
 
     pub(crate) fn leases_restarted(&self) -> MonotonicMs {
         MonotonicMs(self.leases_restarted.load(Ordering::Acquire))
-    }
-
-    pub(crate) fn observer(&self, now: MonotonicMs) -> Observer {
-        let leases_end = self.is_ready() && self.expiry.load(Ordering::Acquire);
-        Observer {
-            now,
-            listens_since: leases_end.then(|| self.leases_restarted()),
-            contact: self.membership.view().contact(self.clock.instant()),
-        }
     }
 
     /// Registers a synchronous handler for calls of other members.

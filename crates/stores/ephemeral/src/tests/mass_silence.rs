@@ -357,6 +357,22 @@ async fn held_instances_stay_in_doubt_while_a_node_loses_its_quorum() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_node_that_is_cut_off_finds_no_new_lapse_while_it_hardly_runs() {
+    let node = start(&Network::new(), 1, 3, Config::default());
+    eventually("it serves alone", Duration::from_secs(20), || node.is_ready()).await;
+    node.register_all(&service("a"), 1..=1);
+    seconds(16).await;
+    node.register_all(&service("a"), 2..=2);
+    for _ in 0..40 {
+        tokio::time::advance(Duration::from_millis(950)).await;
+        millis(50).await;
+        assert_eq!(lapsed(&node, Doubt::Overdue), [1]);
+    }
+    seconds(15).await;
+    assert_eq!(lapsed(&node, Doubt::Overdue), [1, 2]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn each_kind_of_renewal_ends_a_lapse_at_once_and_reports_the_service() {
     let node = start(&Network::new(), 1, 3, Config::default());
     eventually("it serves alone", Duration::from_secs(20), || node.is_ready()).await;
