@@ -332,14 +332,20 @@ async fn a_node_that_has_only_just_lost_its_quorum_doubts_no_short_lease() {
         .store
         .register(&service("a"), timed(1, 1_000, 3_000, 6_000))
         .unwrap();
-    let living = beats(nodes[1].store.clone(), service("a"), vec![1], 1_000);
-    nodes[1].tasks.spawn_untracked(living);
-    seconds(5).await;
+    let beat_for = async |seconds| {
+        let living = beats(nodes[1].store.clone(), service("a"), vec![1], 1_000);
+        assert!(
+            tokio::time::timeout(Duration::from_secs(seconds), living)
+                .await
+                .is_err()
+        );
+    };
+    beat_for(5).await;
     network.isolate(MemberId(1));
-    seconds(8).await;
+    beat_for(8).await;
     assert!(!nodes[0].membership.view().quorum);
     assert_eq!(nodes[0].notified.take_lease_changes(), 0);
-    seconds(4).await;
+    beat_for(4).await;
     assert_eq!(lapsed(&nodes[0], Doubt::Overdue), [1]);
 }
 
