@@ -271,7 +271,7 @@ fn authorization<'h>(headers: &'h HeaderMap, expected: &str) -> Option<&'h str> 
     let value = headers.get(header::AUTHORIZATION)?.as_bytes();
     let (scheme, rest) = value.split_at_checked(expected.len())?;
     let credentials = rest.strip_prefix(b" ")?.trim_ascii();
-    // This takes 120 instructions for a token. `HeaderValue::to_str` and `is_ascii` of the slice take 350.
+    // The fold takes 120 instructions for a token. `HeaderValue::to_str` and `<[u8]>::is_ascii` each take about 350.
     let is_ascii = credentials.iter().fold(0_u8, |bits, byte| bits | byte).is_ascii();
     let is_expected = scheme.eq_ignore_ascii_case(expected.as_bytes()) && is_ascii;
     str::from_utf8(credentials).ok().filter(|_| is_expected)

@@ -29,7 +29,7 @@ pub(crate) struct Observer {
     /// Since when this node has run without a pause. `None` if leases do not end at all.
     pub(crate) listens_since: Option<MonotonicMs>,
     pub(crate) contact: Contact,
-    /// Whether this node has lately been away for seconds in all, as when it gets too little CPU time.
+    /// Whether the recent pauses of this process add up to several seconds, for example because it gets too little CPU time.
     pub(crate) has_missed_beats: bool,
 }
 
@@ -56,7 +56,8 @@ impl Observer {
                         || lease.is_removal_held()
                         || was_lapsed())
             }
-            // The silence may be this node's own, as just before it learns of its removal. That shows nothing new.
+            // This node may have missed beats that were sent: it has only just lost its quorum, or its process was paused.
+            // So no further lease lapses. A lease that had lapsed stays so, or a dead instance would return to the lists.
             Contact::Lost | Contact::CutOff => was_lapsed(),
         }
     }

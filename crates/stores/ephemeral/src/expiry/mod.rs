@@ -31,7 +31,7 @@ use std::time::{Duration, Instant};
 
 /// A process that was away for 5 s has missed beats. A pause is measured up to half a second too short.
 const STALL_MS: u64 = 4_500;
-/// Short pauses within the usual beat timeout make a node miss beats, as a long one does.
+/// The pauses of this period are added up and compared with [`STALL_MS`]. It is the default beat timeout.
 const PAUSES_ADD_UP_FOR: Duration = Duration::from_secs(15);
 /// How long a lease outlives its end while a living member does not answer. This is longer than a dead member counts as
 /// living (3 s), and short enough that an instance is removed within 35 s: 30 s, this time and the interval of the
