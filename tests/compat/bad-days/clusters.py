@@ -111,6 +111,8 @@ class Cluster(ABC):
         self.wait_for_all()
         if is_new and has_logins:
             self.create_user(USER)
+        elif has_logins:
+            self.wait_for_permission(USER)
 
     def can_log_in(self, node: Machine, user: str, password: str) -> bool:
         try:
@@ -120,11 +122,15 @@ class Cluster(ABC):
             return False
 
     def create_user(self, user: str) -> None:
-        """Creates a user for applications, and waits until all nodes know its permission. Nacos reads its accounts every 15 s."""
+        """Creates a user for applications, and waits until all nodes know its permission."""
         api = self.api(self.nodes[0])
         api.call("POST", "/v1/auth/users", username=user, password=PASSWORD)
         api.call("POST", "/v1/auth/roles", username=user, role=f"{user}-role")
         api.call("POST", "/v1/auth/permissions", role=f"{user}-role", resource="*:*:*", action="rw")
+        self.wait_for_permission(user)
+
+    def wait_for_permission(self, user: str) -> None:
+        """Nacos reads its accounts every 15 s. A server that has just started refuses applications until it has read them."""
         for node in self.nodes:
             until(f"{user} logs in", lambda node=node: self.can_log_in(node, user, PASSWORD), pause_s=2)
             own = Side(PORT, ip=node.ip)
