@@ -56,7 +56,7 @@ class View(NamedTuple):
 
 
 class Fact(NamedTuple):
-    """From this time on, the instance with a port is `alive` or `dead`, or the registry has acknowledged a `version`."""
+    """From this time on, the instance with a port is `alive` or `dead`, or clients should have a `version`."""
 
     at: float
     subject: str

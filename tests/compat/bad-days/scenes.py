@@ -197,7 +197,12 @@ def restarted_nginx(stage: Stage) -> None:
     assert any(call.error for call in stage.recording.calls), "no client has missed nginx"
 
 
-@scene()
+PAUSE_S = 20
+# A client 1.x has its long poll at one node, which chance has chosen. If that node pauses, the answer comes when the pause is over.
+POLLS_AT_PAUSED_NODE = {(f"1.4.8-{way}", Measure.STALE_CONFIGS): PAUSE_S for way in WAYS}
+
+
+@scene(chances=POLLS_AT_PAUSED_NODE)
 def paused_node(stage: Stage) -> None:
     """A node pauses for 20 s. At muster, it is the leader."""
     stage.open_applications()
@@ -205,7 +210,7 @@ def paused_node(stage: Stage) -> None:
     stage.reachable.remove(node)
     with stage.period("pause"):
         with paused(stage.cluster.processes[node]):
-            time.sleep(20)
+            time.sleep(PAUSE_S)
         time.sleep(15)
     stage.watch("afterwards", 12)
 
@@ -282,7 +287,11 @@ def rolling_restart(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-@scene(has_majority=False)
+# Nacos starts too slowly to be the standard. muster is down for 5 s, nginx avoids it for 10 s more, and a client 1.x polls every 10 s.
+STALE_AFTER_OUTAGE = {Measure.STALE_LISTS: 5.0 + 10 + 10}
+
+
+@scene(has_majority=False, limits=STALE_AFTER_OUTAGE)
 def power_failure(stage: Stage) -> None:
     """All nodes get SIGKILL, and start again after 5 s."""
     stage.open_applications()
@@ -327,7 +336,7 @@ def last_node_restarts(stage: Stage) -> None:
     until("each start has ended", lambda: sum(call.kind == "start" for call in list(stage.recording.calls)) == len(stage.site.groups) * len(PLACES))
 
 
-@scene(has_majority=False, has_logins=False, limits={Measure.STEPS_BACK: 0})
+@scene(has_majority=False, has_logins=False, limits=STALE_AFTER_OUTAGE | {Measure.STEPS_BACK: 0})
 def lost_volumes(stage: Stage) -> None:
     """All nodes start again with empty disks, and Nacos with an empty database. Access control is off, because the users are lost too."""
     cluster = stage.cluster

@@ -110,7 +110,10 @@ class Stage:
             if self.has_ended.wait(CHANGE_EVERY_S):
                 return
             for subject in subjects():
-                self.change(subject, version)
+                is_accepted = self.change(subject, version)
+                # Callers miss a refused registration too. Otherwise a longer outage would give fewer stale lists.
+                if not is_accepted and subject in self.versioned_services:
+                    self.note(subject, "version", version)
 
     def publish(self, *subjects: str) -> None:
         """Creates the first version of each subject."""
