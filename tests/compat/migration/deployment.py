@@ -175,7 +175,7 @@ class Deployment:
         folders = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
         (self.folder / "nginx.conf").write_text(f"""
             load_module /usr/lib/nginx/modules/ngx_stream_module.so;
-            daemon off; user root; pid nginx.pid; events {{}}
+            daemon off; user root; pid nginx.pid; error_log stderr notice; events {{}}
             http {{
                 access_log off; {folders}
                 upstream registry {{ {http} }}
@@ -188,10 +188,17 @@ class Deployment:
             stream {{ upstream registry {{ {grpc} }} server {{ listen {BALANCER}:{PORT + 1000}; proxy_pass registry; }} }}
         """)
         if "nginx" in self.processes:
-            self.processes["nginx"].send_signal(signal.SIGHUP)
+            self.reload_nginx()
         else:
             self.launch("nginx", ["nginx", "-e", "stderr", "-p", self.folder / "nginx", "-c", self.folder / "nginx.conf"])
         self.wait("nginx", lambda: answers(BALANCER, PORT, f"/{targets[0]}"))
+
+    def reload_nginx(self) -> None:
+        """Waits for the old worker, which goes on accepting connections for a moment after the new one has started."""
+        log, stopped = self.folder / "nginx/output.log", "gracefully shutting down"
+        reloads = log.read_text().count(stopped)
+        self.processes["nginx"].send_signal(signal.SIGHUP)
+        eventually("the old worker accepts no connections", lambda: log.read_text().count(stopped) > reloads)
 
     def start_applications(self) -> None:
         registry = [f"server-addr={BALANCER}:{PORT}", f"username={USER}", f"password={PASSWORD}", "discovery.ip=127.0.0.1"]
