@@ -129,8 +129,11 @@ class Rehearsal:
         assert self.site.run("migrate", "resolve", "--keep", "nacos", "--yes").returncode == 0
         # Nacos's cache has not heard of the edit, so a client would get another content by moving.
         assert self.nacos.config("seeded") == "edited"
+        # Longer than the 10 s in which the link takes a new difference for a change on its way.
+        for _ in range(12):
+            assert "--force" in self.guide("muster migrate move --app orders", code=1)
+            time.sleep(1)
         self.until_said("migrate status", "serves another content")
-        assert "--force" in self.guide("muster migrate move --app orders", code=1)
         self.nacos.publish("seeded", "\u914d\u7f6e")
         self.until_equal()
 

@@ -204,10 +204,11 @@ async fn check_cache(link: Connection<'_>, key: &ConfigKey, facts: &Facts<'_>) -
     if beta.is_some_and(|(beta, _)| beta.content == served) {
         return Ok(());
     }
-    // A write that is just on its way to the cache looks the same, and must not hold up a move.
-    let has_lasted = link
-        .reader
-        .with_config(key, |state| state.outcome.state == Agreement::Differs);
+    // A write that is just on its way to the cache looks the same, and must not begin to hold up a move.
+    // But a configuration that already holds it up, as one that has waited for a decision, does so until the cache is right.
+    let has_lasted = link.reader.with_config(key, |state| {
+        state.outcome.state == Agreement::Differs || state.lack.is_seen
+    });
     if !has_lasted {
         return Err(Error::behind(Ok(())));
     }
