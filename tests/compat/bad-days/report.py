@@ -54,7 +54,8 @@ class Row:
                 return by_chance
             # A short list is worse than a stale one, and an empty list cannot be stale.
             at_nacos = self.nacos[measure] + (self.nacos[Measure.SHORT_LISTS] if measure == Measure.STALE_LISTS else 0)
-            return min(at_nacos + measure.noise(at_nacos), self.scene.limits.get(measure, math.inf))
+            limits = self.scene.limits | (self.scene.direct_limits if self.group.endswith("-direct") else {})
+            return min(at_nacos + measure.noise(at_nacos), limits.get(measure, math.inf))
 
         compared = [measure for measure in Measure if self.scene.has_majority or measure != Measure.FAILED_WRITES]
         return [measure for measure in compared if self.muster[measure] > allowed(measure)]

@@ -26,6 +26,8 @@ class Scene:
     has_logins: bool
     # The most that muster may have in a period, however much Nacos has.
     limits: dict[Measure, float]
+    # Lower limits for the clients that know all nodes.
+    direct_limits: dict[Measure, float]
     # By group and measure: the most that chance can give on either side. It replaces the comparison and the limit.
     chances: dict[tuple[str, Measure], float]
 
@@ -42,11 +44,12 @@ def scene(
     has_majority: bool = True,
     has_logins: bool = True,
     limits: dict[Measure, float] | None = None,
+    direct_limits: dict[Measure, float] | None = None,
     chances: dict[tuple[str, Measure], float] | None = None,
 ) -> Callable[[Play], Play]:
     def add(play: Play) -> Play:
         name = play.__name__.replace("_", "-")
-        SCENES[name] = Scene(name, play, has_majority, has_logins, limits or {}, chances or {})
+        SCENES[name] = Scene(name, play, has_majority, has_logins, limits or {}, direct_limits or {}, chances or {})
         return play
 
     return add
@@ -287,17 +290,21 @@ def rolling_restart(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-# Nacos starts too slowly to be the standard. muster is down for 5 s, nginx avoids it for 10 s more, and a client 1.x polls every 10 s.
-STALE_AFTER_OUTAGE = {Measure.STALE_LISTS: 5.0 + 10 + 10}
+# Nacos starts too slowly to be the standard for an outage. So the limits add the timers of others to the time in which muster is down.
+POLL_EVERY_S, NGINX_AVOIDS_S, POWER_OFF_S = 10, 10, 5
 
 
-@scene(has_majority=False, limits=STALE_AFTER_OUTAGE)
+@scene(
+    has_majority=False,
+    limits={Measure.STALE_LISTS: POWER_OFF_S + NGINX_AVOIDS_S + POLL_EVERY_S},
+    direct_limits={Measure.STALE_LISTS: POWER_OFF_S + POLL_EVERY_S},
+)
 def power_failure(stage: Stage) -> None:
     """All nodes get SIGKILL, and start again after 5 s."""
     stage.open_applications()
     with stage.period("outage"):
         stage.cluster.kill(*stage.cluster.nodes)
-        time.sleep(5)
+        time.sleep(POWER_OFF_S)
         stage.cluster.start(*stage.cluster.nodes)
         time.sleep(30)
     stage.watch("afterwards", 12)
@@ -336,7 +343,7 @@ def last_node_restarts(stage: Stage) -> None:
     until("each start has ended", lambda: sum(call.kind == "start" for call in list(stage.recording.calls)) == len(stage.site.groups) * len(PLACES))
 
 
-@scene(has_majority=False, has_logins=False, limits=STALE_AFTER_OUTAGE | {Measure.STEPS_BACK: 0})
+@scene(has_majority=False, has_logins=False, limits={Measure.STEPS_BACK: 0}, direct_limits={Measure.STALE_LISTS: POLL_EVERY_S})
 def lost_volumes(stage: Stage) -> None:
     """All nodes start again with empty disks, and Nacos with an empty database. Access control is off, because the users are lost too."""
     cluster = stage.cluster

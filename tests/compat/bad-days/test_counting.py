@@ -58,6 +58,13 @@ class Counting(unittest.TestCase):
         both.facts, both.views = VERSIONS, [View(13, APP, "config", "it", [2]), View(14, APP, "config", "it", [1])]
         assert worse("partition", both, both) == [Measure.STEPS_BACK]
 
+    def test_a_slow_start_of_nacos_does_not_excuse_stale_lists_after_an_outage(self) -> None:
+        def stale_until(end: float) -> Recording:
+            return Recording([PERIOD], [Call(11, APP, "query", "")], [View(1, APP, "list", "it", [1]), View(end, APP, "list", "it", [2])], VERSIONS)
+
+        assert worse("lost-volumes", stale_until(29), stale_until(26)) == [Measure.STALE_LISTS]
+        assert worse("lost-volumes", stale_until(29), stale_until(24)) == []
+
 
 if __name__ == "__main__":
     unittest.main()
