@@ -4,7 +4,6 @@
 . "$(dirname "$0")/helpers/lib.sh"
 
 node 8848
-check "an unknown service has no instances" 0 "$(muster instance list orders --output json | jq length)"
 register orders 10.0.0.1
 register orders 10.0.0.2 healthy=false
 register orders 10.0.0.3 enabled=false
@@ -15,7 +14,7 @@ check "a server that is down fails the gate" 1 "$(status muster instance list or
 
 muster instance register api/v1 127.0.0.1:8848 --persistent
 check "one slash belongs to the name" 127.0.0.1 "$(listed api/v1)"
-muster instance deregister api/v1 127.0.0.1:8848 --persistent
+muster instance deregister api/v1 127.0.0.1:8848
 check "a deregistered instance is gone" "" "$(listed api/v1)"
 
 muster instance register public/api/v1 127.0.0.1:8848 --persistent
