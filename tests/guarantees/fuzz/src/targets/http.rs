@@ -55,7 +55,7 @@ pub(crate) fn http(input: &[u8]) {
             let before = reading(&node);
             let answer = service.answer(&request(call)).await;
             check(&answer, call);
-            if status(&answer).is_none_or(|status| status >= 400) {
+            if is_refusal(&answer) {
                 assert_eq!(
                     reading(&node),
                     before,
@@ -92,6 +92,12 @@ fn request(call: &[u8]) -> Vec<u8> {
 fn status(answer: &[u8]) -> Option<u16> {
     let line = answer.strip_prefix(b"HTTP/1.1 ")?;
     std::str::from_utf8(line.get(..3)?).ok()?.parse().ok()
+}
+
+/// The node has no quorum, so it accepts a beat and then asks the client to repeat it at another node. That is no refusal.
+fn is_refusal(answer: &[u8]) -> bool {
+    let is_sent_on = answer.ends_with(b"try another node, and come back if none answers");
+    status(answer).is_none_or(|status| status >= 400) && !is_sent_on
 }
 
 /// Checks that there is an answer, and that a JSON answer is valid.
