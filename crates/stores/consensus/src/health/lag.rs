@@ -30,6 +30,8 @@ pub(super) struct Lag {
     majority: Option<Period>,
     /// The rounds since `majority` last grew.
     silent_rounds: u32,
+    /// The highest term that this member has heard of.
+    term: u64,
     state: State,
     returned_at: Option<Instant>,
 }
@@ -72,6 +74,7 @@ impl Lag {
             own: None,
             majority: None,
             silent_rounds: 0,
+            term: 0,
             state: State::Serving,
             returned_at: None,
         }
@@ -113,9 +116,13 @@ impl Lag {
         Period::extend(&mut self.majority, at);
     }
 
-    /// Records an election, after which this member gets its [`GRACE`] again. Leaders that each commit one entry and are then
-    /// replaced are no majority that goes on.
-    pub(super) fn term_began(&mut self, at: Instant) {
+    /// Records the term of this member or of another one. After the first news of an election, this member gets its [`GRACE`] again.
+    /// Leaders that each commit one entry and are then replaced are no majority that goes on.
+    pub(super) fn heard_of_term(&mut self, term: u64, at: Instant) {
+        if term <= self.term {
+            return;
+        }
+        self.term = term;
         if let Some(majority) = &mut self.majority {
             majority.first = at;
         }
@@ -250,9 +257,7 @@ mod tests {
         let mut lag = Lag::new(start);
         for second in 1..=60 {
             let now = start + Duration::from_secs(second);
-            if second % 2 == 0 {
-                lag.term_began(now);
-            }
+            lag.heard_of_term(second / 2, now);
             lag.majority_worked(now);
             lag.update(now);
             assert!(!lag.is_behind(), "after {second} s");

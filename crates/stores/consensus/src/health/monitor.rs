@@ -218,8 +218,8 @@ impl Monitor {
         if self.served.0 < group.status.term {
             // A new leader begins with no time against it.
             self.served = (group.status.term, group.now);
-            self.lag.term_began(group.now);
         }
+        self.lag.heard_of_term(group.status.term, group.now);
         let leads_well = self.leads_well(group);
         // Only the leader passes on here what it has heard. Otherwise a report could circle and never get old.
         let worked_at = match group.status.role {
@@ -361,6 +361,7 @@ impl Monitor {
 
     fn learn(&mut self, from: MemberId, mut report: Probe, now: Instant) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
+        self.lag.heard_of_term(report.term, now);
         let age = report.in_step_ms_ago.map(Duration::from_millis);
         if let Some(at) = age.and_then(|age| now.checked_sub(age)) {
             self.lag.majority_worked(at);

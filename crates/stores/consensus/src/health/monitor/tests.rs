@@ -105,6 +105,25 @@ async fn a_leader_is_not_behind_the_followers_of_its_own_term() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_member_that_enters_the_term_of_the_majority_late_gets_no_more_time_to_catch_up() {
+    let (mut monitor, clock) = monitor(Duration::ZERO);
+    for second in 0..=5 {
+        let mut group = follower(&clock);
+        group.status.term = if second < 4 { 1 } else { 2 };
+        monitor.report(&group);
+        let in_step = Probe {
+            term: 2,
+            in_step_ms_ago: Some(0),
+            ..Probe::default()
+        };
+        monitor.called(MemberId(2), in_step, clock.now());
+        monitor.begin_round(&group);
+        assert_eq!(monitor.is_behind(), second == 5, "after {second} s");
+        sleep(Duration::from_secs(1)).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_far_member_counts_for_elections_only_when_the_majority_needs_it() {
     let (far, near) = (Duration::from_millis(400), Duration::from_millis(1));
     let (mut monitor, clock) = monitor(far);
