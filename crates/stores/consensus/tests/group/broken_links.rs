@@ -4,12 +4,16 @@
 //! 2023): the leader that loses its quorum, the only possible leader whose log is too short, and the chain.
 
 use crate::cluster::{Cluster, command, eventually};
+use muster_consensus::Role;
 use muster_model::MemberId;
 use std::collections::BTreeSet;
 use std::time::Duration;
+use tokio::time::Instant;
 
 const WITHIN: Duration = Duration::from_secs(10);
-/// The writes are tried this often, one second apart.
+/// A member that does not talk with the leader knows this long after the election that it is behind.
+const BEHIND_WITHIN: Duration = Duration::from_secs(5);
+/// The writes are tried this often, at least one second apart.
 const LOOKS: u32 = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -121,8 +125,8 @@ impl Pattern {
         let mut acknowledged = Vec::from_iter(write(&cluster, leader, "last", Duration::from_millis(10)).await);
         links(Link::Cut).for_each(|(from, to)| cluster.network.cut(from, to));
         links(Link::Closed).for_each(|(from, to)| cluster.network.close(from, to));
-        tokio::time::sleep(WITHIN).await;
-        let result = self.check_writes(&cluster, &ids, &mut acknowledged).await;
+        let elected_at = watch_elections(&cluster, &ids).await;
+        let result = self.check_writes(&cluster, &ids, elected_at, &mut acknowledged).await;
 
         cluster.network.heal();
         let has_all = |id: &u64| {
@@ -137,7 +141,13 @@ impl Pattern {
         result
     }
 
-    async fn check_writes(&self, cluster: &Cluster, ids: &[u64], acknowledged: &mut Vec<String>) -> Result<(), String> {
+    async fn check_writes(
+        &self,
+        cluster: &Cluster,
+        ids: &[u64],
+        elected_at: Instant,
+        acknowledged: &mut Vec<String>,
+    ) -> Result<(), String> {
         let is_ready = |place: &usize| !cluster.status(ids[*place]).health.is_behind;
         let Some(majority) = self.majority() else {
             let has_ready = (0..ids.len()).any(|place| is_ready(&place));
@@ -147,8 +157,13 @@ impl Pattern {
         if self.keeps_leader() {
             leaders.insert(Some(MemberId(ids[0])));
         }
+        let all_know_at = elected_at + BEHIND_WITHIN;
         for look in 0..LOOKS {
-            let ready: Vec<_> = majority.iter().copied().filter(is_ready).collect();
+            let mut ready: Vec<_> = majority.iter().copied().filter(is_ready).collect();
+            if Instant::now() < all_know_at {
+                let served = self.neighbours(newest_leader(cluster, ids).ok_or("no member leads")?);
+                ready.retain(|place| served.contains(place));
+            }
             if ready.is_empty() {
                 return Err("no member of the majority is ready".into());
             }
@@ -157,7 +172,7 @@ impl Pattern {
                 acknowledged.push(written.ok_or(format!("place {place} is ready, but write {look} fails"))?);
                 leaders.insert(cluster.status(ids[place]).leader);
             }
-            tokio::time::sleep(Duration::from_secs(1)).await;
+            tokio::time::sleep_until(all_know_at.max(Instant::now() + Duration::from_secs(1))).await;
         }
         (leaders.len() == 1).then_some(()).ok_or("the leader changes".into())
     }
@@ -174,6 +189,26 @@ impl std::fmt::Display for Pattern {
         }
         Ok(())
     }
+}
+
+/// Waits for [`WITHIN`]. Returns when the newest term has begun, or the start of the wait if the term is older.
+async fn watch_elections(cluster: &Cluster, ids: &[u64]) -> Instant {
+    let newest_term = || ids.iter().map(|id| cluster.status(*id).term).max();
+    let end = Instant::now() + WITHIN;
+    let (mut term, mut elected_at) = (newest_term(), Instant::now());
+    while Instant::now() < end {
+        tokio::time::sleep(WITHIN / 100).await;
+        if newest_term() > term {
+            (term, elected_at) = (newest_term(), Instant::now());
+        }
+    }
+    elected_at
+}
+
+/// Returns the place of the leader with the highest term. A former leader that hears of no successor still has its role.
+fn newest_leader(cluster: &Cluster, ids: &[u64]) -> Option<usize> {
+    let leaders = (0..ids.len()).filter(|place| cluster.status(ids[*place]).role == Role::Leader);
+    leaders.max_by_key(|place| cluster.status(ids[*place]).term)
 }
 
 /// Returns `text` if the write is acknowledged.
