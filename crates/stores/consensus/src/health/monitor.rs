@@ -361,7 +361,6 @@ impl Monitor {
 
     fn learn(&mut self, from: MemberId, mut report: Probe, now: Instant) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
-        self.lag.heard_of_term(report.term, now);
         let age = report.in_step_ms_ago.map(Duration::from_millis);
         if let Some(at) = age.and_then(|age| now.checked_sub(age)) {
             self.lag.majority_worked(at);
@@ -376,6 +375,8 @@ impl Monitor {
             Some(_) => self.lag.leader_works(),
             None => {}
         }
+        // After the news of the majority, whose age would otherwise count against the time to catch up.
+        self.lag.heard_of_term(report.term, now);
         let paused_ago = report.paused_ms_ago.map(Duration::from_millis);
         if let Some(at) = paused_ago.and_then(|age| now.checked_sub(age)) {
             peer.link.paused(at);

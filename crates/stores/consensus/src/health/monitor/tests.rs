@@ -124,6 +124,23 @@ async fn a_member_that_enters_the_term_of_the_majority_late_gets_no_more_time_to
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_time_to_catch_up_begins_when_a_member_hears_of_the_election_and_not_before() {
+    let (mut monitor, clock) = monitor(Duration::ZERO);
+    sleep(Duration::from_secs(10)).await;
+    for (second, age) in [(0, 1_500), (1, 0), (2, 0)] {
+        let in_step = Probe {
+            term: 2,
+            in_step_ms_ago: Some(age),
+            ..Probe::default()
+        };
+        monitor.called(MemberId(2), in_step, clock.now());
+        monitor.begin_round(&follower(&clock));
+        assert_eq!(monitor.is_behind(), second == 2, "after {second} s");
+        sleep(Duration::from_secs(1)).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_far_member_counts_for_elections_only_when_the_majority_needs_it() {
     let (far, near) = (Duration::from_millis(400), Duration::from_millis(1));
     let (mut monitor, clock) = monitor(far);
