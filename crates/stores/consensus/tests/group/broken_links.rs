@@ -82,6 +82,11 @@ impl Pattern {
         !self.keeps_leader() && self.majority().is_some()
     }
 
+    /// Whether G16 allows a member to be ready after [`WITHIN`] although its writes fail.
+    fn may_elect_late(&self) -> bool {
+        self.0.len() == 5 && self.links(Link::Closed).count() > 1
+    }
+
     fn reordered(&self, order: &[usize]) -> Self {
         let row = |from: &usize| order.iter().map(|to| self.0[*from][*to]).collect();
         Self(order.iter().map(row).collect())
@@ -157,7 +162,10 @@ impl Pattern {
         if self.keeps_leader() {
             leaders.insert(Some(MemberId(ids[0])));
         }
-        let all_know_at = elected_at + BEHIND_WITHIN;
+        let all_know_at = match self.may_elect_late() {
+            true => elected_at + BEHIND_WITHIN,
+            false => Instant::now(),
+        };
         for look in 0..LOOKS {
             let mut ready: Vec<_> = majority.iter().copied().filter(is_ready).collect();
             if Instant::now() < all_know_at {
