@@ -176,6 +176,7 @@ fn no_promise_is_broken_when_packets_are_lost() {
 #[ignore = "slow: a further seed"]
 fn no_promise_is_broken_when_no_link_passes_large_packets() {
     assert!(run(129, "partial", FULL).contains("(SmallPackets, In) at Everywhere"));
+    assert!(run(241, "partial", FULL).contains("(SmallPackets, Both) at Everywhere"));
 }
 
 // The link. The rest of the seed's division by five chooses the version of Nacos.

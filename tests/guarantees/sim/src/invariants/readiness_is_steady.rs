@@ -12,6 +12,9 @@
 //! can therefore lack committed writes, or be unable to learn whether it does. It may then stop serving for up to 20 s, if another
 //! healthy node is ready. And a node can fall behind a second time, after which the wait of 15 s keeps it from flapping.
 //!
+//! A fault of all nodes has one exception. It can replace the leader again and again, and a leader is ready at once, because some node
+//! must be. So a stop does not count if the node comes back as the leader while that fault lasts.
+//!
 //! A process whose disk has no byte left may end, because Raft cannot continue after a failed write. It is judged again when it
 //! has opened. If that happens to all, none is ready.
 
@@ -88,10 +91,14 @@ impl Invariant for ReadinessIsSteady {
         if world.now_ms() < strike.ends_ms() && world.field.leader().is_some_and(is_victim) {
             self.victim_led_ms = world.now_ms();
         }
+        let strikes_all = strike.episode.site == Site::Everywhere && world.now_ms() < strike.ends_ms();
         let mut unready = 0;
         for node in nodes {
             if node.is_ready() {
-                self.unready.remove(&node.id());
+                let has_come_back = self.unready.remove(&node.id());
+                if has_come_back && strikes_all && node.leads() {
+                    self.left_ms.entry(node.id()).or_default().pop();
+                }
                 continue;
             }
             unready += usize::from(has_opened(node));

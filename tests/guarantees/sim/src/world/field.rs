@@ -4,7 +4,6 @@ use super::node::Node;
 use crate::network::{Link, Links, Place, Wire};
 use crate::random::Random;
 use crate::trace::Trace;
-use muster_consensus::Role;
 use muster_model::MemberId;
 
 pub struct Field {
@@ -74,10 +73,7 @@ impl Field {
 
     /// Returns the node that considers itself the leader.
     pub fn leader(&self) -> Option<usize> {
-        self.nodes.iter().position(|node| {
-            let parts = node.moves().and_then(|running| running.parts());
-            parts.is_some_and(|parts| parts.core.consensus.status().role == Role::Leader)
-        })
+        self.nodes.iter().position(Node::leads)
     }
 
     /// Changes the links from one group of nodes to another.

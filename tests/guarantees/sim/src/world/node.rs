@@ -6,7 +6,7 @@ use crate::listeners::{Listeners, WRITE_WITHIN};
 use crate::network::{End, Wire};
 use crate::requests::{Request, RequestId};
 use bytes::Bytes;
-use muster_consensus::Level;
+use muster_consensus::{Level, Role};
 use muster_model::{Member, MemberId};
 use muster_persistent::Transaction;
 use muster_runtime::Clock;
@@ -96,6 +96,12 @@ impl Node {
     /// Returns the run if the process runs, is not paused, and answers clients.
     pub fn serves(&self) -> Option<&Running> {
         self.moves().filter(|running| running.listeners.serves())
+    }
+
+    /// Whether the process runs, is not paused, and regards itself as the leader.
+    pub fn leads(&self) -> bool {
+        let parts = self.moves().and_then(Running::parts);
+        parts.is_some_and(|parts| parts.core.consensus.status().role == Role::Leader)
     }
 
     /// Whether the process runs and says that it is ready. It may stand still.
