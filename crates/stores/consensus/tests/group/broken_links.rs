@@ -84,7 +84,8 @@ impl Pattern {
 
     /// Whether G16 allows a member to be ready after [`WITHIN`] although its writes fail.
     fn may_elect_late(&self) -> bool {
-        self.0.len() == 5 && self.links(Link::Closed).count() > 1
+        let is_one_way = |(from, to): &(usize, usize)| self.0[*to][*from] == Link::Works;
+        self.0.len() == 5 && self.links(Link::Closed).filter(is_one_way).count() > 1
     }
 
     fn reordered(&self, order: &[usize]) -> Self {
