@@ -55,7 +55,7 @@ pub(crate) fn http(input: &[u8]) {
             let before = reading(&node);
             let answer = service.answer(&request(call)).await;
             check(&answer, call);
-            if is_refusal(&answer) {
+            if is_refusal(call, &answer) {
                 assert_eq!(
                     reading(&node),
                     before,
@@ -95,9 +95,11 @@ fn status(answer: &[u8]) -> Option<u16> {
 }
 
 /// The node has no quorum, so it accepts a beat and then asks the client to repeat it at another node. That is no refusal.
-fn is_refusal(answer: &[u8]) -> bool {
+/// The beats of Nacos and Eureka are the only calls with `PUT` that get this answer.
+fn is_refusal(call: &[u8], answer: &[u8]) -> bool {
     let is_sent_on = answer.ends_with(b"try another node, and come back if none answers");
-    status(answer).is_none_or(|status| status >= 400) && !is_sent_on
+    let is_accepted_beat = call.starts_with(b"PUT ") && is_sent_on;
+    status(answer).is_none_or(|status| status >= 400) && !is_accepted_beat
 }
 
 /// Checks that there is an answer, and that a JSON answer is valid.
