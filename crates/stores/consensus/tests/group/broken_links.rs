@@ -63,15 +63,19 @@ impl Pattern {
             };
             patterns = states.flat_map(vary).collect();
         }
+        // The lengths of the logs matter only if a majority needs a new leader.
+        patterns.retain(|pattern| pattern.links(Link::CutEarly).next().is_none() || pattern.needs_election());
+        patterns.iter().map(Self::canonical).collect()
+    }
+
+    /// Returns the smallest of the patterns that differ from this one only in the numbering of the followers.
+    fn canonical(&self) -> Self {
         let mut orders = vec![vec![0]];
-        for place in 1..voters {
+        for place in 1..self.0.len() {
             let insert = |order: Vec<usize>| (1..=place).map(move |at| [&order[..at], &[place], &order[at..]].concat());
             orders = orders.into_iter().flat_map(insert).collect();
         }
-        let smallest = |pattern: &Self| orders.iter().map(|order| pattern.reordered(order)).min();
-        // The lengths of the logs matter only if a majority needs a new leader.
-        patterns.retain(|pattern| pattern.links(Link::CutEarly).next().is_none() || pattern.needs_election());
-        patterns.iter().filter_map(smallest).collect()
+        orders.iter().map(|order| self.reordered(order)).min().unwrap()
     }
 
     fn pairs(voters: usize) -> impl Iterator<Item = (usize, usize)> {
@@ -280,6 +284,21 @@ async fn four_voters_elect_a_leader_with_any_closed_ports_that_leave_a_majority_
     let mut patterns = Pattern::all(4, &CLOSED_PORTS);
     patterns.retain(Pattern::needs_election);
     check_all(patterns, 184).await;
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "slow: hundreds of clusters"]
+async fn five_voters_elect_a_leader_in_time_with_any_closed_ports_and_at_most_one_one_way_link() {
+    let mut patterns = Pattern::all(5, &[[Link::Works; 2], [Link::Closed; 2]]);
+    for two_way in patterns.clone() {
+        for (from, to) in two_way.links(Link::Closed) {
+            let one_way = two_way.clone().with(from, to, [Link::Works, Link::Closed]);
+            patterns.insert(one_way.canonical());
+        }
+    }
+    patterns.retain(Pattern::needs_election);
+    assert!(!patterns.iter().any(Pattern::may_elect_late));
+    check_all(patterns, 210).await;
 }
 
 /// Five voters have a million patterns of closed ports, so this tries a fixed sample.
