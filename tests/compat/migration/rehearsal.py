@@ -68,6 +68,13 @@ class Rehearsal:
 
         until("both sides are equal", is_equal)
 
+    def check_that_move_is_refused(self) -> None:
+        """Tries for longer than the 10 s in which the link takes a new difference for a change on its way."""
+        for _ in range(12):
+            refusal = self.guide("muster migrate move --app orders", code=1)
+            assert "configurations that differ: 1" in refusal, refusal
+            time.sleep(1)
+
     def until_colour(self, colour: str) -> None:
         until(f"all have {colour}", lambda: all(send(port, "GET", "/colour").text == colour for port in APPLICATIONS.values()))
 
@@ -129,11 +136,16 @@ class Rehearsal:
         assert self.site.run("migrate", "resolve", "--keep", "nacos", "--yes").returncode == 0
         # Nacos's cache has not heard of the edit, so a client would get another content by moving.
         assert self.nacos.config("seeded") == "edited"
-        # Longer than the 10 s in which the link takes a new difference for a change on its way.
-        for _ in range(12):
-            assert "--force" in self.guide("muster migrate move --app orders", code=1)
-            time.sleep(1)
+        self.check_that_move_is_refused()
         self.until_said("migrate status", "serves another content")
+
+    def a_new_link_starts_with_a_stale_cache_and_holds_up_a_move_at_once(self) -> None:
+        # The plan names only rows with a stale MD5.
+        self.site.sql("UPDATE config_info SET md5 = MD5(content) WHERE data_id = 'seeded';")
+        assert self.site.run("migrate", "finish", "--force").returncode == 0
+        started = self.guide("muster migrate start --from $nacos --user nacos")
+        self.check_that_move_is_refused()
+        assert "serves another content" in started, started
         self.nacos.publish("seeded", "\u914d\u7f6e")
         self.until_equal()
 
@@ -224,6 +236,7 @@ class Rehearsal:
             self.the_plan_names_the_default_key_and_what_needs_a_look,
             self.with_the_setting_the_link_starts_and_the_key_opens_only_the_routes_of_clients,
             self.rows_that_were_written_with_sql_can_be_edited_and_a_later_one_waits_for_a_decision,
+            self.a_new_link_starts_with_a_stale_cache_and_holds_up_a_move_at_once,
             self.one_application_moves_and_another_address_of_nacos_shortens_no_list,
             self.instances_are_copied_while_the_database_is_down,
             self.both_parts_of_a_split_cluster_are_linked,

@@ -5,8 +5,8 @@ use crate::merge::{Doubt, MergeBase, Step, StoredBase};
 use crate::nacos::configs::{Stamp, md5};
 use crate::nacos::history::History;
 use crate::reader::Connection;
-use crate::{Error, betas, conflicts, metrics};
-use muster_admin_model::migration::{Agreement, Side};
+use crate::{Error, betas, cache, conflicts, metrics};
+use muster_admin_model::migration::Side;
 use muster_config::{Entry, Expect, known_format};
 use muster_model::{ConfigDraft, ConfigKey};
 use serde_json::json;
@@ -16,8 +16,6 @@ pub(crate) const START: &str = crate::merge::CONFIG;
 pub(crate) const TWO_CONTENTS: &str = "Nacos has one content in the default namespace, and another one under the namespace id `public`, \
     which muster does not keep apart; decide at Nacos: make them equal, delete one, or move it to another namespace";
 pub(crate) const LISTED_WITHOUT_CONTENT: &str = "Nacos lists it, but answers that it does not exist";
-const STALE_CACHE: &str =
-    "Nacos serves another content than its database has, as after an edit with SQL; publish the right one at Nacos";
 /// In this group, Dubbo lists the applications that offer an interface. Each adds itself.
 const DUBBO_MAPPINGS: &str = "mapping";
 
@@ -183,36 +181,10 @@ async fn try_to_compare(link: Connection<'_>, key: &ConfigKey) -> Result<bool, E
     let next = facts.next_base(step);
     let is_shown = !next.is_removal();
     conclude(link, key, &facts, next).await?;
-    check_cache(link, key, &facts).await?;
+    if let Some(row) = facts.rows.first() {
+        cache::check(link, row.tenant, key, &row.draft.content).await?;
+    }
     Ok(is_shown)
-}
-
-/// Fails if a client would get another content by moving. The link copies Nacos's database, but clients read Nacos's cache, which
-/// learns of an edit with SQL only hours later. Nobody but a person knows which of the two is right.
-async fn check_cache(link: Connection<'_>, key: &ConfigKey, facts: &Facts<'_>) -> Result<(), Error> {
-    let Some(row) = facts.rows.first() else {
-        return Ok(());
-    };
-    let Some(served) = link.nacos.served(row.tenant, key, link.grpc).await? else {
-        return Ok(());
-    };
-    if served == row.draft.content {
-        return Ok(());
-    }
-    // A beta release can include the address of this node.
-    let beta = link.nacos.beta(row.tenant, key).await?;
-    if beta.is_some_and(|(beta, _)| beta.content == served) {
-        return Ok(());
-    }
-    // A write that is just on its way to the cache looks the same, and must not begin to hold up a move.
-    // But a configuration that already holds it up, as one that has waited for a decision, does so until the cache is right.
-    let has_lasted = link.reader.with_config(key, |state| {
-        state.outcome.state == Agreement::Differs || state.lack.is_seen
-    });
-    if !has_lasted {
-        return Err(Error::behind(Ok(())));
-    }
-    Err(Error::failed(STALE_CACHE))
 }
 
 async fn gather<'k>(link: Connection<'_>, key: &'k ConfigKey) -> Result<Facts<'k>, Error> {

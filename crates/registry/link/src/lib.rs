@@ -23,6 +23,7 @@ mod admission;
 mod beats;
 mod betas;
 mod blank;
+mod cache;
 mod configs;
 mod conflicts;
 mod copies;

@@ -246,7 +246,7 @@ impl Nacos {
         Ok(Some((draft, stamp)))
     }
 
-    /// Returns the content that this server gives to clients, from its cache. `None` if it refuses: the cache lacks it, or is being written.
+    /// Returns the content that this server gives to clients, from its cache. It refuses if the cache lacks it, or is being written.
     pub(crate) async fn served(
         &self,
         tenant: &str,
@@ -260,15 +260,12 @@ impl Nacos {
                     .await
             }
         };
-        match answer {
-            Ok(body) if grpc.is_some() => {
-                let json: Value = serde_json::from_slice(&body).map_err(Error::failed)?;
-                Ok(json["content"].as_str().map(str::to_owned))
-            }
-            Ok(body) => Ok(Some(String::from_utf8_lossy(&body).into_owned())),
-            Err(Error::Refused { .. }) => Ok(None),
-            Err(error) => Err(error),
+        let body = answer?;
+        if grpc.is_none() {
+            return Ok(Some(String::from_utf8_lossy(&body).into_owned()));
         }
+        let json: Value = serde_json::from_slice(&body).map_err(Error::failed)?;
+        Ok(json["content"].as_str().map(str::to_owned))
     }
 
     /// Returns the beta release of a configuration, with the addresses of its clients.

@@ -15,6 +15,8 @@ use std::time::Duration;
 const ASK_EVERY: Duration = Duration::from_millis(500);
 /// The answers in a row without progress after which the command stops waiting.
 const STALLED_MAX: usize = 120;
+/// The differences that are no failure of the link.
+const WAIT_FOR_A_PERSON: [ErrorKind; 2] = [ErrorKind::Undecided, ErrorKind::NacosCacheStale];
 
 pub(super) fn password_of(user: &str) -> anyhow::Result<String> {
     password::read(&format!("Password of {user} at Nacos"))
@@ -79,14 +81,15 @@ pub(super) async fn start(
         .filter(|note| !shown.contains(note))
         .for_each(output::note);
     let link = copied(client).await?;
-    // The operator knows what the plan has named, and `status` asks for decisions.
+    // The operator knows what the plan has named, and `status` asks for the rest.
     let rows = link.services.iter().map(|it| (&it.name, &it.note, it.state));
     let mut rows = rows.chain(link.configs.iter().map(|it| (&it.name, &it.note, it.state)));
     let failure = rows.find_map(|(name, note, state)| {
         let subject = format!(" {name}: ");
+        let note = note.as_ref()?;
         let is_known = plan.notes.iter().any(|it| it.contains(&subject))
-            || sentences::mentions(note.as_ref()?, ErrorKind::Undecided);
-        (state == Agreement::Differs && !is_known).then_some((name, note.as_ref()?))
+            || WAIT_FOR_A_PERSON.iter().any(|kind| sentences::mentions(note, *kind));
+        (state == Agreement::Differs && !is_known).then_some((name, note))
     });
     if let Some((name, why)) = failure.filter(|_| lacks_data(&link)) {
         bail!("the link exists and keeps trying, but has not copied {name}: {why}; see `muster migrate status`");
