@@ -10,12 +10,13 @@ const STALE: &str =
     "Nacos serves another content than its database has, as after an edit with SQL; publish the right one at Nacos";
 
 /// What Nacos's cache has of a configuration.
+#[derive(Clone, Copy)]
 enum Cache {
     /// It has the content of the database, or none that a client could lose.
     Harmless,
     Stale,
-    /// The server has failed, or is writing the cache.
-    Unreadable(Error),
+    /// The server refuses to read it, for example while it writes the cache.
+    Unreadable,
 }
 
 /// Fails if the cache differs from `stored`, the content in Nacos's database.
@@ -27,8 +28,8 @@ pub(crate) async fn check(link: Connection<'_>, tenant: &str, key: &ConfigKey, s
 async fn read(link: Connection<'_>, tenant: &str, key: &ConfigKey, stored: &str) -> Result<Cache, Error> {
     let served = match link.nacos.served(tenant, key, link.grpc).await {
         Ok(Some(served)) if served != stored => served,
-        Err(error @ Error::Refused { status: 500.., .. }) => return Ok(Cache::Unreadable(error)),
-        Ok(_) | Err(Error::Refused { .. }) => return Ok(Cache::Harmless),
+        Ok(_) | Err(Error::Refused { status: 404, .. }) => return Ok(Cache::Harmless),
+        Err(Error::Refused { .. }) => return Ok(Cache::Unreadable),
         Err(error) => return Err(error),
     };
     // A beta release can include the address of this node.
@@ -38,16 +39,17 @@ async fn read(link: Connection<'_>, tenant: &str, key: &ConfigKey, stored: &str)
 }
 
 /// A write that is on its way to the cache looks like an edit with SQL, and must not begin to hold up a move before it has lasted.
-/// But a configuration that has held up a move `before` this comparison does so until the cache is right.
+/// But a configuration that has held up a move `before` this comparison does so while the cache is stale.
 fn judge(cache: Cache, before: &Config) -> Result<(), Error> {
     let holds_up_move = before.outcome.state == Agreement::Unread || before.lack.counts(true);
     let has_lasted = before.outcome.state == Agreement::Differs;
+    let was_stale = before.outcome.note.as_deref() == Some(STALE);
     match cache {
         Cache::Stale if holds_up_move || has_lasted => Err(Error::failed(STALE)),
         Cache::Stale => Err(Error::behind(Ok(()))),
-        // A failure keeps a known difference, but makes none: a cache that always fails gives clients nothing to lose.
-        Cache::Unreadable(error) if before.lack.is_seen => Err(error),
-        Cache::Unreadable(_) | Cache::Harmless => Ok(()),
+        Cache::Unreadable if was_stale => Err(Error::failed(STALE)),
+        // A server may refuse a configuration forever, and then its clients have nothing to lose by moving.
+        Cache::Unreadable | Cache::Harmless => Ok(()),
     }
 }
 
@@ -55,11 +57,6 @@ fn judge(cache: Cache, before: &Config) -> Result<(), Error> {
 mod tests {
     use super::*;
     use std::time::Duration;
-
-    fn failure() -> Error {
-        let text = "failed".to_owned();
-        Error::Refused { status: 503, text }
-    }
 
     /// Compares every 4 s, first with the results `earlier`. Returns whether a move is held up after each of the `caches`.
     fn holds<const N: usize>(earlier: &[Option<Error>], caches: [Cache; N]) -> [bool; N] {
@@ -81,23 +78,25 @@ mod tests {
 
     #[test]
     fn a_new_difference_holds_up_a_move_only_when_it_has_lasted() {
-        let stale = [(); 5].map(|()| Cache::Stale);
-        assert_eq!(holds(&[None], stale), [false, false, false, false, true]);
+        assert_eq!(holds(&[None], [Cache::Stale; 5]), [false, false, false, false, true]);
     }
 
     #[test]
     fn a_stale_cache_never_ends_the_refusal_of_a_move() {
         let undecided = Error::Undecided("both".to_owned());
-        for earlier in [&[][..], &[Some(undecided)], &[Some(failure())]] {
+        let unanswered = Error::unreachable("no answer".to_owned());
+        for earlier in [&[][..], &[Some(undecided)], &[Some(unanswered)]] {
             let caches = [Cache::Stale, Cache::Stale, Cache::Harmless];
             assert_eq!(holds(earlier, caches), [true, true, false], "{earlier:?}");
         }
     }
 
     #[test]
-    fn an_unreadable_cache_neither_makes_nor_hides_a_difference() {
-        let unreadable = || Cache::Unreadable(failure());
-        assert_eq!(holds(&[], [unreadable(), unreadable()]), [false; 2]);
-        assert_eq!(holds(&[], [Cache::Stale, unreadable(), Cache::Stale]), [true; 3]);
+    fn an_unreadable_cache_holds_up_a_move_only_if_it_was_stale_before() {
+        for earlier in [&[][..], &[None], &[Some(Error::failed("not ready for writes"))]] {
+            assert_eq!(holds(earlier, [Cache::Unreadable; 5]), [false; 5], "{earlier:?}");
+        }
+        let caches = [Cache::Stale, Cache::Unreadable, Cache::Stale, Cache::Harmless];
+        assert_eq!(holds(&[], caches), [true, true, true, false]);
     }
 }

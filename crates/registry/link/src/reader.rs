@@ -71,7 +71,7 @@ impl Outcome {
 #[derive(Default)]
 pub(crate) struct Lack {
     /// The result of the last comparison for which Nacos has answered.
-    pub(crate) is_seen: bool,
+    is_seen: bool,
     is_unanswered: bool,
     /// Nacos has reported a change since then.
     pub(crate) is_announced: bool,

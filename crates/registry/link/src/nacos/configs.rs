@@ -246,7 +246,8 @@ impl Nacos {
         Ok(Some((draft, stamp)))
     }
 
-    /// Returns the content that this server gives to clients, from its cache. It refuses if the cache lacks it, or is being written.
+    /// Returns the content that this server gives to clients, from its cache. `None` if the answer has no content.
+    /// The server refuses with 404 if the cache lacks the configuration.
     pub(crate) async fn served(
         &self,
         tenant: &str,

@@ -81,7 +81,7 @@ pub(super) async fn start(
         .filter(|note| !shown.contains(note))
         .for_each(output::note);
     let link = copied(client).await?;
-    // The operator knows what the plan has named, and `status` asks for the rest.
+    // The operator knows what the plan has named, and `status` keeps naming what waits for a person.
     let rows = link.services.iter().map(|it| (&it.name, &it.note, it.state));
     let mut rows = rows.chain(link.configs.iter().map(|it| (&it.name, &it.note, it.state)));
     let failure = rows.find_map(|(name, note, state)| {
@@ -105,10 +105,17 @@ pub(super) async fn start(
     })
 }
 
+/// A configuration with a stale cache at Nacos counts as missing, but is copied.
 fn lacks_data(link: &NacosLink) -> bool {
-    link.missing
-        .iter()
-        .any(|it| matches!(it.kind, MissingKind::Services | MissingKind::Configs))
+    let notes = link.configs.iter().filter_map(|it| it.note.as_ref());
+    let stale = notes
+        .filter(|note| sentences::mentions(note, ErrorKind::NacosCacheStale))
+        .count();
+    link.missing.iter().any(|it| match it.kind {
+        MissingKind::Services => true,
+        MissingKind::Configs => it.count > stale,
+        _ => false,
+    })
 }
 
 /// Waits until the link has compared everything once. It gives up only when the link makes no progress.
