@@ -1,7 +1,9 @@
-//! One node of three starts while the others are down.
+//! One node of three stops or starts while the others are down.
 
 use anyhow::ensure;
-use muster_testkit::{Cluster, PATIENCE, Spec, cluster, eventually};
+use muster_testkit::{Cluster, PATIENCE, Spec, cluster, cluster_prepared, eventually};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 
 const CONFIGS: &str = "/nacos/v1/cs/configs";
 const KEY: [(&str, &str); 2] = [("dataId", "a"), ("group", "G")];
@@ -78,4 +80,38 @@ async fn a_node_that_finds_nobody_after_a_rolling_stop_serves_but_is_ready_only_
     serves(&cluster).await;
     cluster.restart(2).await.unwrap();
     cluster.ready(1).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_last_node_refuses_its_waiting_writes_instead_of_delaying_its_stop() {
+    // Both are longer than the test waits for the stop.
+    let settings = ["--set", "http.write_timeout_ms=600000", "--set", "shutdown.http_ms=600000"];
+    let mut cluster = cluster_prepared(3, &settings, |_| Ok(())).await.unwrap();
+    cluster.voters(PATIENCE).await.unwrap();
+    for id in [2, 3] {
+        cluster.kill(id).await.unwrap();
+    }
+    let is_cut_off = eventually(PATIENCE, "node 1 is cut off", || async {
+        ensure!(cluster.metrics(1).await?.contains("muster_node_standing{standing=\"cut_off\"} 1"));
+        Ok(())
+    });
+    is_cut_off.await.unwrap();
+
+    // The node asks for the body only when it handles the request.
+    let (body, mut interim) = ("dataId=a&group=G&content=late", [0; 25]);
+    let head = format!(
+        "POST {CONFIGS} HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-www-form-urlencoded\r\n\
+         Expect: 100-continue\r\nContent-Length: {}\r\n\r\n",
+        body.len()
+    );
+    let mut stream = TcpStream::connect(cluster.address(1)).await.unwrap();
+    stream.write_all(head.as_bytes()).await.unwrap();
+    stream.read_exact(&mut interim).await.unwrap();
+    assert_eq!(String::from_utf8_lossy(&interim), "HTTP/1.1 100 Continue\r\n\r\n");
+    stream.write_all(body.as_bytes()).await.unwrap();
+
+    cluster.stop(1).await.unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).await.unwrap();
+    assert!(answer.contains("did not find the Leader node"), "{answer}");
 }
