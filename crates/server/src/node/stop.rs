@@ -129,6 +129,11 @@ impl Parts for Node {
     }
 
     async fn stop_accepting(&self) {
+        // Without a majority, writes wait in vain, and meanwhile the clients may have no other node. A node that leaves the cluster
+        // needs a leader later on.
+        if !self.core.membership.view().quorum && self.leave_by.is_none() {
+            self.core.consensus.give_up_waiting();
+        }
         self.listeners.close().await;
     }
 

@@ -257,6 +257,11 @@ impl Consensus {
         self.node.status.subscribe()
     }
 
+    /// From now on, requests that find no leader fail without waiting for their deadline. For a member that is about to stop.
+    pub fn give_up_waiting(&self) {
+        self.node.participation.has_given_up.store(true, Ordering::Release);
+    }
+
     /// Hands over the leadership if this member leads, leaves consensus, and syncs the log.
     pub async fn stop(&self) {
         let node = &self.node;

@@ -114,6 +114,8 @@ pub(crate) struct Participation {
     pub(crate) is_behind: AtomicBool,
     /// Begins when this member leaves the group. From then on, it does not add itself any more.
     pub(crate) leaving: Shutdown,
+    /// See [`Consensus::give_up_waiting`](crate::Consensus::give_up_waiting).
+    pub(crate) has_given_up: AtomicBool,
 }
 
 /// The result of comparing the state with that of the other members (G14).
@@ -232,7 +234,7 @@ impl Node {
     /// Sleeps until the next attempt.
     ///
     /// # Errors
-    /// [`ProposeError::NoLeader`] at the deadline.
+    /// [`ProposeError::NoLeader`] at the deadline, or if this member has given up waiting for a leader.
     pub(crate) async fn back_off(
         &self,
         pause: &mut Backoff,
@@ -241,7 +243,7 @@ impl Node {
     ) -> Result<(), ProposeError> {
         let now = self.clock.now();
         tokio::time::sleep_until((now + pause.next_pause()).min(deadline).into()).await;
-        if self.clock.now() >= deadline {
+        if self.clock.now() >= deadline || self.participation.has_given_up.load(Ordering::Acquire) {
             return Err(self.no_leader(started));
         }
         Ok(())

@@ -202,6 +202,7 @@ impl Consensus {
                 is_removed: AtomicBool::new(false),
                 is_behind: AtomicBool::new(false),
                 leaving: Shutdown::new(),
+                has_given_up: AtomicBool::new(false),
             },
             guard,
             dispute: Dispute::default(),

@@ -85,14 +85,24 @@ async fn a_node_that_finds_nobody_after_a_rolling_stop_serves_but_is_ready_only_
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_last_node_refuses_its_waiting_writes_instead_of_delaying_its_stop() {
     // Both are longer than the test waits for the stop.
-    let settings = ["--set", "http.write_timeout_ms=600000", "--set", "shutdown.http_ms=600000"];
+    let settings = [
+        "--set",
+        "http.write_timeout_ms=600000",
+        "--set",
+        "shutdown.http_ms=600000",
+    ];
     let mut cluster = cluster_prepared(3, &settings, |_| Ok(())).await.unwrap();
     cluster.voters(PATIENCE).await.unwrap();
     for id in [2, 3] {
         cluster.kill(id).await.unwrap();
     }
     let is_cut_off = eventually(PATIENCE, "node 1 is cut off", || async {
-        ensure!(cluster.metrics(1).await?.contains("muster_node_standing{standing=\"cut_off\"} 1"));
+        ensure!(
+            cluster
+                .metrics(1)
+                .await?
+                .contains("muster_node_standing{standing=\"cut_off\"} 1")
+        );
         Ok(())
     });
     is_cut_off.await.unwrap();
