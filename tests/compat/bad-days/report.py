@@ -6,7 +6,7 @@ import math
 import re
 from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from statistics import mean
 
@@ -71,6 +71,18 @@ def compare(scene: Scene, nacos: Recording, muster: Recording) -> Iterator[Row]:
     for at_nacos, at_muster in zip(nacos.periods, muster.periods, strict=True):
         for group in muster.groups():
             yield Row(scene, at_muster.name, group, nacos.count(group, at_nacos), muster.count(group, at_muster), errors(muster, group, at_muster))
+
+
+def mean_figures(plays: list[Figures]) -> Figures:
+    return {measure: mean(figures[measure] for figures in plays) for measure in Measure}
+
+
+def compare_plays(scene: Scene, nacos: dict[str, Recording], muster: dict[str, Recording]) -> Iterator[Row]:
+    """Returns the rows of a scene, with the means of its plays."""
+    plays = [compare(scene, nacos[name], muster[name]) for name in scene.recording_names]
+    for rows in zip(*plays, strict=True):
+        at_nacos, at_muster = mean_figures([row.nacos for row in rows]), mean_figures([row.muster for row in rows])
+        yield replace(rows[0], nacos=at_nacos, muster=at_muster, errors=sum((row.errors for row in rows), Counter()))
 
 
 def shown(measure: Measure, figure: float) -> str:

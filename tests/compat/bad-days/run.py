@@ -30,11 +30,11 @@ SIDES = ("nacos", "muster")
 PAGE = COMPAT.parents[1] / "docs/reference/bad-days.md"
 
 
-def play(site: Site, scene: Scene) -> Recording:
+def play(site: Site, scene: Scene, name: str) -> Recording:
     site.network.set_rules()
     site.cluster.prepare(scene.has_logins)
     site.nginx.start(site.nginx.usual())
-    stage = Stage(site, scene.name)
+    stage = Stage(site, name)
     try:
         scene.play(stage)
     finally:
@@ -55,31 +55,32 @@ def play_side(side: str, program: Path, scenes: list[Scene], results: Path) -> b
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     print(f"the logs of {side} are in {folder}", flush=True)
-    for scene in scenes:
-        report.save(results / f"{side}.json", scene.name, None)
+    plays = [(scene, name) for scene in scenes for name in scene.recording_names]
+    for _, name in plays:
+        report.save(results / f"{side}.json", name, None)
     build(folder)
     is_complete = True
     with ExitStack() as stack:
         network = Network(folder, stack)
         site = Site(Muster(network, program) if side == "muster" else Nacos(network))
-        for scene in scenes:
+        for scene, name in plays:
             begun = time.monotonic()
             try:
-                recording = play(site, scene)
+                recording = play(site, scene, name)
             except (AssertionError, OSError, HTTPException, subprocess.CalledProcessError):
-                print(f"FAILED {side} {scene.name} could not be played:\n{traceback.format_exc()}", flush=True)
+                print(f"FAILED {side} {name} could not be played:\n{traceback.format_exc()}", flush=True)
                 is_complete = False
                 continue
-            report.save(results / f"{side}.json", scene.name, recording)
-            print(f"{time.strftime('%T')} {side} {scene.name}, {time.monotonic() - begun:.0f} s\n{report.one_side(recording)}", end="", flush=True)
+            report.save(results / f"{side}.json", name, recording)
+            print(f"{time.strftime('%T')} {side} {name}, {time.monotonic() - begun:.0f} s\n{report.one_side(recording)}", end="", flush=True)
     return is_complete
 
 
 def judge(scenes: list[Scene], results: Path, writes_manual: bool) -> bool:
     """Prints the comparison of the saved recordings. Returns whether muster is nowhere worse."""
     nacos, muster = (report.load(results / f"{side}.json") for side in SIDES)
-    missing = [scene.name for scene in scenes if scene.name not in nacos or scene.name not in muster]
-    rows = [row for scene in scenes if scene.name not in missing for row in report.compare(scene, nacos[scene.name], muster[scene.name])]
+    missing = [scene.name for scene in scenes if any(name not in nacos or name not in muster for name in scene.recording_names)]
+    rows = [row for scene in scenes if scene.name not in missing for row in report.compare_plays(scene, nacos, muster)]
     complaints = list(report.complaints(rows)) + [f"FAILED {name}: not played on both sides" for name in missing]
     print(report.table(rows), *complaints, sep="\n")
     if writes_manual and not missing:

@@ -30,6 +30,12 @@ class Scene:
     direct_limits: dict[Measure, float]
     # By group and measure: the most that chance can give on either side. It replaces the comparison and the limit.
     chances: dict[tuple[str, Measure], float]
+    # How often each side plays it, each time with new clients. The means are compared.
+    plays: int
+
+    @property
+    def recording_names(self) -> list[str]:
+        return [self.name, *(f"{self.name}-{number}" for number in range(2, self.plays + 1))]
 
     @property
     def description(self) -> str:
@@ -46,10 +52,11 @@ def scene(
     limits: dict[Measure, float] | None = None,
     direct_limits: dict[Measure, float] | None = None,
     chances: dict[tuple[str, Measure], float] | None = None,
+    plays: int = 1,
 ) -> Callable[[Play], Play]:
     def add(play: Play) -> Play:
         name = play.__name__.replace("_", "-")
-        SCENES[name] = Scene(name, play, has_majority, has_logins, limits or {}, direct_limits or {}, chances or {})
+        SCENES[name] = Scene(name, play, has_majority, has_logins, limits or {}, direct_limits or {}, chances or {}, plays)
         return play
 
     return add
@@ -205,7 +212,9 @@ PAUSE_S = 20
 POLLS_AT_PAUSED_NODE = {(f"1.4.8-{way}", Measure.STALE_CONFIGS): PAUSE_S for way in WAYS}
 
 
-@scene(chances=POLLS_AT_PAUSED_NODE)
+# A new client 1.x has polled two random nodes, and only those push to it. If both polls and the next one meet the node that pauses, its lists
+# are stale for the whole pause. That is rare on both sides, but one such client would decide a single play.
+@scene(chances=POLLS_AT_PAUSED_NODE, plays=3)
 def paused_node(stage: Stage) -> None:
     """A node pauses for 20 s. At muster, it is the leader."""
     stage.open_applications()

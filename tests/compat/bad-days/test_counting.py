@@ -7,7 +7,7 @@ from pathlib import Path
 
 sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("testkit", "compat/migration")]
 from recording import Call, Fact, Measure, Period, Recording, View
-from report import compare
+from report import compare, compare_plays
 from scenes import SCENES
 
 APP, GROUP = "2.4.3-direct-0", "2.4.3-direct"
@@ -64,6 +64,16 @@ class Counting(unittest.TestCase):
 
         assert worse("lost-volumes", stale_until(29), stale_until(26)) == [Measure.STALE_LISTS]
         assert worse("lost-volumes", stale_until(29), stale_until(24)) == []
+
+    def test_a_scene_with_several_plays_is_judged_by_their_mean_with_the_usual_margin(self) -> None:
+        scene = SCENES["paused-node"]
+
+        def is_worse(*failures: int) -> bool:
+            muster = {name: failing("query", times) for name, times in zip(scene.recording_names, failures, strict=True)}
+            return any(row.worse() for row in compare_plays(scene, dict.fromkeys(muster, failing("query", 0)), muster))
+
+        assert is_worse(3, 3, 3) and is_worse(0, 0, 7)
+        assert not is_worse(6, 0, 0)
 
 
 if __name__ == "__main__":
