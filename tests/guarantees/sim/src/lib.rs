@@ -14,12 +14,14 @@
 //! - [`link`]: a world of its own, with a fake Nacos
 //! - [`sites`]: another one, with three clusters
 //! - [`twins`]: another one, with two clusters that must stay apart
+//! - [`repairs`]: another one, with an operator who replaces machines and disks
 //!
 //! `README.md` describes the commands and the limits of the simulation.
 
 pub mod clients;
 mod data_faults;
 pub mod facts;
+mod hosts;
 pub mod invariants;
 pub mod link;
 pub mod listeners;
@@ -28,6 +30,7 @@ pub mod nemesis;
 pub mod network;
 pub mod partial;
 pub mod random;
+pub mod repairs;
 pub mod requests;
 pub mod sites;
 pub mod trace;

@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 use muster_sim::partial::Site;
 use muster_sim::world::plan::worlds;
 use muster_sim::world::{Plan, World};
-use muster_sim::{link, sites, twins};
+use muster_sim::{link, repairs, sites, twins};
 use std::process::ExitCode;
 use std::sync::Mutex;
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -22,7 +22,7 @@ struct Arguments {
     world: Option<String>,
     /// Where all partial faults strike
     site: Option<Site>,
-    /// Those of the worlds `link`, `sites` and `twins`
+    /// Those of the worlds `link`, `sites`, `twins` and `repairs`
     episodes: Vec<String>,
     /// Use fewer faults and clients, and a shorter calm, for a test suite
     short: bool,
@@ -84,12 +84,12 @@ fn main() -> ExitCode {
 fn run() -> anyhow::Result<ExitCode> {
     let arguments = arguments()?;
     if arguments.worlds {
-        for (name, what_for) in worlds().chain([link::WORLD, sites::WORLD, twins::WORLD]) {
+        for (name, what_for) in worlds().chain([link::WORLD, sites::WORLD, twins::WORLD, repairs::WORLD]) {
             println!("{name:<10}{what_for}");
         }
         return Ok(ExitCode::SUCCESS);
     }
-    let own_world = [link::WORLD.0, sites::WORLD.0, twins::WORLD.0]
+    let own_world = [link::WORLD.0, sites::WORLD.0, twins::WORLD.0, repairs::WORLD.0]
         .into_iter()
         .find(|name| arguments.world.as_deref() == Some(name));
     if arguments.log || own_world.is_some() && arguments.trace {
@@ -119,7 +119,8 @@ fn run() -> anyhow::Result<ExitCode> {
         let run = match world {
             "link" => link::run,
             "sites" => sites::run,
-            _ => twins::run,
+            "twins" => twins::run,
+            _ => repairs::run,
         };
         let link::Outcome {
             simulated_ms,

@@ -4,7 +4,7 @@ use super::kept_table::KeptTable;
 use super::random::Random;
 use crate::disk::{Disk, DiskFile, Space};
 use parking_lot::{Mutex, MutexGuard};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -48,6 +48,8 @@ pub(super) struct Faults {
 struct Content {
     now: Vec<u8>,
     synced: Vec<u8>,
+    /// The sectors of failed syncs. As in Linux, they can still be read, but no sync writes them until they are changed again.
+    unwritten: BTreeSet<usize>,
     /// Whether the power failed after the file was opened.
     detached: bool,
 }
@@ -104,6 +106,11 @@ impl FaultyDisk {
         self.0.lock().losses
     }
 
+    /// Whether both are clones or mounts of one disk.
+    pub fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
     /// Whether this mount ended, by a power loss or a killed process.
     pub fn is_gone(&self) -> bool {
         self.live().is_err()
@@ -114,7 +121,8 @@ impl FaultyDisk {
         self.0.lock().faults.write_fails_after_bytes = Some(bytes);
     }
 
-    /// Makes all syncs fail until the next power loss.
+    /// Makes all syncs fail until the next power loss or [`FaultyDisk::repair`]. What such a sync should have written stays readable, and
+    /// is lost with the power, also after a later sync has succeeded.
     pub fn fail_syncs(&self) {
         self.0.lock().faults.syncs_fail = true;
     }
@@ -144,7 +152,7 @@ impl FaultyDisk {
         let content = self.0.lock().names[path].clone();
         let mut content = content.lock();
         edit(&mut content.now);
-        content.synced = content.now.clone();
+        *content = Content::all_synced(std::mem::take(&mut content.now));
     }
 
     pub fn read(&self, path: &Path) -> Vec<u8> {
@@ -160,7 +168,7 @@ impl FaultyDisk {
             let from = self.0.lock();
             let mut to = copy.0.lock();
             for (path, content) in &from.names {
-                let content = Content::all_synced(content.lock().now.clone());
+                let content = Content::all_synced(content.lock().written_back());
                 let content = Arc::new(Mutex::new(content));
                 to.names.insert(path.clone(), content.clone());
                 to.synced_names.insert(path.clone(), content);
@@ -276,40 +284,58 @@ impl Content {
         Self {
             synced: bytes.clone(),
             now: bytes,
+            unwritten: BTreeSet::new(),
             detached: false,
+        }
+    }
+
+    /// Returns what the disk holds when the kernel has written all that it is going to write.
+    fn written_back(&self) -> Vec<u8> {
+        let mut bytes = self.now.clone();
+        for sector in &self.unwritten {
+            for at in sector * SECTOR_BYTES..bytes.len().min((sector + 1) * SECTOR_BYTES) {
+                bytes[at] = self.synced.get(at).copied().unwrap_or(0);
+            }
+        }
+        bytes
+    }
+
+    fn fail_sync(&mut self) {
+        let mut synced = self.synced.chunks(SECTOR_BYTES);
+        for (sector, now) in self.now.chunks(SECTOR_BYTES).enumerate() {
+            if synced.next() != Some(now) {
+                self.unwritten.insert(sector);
+            }
         }
     }
 
     /// Returns the content after a power loss: the synced bytes, and a random part of the others.
     fn survivor(&self, random: &mut Random) -> Vec<u8> {
+        let now = self.written_back();
         let mut bytes = self.synced.clone();
-        if self.now == self.synced {
+        if now == self.synced {
             return bytes;
         }
         // The length is separate metadata, so it may survive or not.
-        if self.now.len() > bytes.len() && random.coin() {
-            bytes.resize(self.now.len(), 0);
-        } else if self.now.len() < bytes.len() && random.coin() {
-            bytes.truncate(self.now.len());
+        if now.len() > bytes.len() && random.coin() {
+            bytes.resize(now.len(), 0);
+        } else if now.len() < bytes.len() && random.coin() {
+            bytes.truncate(now.len());
         }
         if random.below(4) == 0 {
             // Everything up to some byte, as on a journaling file system.
-            let common = self
-                .now
-                .iter()
-                .zip(&self.synced)
-                .take_while(|(now, synced)| now == synced);
+            let common = now.iter().zip(&self.synced).take_while(|(now, synced)| now == synced);
             let common = common.count();
-            let end = common + random.below((self.now.len() - common) as u64 + 1) as usize;
+            let end = common + random.below((now.len() - common) as u64 + 1) as usize;
             bytes.resize(bytes.len().max(end), 0);
-            bytes[..end].copy_from_slice(&self.now[..end]);
+            bytes[..end].copy_from_slice(&now[..end]);
             return bytes;
         }
-        let end = bytes.len().min(self.now.len());
+        let end = bytes.len().min(now.len());
         for start in (0..end).step_by(SECTOR_BYTES) {
             let sector = start..(start + SECTOR_BYTES).min(end);
             if random.coin() {
-                bytes[sector.clone()].copy_from_slice(&self.now[sector]);
+                bytes[sector.clone()].copy_from_slice(&now[sector]);
             }
         }
         bytes
@@ -321,6 +347,8 @@ impl Content {
             self.now.resize(end, 0);
         }
         self.now[start..end].copy_from_slice(bytes);
+        let changed = start / SECTOR_BYTES..end.div_ceil(SECTOR_BYTES);
+        self.unwritten.retain(|sector| !changed.contains(sector));
     }
 }
 
@@ -377,9 +405,9 @@ impl DiskFile for FaultyFile {
 
     fn sync(&self) -> io::Result<()> {
         self.disk.change_at_once(|state| {
-            state.note_sync()?;
             let mut content = self.content()?;
-            content.synced = content.now.clone();
+            state.note_sync().inspect_err(|_| content.fail_sync())?;
+            content.synced = content.written_back();
             Ok(())
         })
     }

@@ -8,7 +8,6 @@
 //! After each episode, every member has every write that its cluster has acknowledged.
 
 mod episodes;
-mod network;
 mod stage;
 
 pub use episodes::EPISODES;

@@ -1,25 +1,24 @@
 //! The processes of both clusters, their clients, and the invariants.
 
-use super::network::{Network, Port};
+use crate::hosts::{Host, Network, Port, Server, member};
 use crate::random::Random;
 use crate::sites::{seconds, within};
 use crate::world::assembly::settings;
 use anyhow::{Context as _, Result, ensure};
 use futures_util::future::join_all;
 use muster_consensus::Level;
-use muster_model::{Kind, Member, MemberId};
+use muster_model::Kind;
 use muster_naming::Context;
-use muster_naming::testing::{Pushes, instance, service};
+use muster_naming::testing::{instance, service};
 use muster_persistent::Transaction;
-use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
-use muster_server::core::{Core, World};
+use muster_runtime::Clock;
 use muster_storage::testing::FaultyDisk;
 use muster_transport::Transport;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::ops::Deref;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -28,8 +27,6 @@ const TICK: Duration = Duration::from_millis(200);
 
 /// A cluster, and the id of a member.
 pub(super) type Seat = (usize, u64);
-/// The last number of an IP address.
-pub(super) type Host = u64;
 
 /// How a process is started.
 #[derive(Clone)]
@@ -45,19 +42,20 @@ pub(super) struct Launch {
 
 pub(super) struct Process {
     pub(super) launch: Launch,
-    pub(super) core: Core,
-    port: Arc<Port>,
-    tasks: Tasks,
-    is_open: Arc<AtomicBool>,
+    server: Server,
     /// Whether it is a member in good standing, which nobody may displace.
     is_settled: Cell<bool>,
 }
 
-impl Process {
-    pub(super) fn serves(&self) -> bool {
-        self.is_open.load(Ordering::Acquire) && self.core.naming.readiness().ready
-    }
+impl Deref for Process {
+    type Target = Server;
 
+    fn deref(&self) -> &Server {
+        &self.server
+    }
+}
+
+impl Process {
     pub(super) fn has_fault(&self, cause: &str) -> Result<()> {
         let faults = self.core.consensus.status().health.faults;
         ensure!(
@@ -83,17 +81,9 @@ impl Process {
     }
 }
 
-fn member(id: u64, host: Host) -> Member {
-    Member {
-        id: MemberId(id),
-        client_address: format!("127.8.0.{host}:8848"),
-        peer_address: format!("127.8.0.{host}:9849"),
-    }
-}
-
 pub(super) struct Stage {
     clock: Clock,
-    network: Network,
+    network: Arc<Network>,
     random: RefCell<Random>,
     level: Cell<Level>,
     last_host: Cell<Host>,
@@ -108,7 +98,7 @@ impl Stage {
     pub(super) fn new(random: Random) -> Self {
         Self {
             clock: Clock::manual(1_700_000_000_000),
-            network: Network::default(),
+            network: Network::new(|_| true),
             random: RefCell::new(random),
             level: Cell::new(Level::NEWEST),
             last_host: Cell::new(0),
@@ -164,33 +154,10 @@ impl Stage {
         // A copy of a disk has no tables, so its log must be whole.
         settings.raft.snapshot_every_entries = 100_000;
         let own = member(launch.id, launch.host);
-        let (port, disk) = (Port::open(&self.network, own.id, own.peer_address), launch.disk.mount());
-        let (tasks, is_open) = (Tasks::new(Shutdown::new()), Arc::new(AtomicBool::new(false)));
-        let world = World {
-            disk: Arc::new(disk.clone()),
-            tables: Arc::new(disk),
-            transport: port.clone(),
-            clock: self.clock.clone(),
-            sink: Arc::new(Pushes::default()),
-            connections: None,
-            tasks: tasks.clone(),
-            peer_tasks: tasks.clone(),
-        };
-        let core = Core::start_at_level(&settings, world, self.level.get()).await?;
-        let (opening, opened) = (core.clone(), is_open.clone());
-        tasks.spawn_until_shutdown("opening", TaskKind::Contained, async move {
-            opening
-                .loaded(Duration::from_millis(settings.leader_wait_ms))
-                .await
-                .open();
-            opened.store(true, Ordering::Release);
-        });
+        let port = Port::open(&self.network, own.id, own.peer_address);
         let process = Rc::new(Process {
+            server: Server::start(&settings, port, &launch.disk, &self.clock, self.level.get()).await?,
             launch,
-            core,
-            port,
-            tasks,
-            is_open,
             is_settled: Cell::new(false),
         });
         self.processes.borrow_mut().insert(process.launch.host, process.clone());
@@ -199,10 +166,7 @@ impl Stage {
 
     pub(super) async fn kill(&self, process: &Process) -> Launch {
         self.processes.borrow_mut().remove(&process.launch.host);
-        process.port.close();
-        process.launch.disk.kill_process();
-        process.tasks.shutdown().begin();
-        process.core.consensus.stop().await;
+        process.server.kill().await;
         process.launch.clone()
     }
 

@@ -11,21 +11,50 @@ use tokio::time::{sleep, timeout};
 
 const ONE_WAY: Duration = Duration::from_millis(2);
 
-/// The running processes, by their addresses for members.
-pub(super) type Network = Arc<Mutex<BTreeMap<String, Arc<Port>>>>;
+/// A request or an answer on its way, between two addresses for members.
+pub(crate) struct Call<'a> {
+    pub(crate) from: &'a str,
+    pub(crate) to: &'a str,
+    pub(crate) route: Route,
+    pub(crate) bytes: usize,
+}
+
+pub(crate) struct Network {
+    /// The running processes, by their addresses for members.
+    ports: Mutex<BTreeMap<String, Arc<Port>>>,
+    /// Decides whether a message arrives. The caller of a lost one waits until its timeout.
+    passes: Box<dyn Fn(&Call<'_>) -> bool + Send + Sync>,
+}
+
+impl Network {
+    pub(crate) fn new(passes: impl Fn(&Call<'_>) -> bool + Send + Sync + 'static) -> Arc<Self> {
+        Arc::new(Self {
+            ports: Mutex::default(),
+            passes: Box::new(passes),
+        })
+    }
+
+    /// Never returns if the message is lost.
+    async fn carry(&self, from: &str, to: &str, route: Route, bytes: usize) {
+        sleep(ONE_WAY).await;
+        if !(self.passes)(&Call { from, to, route, bytes }) {
+            std::future::pending().await
+        }
+    }
+}
 
 /// The transport of one process.
-pub(super) struct Port {
+pub(crate) struct Port {
     local: MemberId,
     address: String,
-    network: Weak<Mutex<BTreeMap<String, Arc<Port>>>>,
+    network: Weak<Network>,
     gate: Gate,
     routes: Mutex<HashMap<Route, Arc<dyn Handler>>>,
     peers: Mutex<BTreeMap<MemberId, String>>,
 }
 
 impl Port {
-    pub(super) fn open(network: &Network, local: MemberId, address: String) -> Arc<Self> {
+    pub(crate) fn open(network: &Arc<Network>, local: MemberId, address: String) -> Arc<Self> {
         let port = Arc::new(Self {
             local,
             address: address.clone(),
@@ -35,7 +64,7 @@ impl Port {
             peers: Mutex::default(),
         });
         assert!(
-            network.lock().insert(address, port.clone()).is_none(),
+            network.ports.lock().insert(address, port.clone()).is_none(),
             "the address is in use"
         );
         port
@@ -45,11 +74,15 @@ impl Port {
     pub(super) fn close(&self) {
         self.network
             .upgrade()
-            .map(|network| network.lock().remove(&self.address));
+            .map(|network| network.ports.lock().remove(&self.address));
     }
 
     fn at(&self, address: &str) -> Option<Arc<Port>> {
-        self.network.upgrade()?.lock().get(address).cloned()
+        self.network.upgrade()?.ports.lock().get(address).cloned()
+    }
+
+    fn is_open(&self) -> bool {
+        self.at(&self.address).is_some_and(|port| std::ptr::eq(&*port, self))
     }
 
     fn call_at(
@@ -60,13 +93,14 @@ impl Port {
         body: Bytes,
         within: Duration,
     ) -> Boxed<Result<Bytes, Error>> {
-        let is_open = self.at(&self.address).is_some_and(|port| std::ptr::eq(&*port, self));
-        let (from, callee) = (self.local, self.at(address).filter(|_| is_open));
+        let (from, callee) = (self.local, self.at(address).filter(|_| self.is_open()));
         let caller = self.gate.check_outgoing(to, route);
         let reason = || "nothing runs there".to_owned();
+        let (network, here, there) = (self.network.upgrade(), self.address.clone(), address.to_owned());
         let exchange = async move {
             let caller = caller?;
-            sleep(ONE_WAY).await;
+            let network = network.ok_or(Error::UnknownMember(to))?;
+            network.carry(&here, &there, route, body.len()).await;
             let callee = callee.ok_or(Error::Unreachable {
                 member: to,
                 reason: reason(),
@@ -78,7 +112,14 @@ impl Port {
             checked?;
             let handler = callee.routes.lock().get(&route).cloned();
             let answer = handler.ok_or(Error::NotReady(to))?.handle(from, body).await;
-            sleep(ONE_WAY).await;
+            network.carry(&there, &here, route, 0).await;
+            // A killed process sends nothing.
+            if !callee.is_open() {
+                return Err(Error::NoAnswer {
+                    member: to,
+                    reason: "the connection was closed".into(),
+                });
+            }
             answer.map_err(|error| match error {
                 HandlerError::NotReady => Error::NotReady(to),
                 HandlerError::Failed(text) => Error::Failed { member: to, text },

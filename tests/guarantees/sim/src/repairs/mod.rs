@@ -1,0 +1,55 @@
+//! The world `repairs`: an operator replaces, removes and adds members, wipes disks, restores old copies and boots retired machines, in any
+//! order and during partitions. Syncs fail as they do in Linux, and a supervisor restarts each process that ends. Clients write at every
+//! process all the time.
+//!
+//! The invariants of G1, which `ledger.rs` checks:
+//! 1. Two leaders never commit different entries at one index, and every leader has every acknowledged write.
+//! 2. Only a disk that has gone back to an old copy excuses that. Even then no member helps that knows of the lost entries, and the
+//!    loss is reported if a member still has them.
+//! 3. A log is damaged only if somebody has damaged it, which nobody does here.
+//! 4. If the operator has taken only one disk at a time, the cluster repairs itself.
+
+mod fleet;
+mod ledger;
+mod links;
+mod operator;
+
+use crate::link::Outcome;
+use crate::random::Random;
+use fleet::Fleet;
+use ledger::Ledger;
+use operator::{Habit, Operator, Step};
+
+pub const WORLD: (&str, &str) = (
+    "repairs",
+    "replaced machines, wiped and restored disks, and retired machines that boot",
+);
+
+/// Runs a seed. If `steps` names some, the operator takes only those.
+pub fn run(seed: u64, steps: &[String]) -> Outcome {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_time()
+        .start_paused(true)
+        .build();
+    runtime.expect("a runtime without I/O needs nothing").block_on(async {
+        let begun = tokio::time::Instant::now();
+        let mut random = Random::new(seed, "repairs");
+        let (fleet, ledger) = (Fleet::new(seed, &mut random), Ledger::default());
+        let habit = *random.pick(&[Habit::Careful, Habit::Careful, Habit::Hasty, Habit::Restores]);
+        let operator = Operator::new(&fleet, &ledger, habit, random);
+        let play = async { operator.work(&Step::named(steps)?).await };
+        let ended = tokio::select! {
+            biased;
+            ended = ledger.watch(&fleet) => ended,
+            ended = fleet.supervise() => ended,
+            ended = ledger.write(&fleet) => ended,
+            ended = operator.change_members() => ended,
+            ended = Box::pin(play) => ended,
+        };
+        Outcome {
+            simulated_ms: begun.elapsed().as_millis() as u64,
+            summary: format!("{habit:?}; {}; {}", operator.summary(), ledger.summary()),
+            violation: ended.err().map(|error| format!("{error:#}")),
+        }
+    })
+}

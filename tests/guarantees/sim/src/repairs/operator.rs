@@ -1,0 +1,450 @@
+//! What the operator does, and what befalls the machines meanwhile.
+
+use super::fleet::{Fleet, Machine};
+use super::ledger::Ledger;
+use super::links::{Trap, Zones};
+use crate::hosts::{Host, Server, member};
+use crate::random::Random;
+use crate::sites::within;
+use anyhow::{Context, Result, bail, ensure};
+use muster_consensus::Role;
+use muster_model::MemberId;
+use muster_storage::testing::FaultyDisk;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeSet, VecDeque};
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::time::sleep;
+
+const STEPS: usize = 16;
+const PAUSES_MS: [u64; 8] = [0, 100, 500, 1_500, 3_000, 3_000, 6_000, 12_000];
+const MACHINES_MAX: usize = 5;
+/// How long a careful operator waits for the end of the last repair.
+const REPAIR_SECONDS: u64 = 20;
+/// The time in which the cluster repairs itself after the last fault. Members in doubt and changes of the members take some of it.
+const RECOVERY_SECONDS: u64 = 90;
+const COMMAND_WITHIN: Duration = Duration::from_secs(5);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Habit {
+    /// Takes a disk only while all other members have their data.
+    Careful,
+    /// Takes disks at any time, so that a majority can be lost.
+    Hasty,
+    /// As `Careful`, but also restores old copies of disks.
+    Restores,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Step {
+    /// A machine gets an empty disk, and keeps its id.
+    Wipe,
+    /// A machine dies or is cut off for good, and another one takes its place.
+    Replace,
+    Remove,
+    Add,
+    BootRetired,
+    Copy,
+    Restore,
+    Crash,
+    Restart,
+    FailSync,
+    Partition,
+    Lag,
+    Heal,
+}
+
+impl Step {
+    /// The common ones stand several times.
+    const DRAWN: [Self; 20] = [
+        Self::Wipe,
+        Self::Wipe,
+        Self::Wipe,
+        Self::Replace,
+        Self::Replace,
+        Self::Replace,
+        Self::Remove,
+        Self::Add,
+        Self::BootRetired,
+        Self::BootRetired,
+        Self::Copy,
+        Self::Restore,
+        Self::Restore,
+        Self::Crash,
+        Self::Restart,
+        Self::Restart,
+        Self::FailSync,
+        Self::Partition,
+        Self::Lag,
+        Self::Heal,
+    ];
+
+    /// Returns the steps with these names, or all.
+    pub(super) fn named(names: &[String]) -> Result<Vec<Self>> {
+        if names.is_empty() {
+            return Ok(Self::DRAWN.to_vec());
+        }
+        let find = |name: &String| {
+            let found = Self::DRAWN.into_iter().find(|step| format!("{step:?}") == *name);
+            found.with_context(|| format!("no step {name}"))
+        };
+        names.iter().map(find).collect()
+    }
+}
+
+/// A change of the members, which the operator repeats until it succeeds.
+#[derive(Clone)]
+enum Command {
+    Remove(u64),
+    Start(Rc<Machine>),
+    Add(Rc<Machine>),
+}
+
+pub(super) struct Operator<'a> {
+    fleet: &'a Fleet,
+    ledger: &'a Ledger,
+    habit: Habit,
+    random: RefCell<Random>,
+    commands: RefCell<VecDeque<Command>>,
+    /// The machine that has last got another disk.
+    repaired: Cell<Host>,
+    /// A disk was taken while another one was not repaired yet.
+    has_risked_majority: Cell<bool>,
+    taken: RefCell<Vec<String>>,
+}
+
+impl<'a> Operator<'a> {
+    pub(super) fn new(fleet: &'a Fleet, ledger: &'a Ledger, habit: Habit, random: Random) -> Self {
+        Self {
+            fleet,
+            ledger,
+            habit,
+            random: RefCell::new(random),
+            commands: RefCell::default(),
+            repaired: Cell::new(1),
+            has_risked_majority: Cell::new(false),
+            taken: RefCell::default(),
+        }
+    }
+
+    pub(super) fn summary(&self) -> String {
+        self.taken.borrow().join(",")
+    }
+
+    fn below(&self, end: u64) -> u64 {
+        self.random.borrow_mut().below(end)
+    }
+
+    fn one_in(&self, of: u64) -> bool {
+        self.below(of) == 0
+    }
+
+    fn pick<T: Clone>(&self, of: &[T]) -> Option<T> {
+        of.get(self.below(of.len() as u64) as usize).cloned()
+    }
+
+    /// Takes some of `steps`, ends all faults, and checks what has become of the cluster.
+    pub(super) async fn work(&self, steps: &[Step]) -> Result<()> {
+        within(REPAIR_SECONDS, async || self.whole_cluster().await.map(drop)).await?;
+        self.fleet.all().iter().for_each(|machine| copy_disk(machine));
+        while self.fleet.current().len() < 3 {
+            self.add(self.new_id());
+        }
+        for _ in 0..STEPS {
+            let step = self.pick(steps).context("no steps")?;
+            if let Some(host) = self.take(step).await {
+                tracing::info!(?step, host, zones = ?self.fleet.links().zones, "the operator has taken a step");
+                self.taken.borrow_mut().push(format!("{step:?} {host}"));
+                sleep(Duration::from_millis(self.pick(&PAUSES_MS).unwrap_or_default())).await;
+            }
+            if self.ledger.has_forked.get() {
+                break;
+            }
+        }
+        self.finish().await
+    }
+
+    /// Returns the host that the step has hit. `None` if the step is not possible now.
+    async fn take(&self, step: Step) -> Option<Host> {
+        let machine = self.pick(&self.fleet.current())?;
+        match step {
+            Step::Wipe => {
+                self.wait_for_repairs().await?;
+                self.fleet.update_settings(&machine);
+                machine.change_disk(FaultyDisk::new(self.below(u64::MAX)));
+                self.disturb_repair(&machine);
+            }
+            Step::Replace => {
+                self.wait_for_repairs().await?;
+                self.replace(&machine);
+            }
+            Step::Remove => {
+                self.wait_for_repairs().await?;
+                self.retire(&machine);
+                self.commands.borrow_mut().push_back(Command::Remove(machine.id));
+            }
+            Step::Add if self.fleet.current().len() < MACHINES_MAX => return Some(self.add(self.new_id()).host),
+            Step::Add => return None,
+            Step::BootRetired => return self.boot_retired(),
+            Step::Copy | Step::Restore if self.habit != Habit::Restores => return None,
+            Step::Copy => copy_disk(&machine),
+            Step::Restore => self.restore(&machine)?,
+            Step::Crash => self.crash(&machine),
+            Step::Restart => {
+                self.crash(&machine);
+                machine.switch_on();
+            }
+            Step::FailSync => {
+                let disk = machine.disk.borrow().clone();
+                disk.fail_syncs();
+                sleep(Duration::from_millis(300 + self.below(2_000))).await;
+                disk.repair();
+            }
+            Step::Partition => self.fleet.links().zones = self.draw_zones(machine.host),
+            Step::Lag => self.fleet.links().lagging = Some(machine.host),
+            Step::Heal => self.heal(),
+        }
+        Some(machine.host)
+    }
+
+    fn crash(&self, machine: &Machine) {
+        if self.one_in(2) {
+            machine.lose_power();
+        } else {
+            machine.switch_off();
+        }
+    }
+
+    /// Returns `None` if the operator does not dare to take a disk.
+    async fn wait_for_repairs(&self) -> Option<()> {
+        while self.fleet.current().len() < 3 {
+            self.add(self.new_id());
+        }
+        if self.habit == Habit::Hasty && self.one_in(2) {
+            self.has_risked_majority.set(true);
+            return Some(());
+        }
+        self.heal();
+        within(REPAIR_SECONDS, async || self.whole_cluster().await.map(drop))
+            .await
+            .ok()?;
+        if self.one_in(4) {
+            let host = self.pick(&self.fleet.current())?.host;
+            self.fleet.links().zones = self.draw_zones(host);
+        }
+        Some(())
+    }
+
+    /// The machine is switched off, or runs on where nobody reaches it.
+    fn retire(&self, machine: &Machine) {
+        machine.is_retired.set(true);
+        self.fleet.links().zones.insert(machine.host, 100 + machine.host);
+        if self.one_in(2) {
+            self.crash(machine);
+        }
+    }
+
+    fn replace(&self, old: &Machine) {
+        self.retire(old);
+        let way = self.below(4);
+        // As after a lost disk, the id is kept without a removal.
+        if way == 0 {
+            let new = self.fleet.buy(old.id, false);
+            self.commands.borrow_mut().push_back(Command::Start(new.clone()));
+            return self.disturb_repair(&new);
+        }
+        self.commands.borrow_mut().push_back(Command::Remove(old.id));
+        self.add(if way == 1 { old.id } else { self.new_id() });
+    }
+
+    /// Returns an id that no current machine has. A retired one may have had it.
+    fn new_id(&self) -> u64 {
+        let current: Vec<_> = self.fleet.current().iter().map(|it| it.id).collect();
+        let mut free: Vec<_> = self.fleet.retired().iter().map(|it| it.id).collect();
+        free.retain(|id| !current.contains(id));
+        let unused = self.fleet.all().len() as u64 + 1;
+        self.pick(&free).filter(|_| self.one_in(3)).unwrap_or(unused)
+    }
+
+    fn add(&self, id: u64) -> Rc<Machine> {
+        let joins = self.one_in(3);
+        let new = self.fleet.buy(id, joins);
+        self.commands.borrow_mut().push_back(Command::Start(new.clone()));
+        if !joins {
+            self.commands.borrow_mut().push_back(Command::Add(new.clone()));
+        }
+        self.disturb_repair(&new);
+        new
+    }
+
+    fn restore(&self, machine: &Machine) -> Option<()> {
+        let old = machine.old_copy.borrow().as_ref()?.copy();
+        self.ledger.has_restored.set(true);
+        machine.change_disk(old);
+        if self.one_in(2) {
+            // The worst case: the members that have the last writes are away.
+            let other = self.pick(&self.fleet.current())?.host;
+            let partner = self.fleet.links().lagging.take().unwrap_or(other);
+            self.fleet.links().zones.extend([(machine.host, 1), (partner, 1)]);
+        }
+        Some(())
+    }
+
+    /// In half of the cases, the machine is cut off while it catches up.
+    fn disturb_repair(&self, machine: &Machine) {
+        self.repaired.set(machine.host);
+        if self.one_in(2) {
+            let (host, after, zones) = (machine.host, self.below(3), self.draw_zones(machine.host));
+            let joined = self.fleet.retired().into_iter();
+            joined
+                .filter(|it| zones.get(&it.host) == Some(&1))
+                .for_each(|it| it.switch_on());
+            self.fleet.links().trap = Some(Trap { host, after, zones });
+        }
+    }
+
+    /// Cuts off `host`, with most retired machines and a few current ones.
+    fn draw_zones(&self, host: Host) -> Zones {
+        let zone = |machine: &Rc<Machine>| match machine.is_retired.get() {
+            _ if machine.host == host => 1,
+            true if self.one_in(4) => 100 + machine.host,
+            true => 1,
+            false => u64::from(self.one_in(5)),
+        };
+        self.fleet.all().iter().map(|it| (it.host, zone(it))).collect()
+    }
+
+    fn boot_retired(&self) -> Option<Host> {
+        let retired = self.pick(&self.fleet.retired())?;
+        let other = self.pick(&self.fleet.current())?.host;
+        let neighbour = if self.one_in(2) { self.repaired.get() } else { other };
+        let mut links = self.fleet.links();
+        let zone = links.zone(neighbour);
+        links.zones.insert(retired.host, zone);
+        retired.switch_on();
+        Some(retired.host)
+    }
+
+    /// Starts and connects the current machines. The retired ones stay where they are.
+    fn heal(&self) {
+        let waiting = self.commands.borrow();
+        let waits = |machine: &Machine| {
+            let mut commands = waiting.iter();
+            commands.any(|command| matches!(command, Command::Start(new) if new.host == machine.host))
+        };
+        let mut links = self.fleet.links();
+        links.lagging = None;
+        links.trap = None;
+        for machine in self.fleet.current() {
+            links.zones.remove(&machine.host);
+            if !waits(&machine) {
+                machine.switch_on();
+            }
+        }
+    }
+
+    /// Carries out the commands, each at any running machine.
+    pub(super) async fn change_members(&self) -> Result<()> {
+        loop {
+            sleep(Duration::from_millis(200)).await;
+            let Some(command) = self.commands.borrow().front().cloned() else {
+                continue;
+            };
+            if self.carry_out(command).await.is_some() {
+                self.commands.borrow_mut().pop_front();
+            }
+        }
+    }
+
+    async fn carry_out(&self, command: Command) -> Option<()> {
+        let asked = self.pick(&self.fleet.current())?.process();
+        let consensus = asked.map(|process| process.core.consensus.clone());
+        let deadline = self.fleet.clock.now() + COMMAND_WITHIN;
+        match command {
+            Command::Start(new) | Command::Add(new) if new.is_retired.get() => {}
+            Command::Start(new) => {
+                // As the manual says. The others read it at their next start.
+                self.fleet
+                    .current()
+                    .iter()
+                    .for_each(|it| self.fleet.update_settings(it));
+                new.switch_on();
+            }
+            Command::Remove(id) => consensus?.remove_member(MemberId(id), deadline).await.ok()?,
+            Command::Add(new) => consensus?.add_member(member(new.id, new.host), deadline).await.ok()?,
+        }
+        Some(())
+    }
+
+    /// Returns a leader that a majority confirms.
+    async fn leader(&self) -> Result<Rc<Server>> {
+        for (_, process) in self.fleet.running() {
+            let consensus = &process.core.consensus;
+            let deadline = self.fleet.clock.now() + Duration::from_millis(500);
+            let leads = self.ledger.belongs(&process) && consensus.status().role == Role::Leader;
+            if leads && consensus.read_barrier(deadline).await.is_ok() {
+                return Ok(process);
+            }
+        }
+        bail!("there is no leader")
+    }
+
+    /// Returns the leader, if exactly the current machines are its voters, and all of them serve.
+    async fn whole_cluster(&self) -> Result<Rc<Server>> {
+        let leader = self.leader().await?;
+        let (status, current) = (leader.core.consensus.status(), self.fleet.current());
+        let voters = status.members.iter().filter(|known| known.voter);
+        let voters: BTreeSet<_> = voters.map(|known| known.member.clone()).collect();
+        let wanted: BTreeSet<_> = current.iter().map(|it| member(it.id, it.host)).collect();
+        ensure!(voters == wanted, "the voters are {voters:?}, and not {wanted:?}");
+        ensure!(self.commands.borrow().is_empty(), "a command has not succeeded");
+        for machine in current {
+            let host = machine.host;
+            let process = machine.process().with_context(|| format!("host {host} does not run"))?;
+            let reasons = process.core.naming.readiness().reasons;
+            ensure!(process.serves(), "host {host} does not serve: {reasons:?}");
+            let deadline = self.fleet.clock.now() + Duration::from_millis(500);
+            let caught_up = process.core.consensus.read_barrier(deadline).await;
+            caught_up.with_context(|| format!("host {host} lags"))?;
+        }
+        Ok(leader)
+    }
+
+    async fn finish(&self) -> Result<()> {
+        // A trap or a command may still be under way.
+        sleep(Duration::from_secs(5)).await;
+        let acknowledged = self.ledger.acknowledged();
+        let held: Vec<_> = (self.fleet.running().into_iter())
+            .map(|(machine, process)| {
+                let keys = acknowledged.iter();
+                let keys = keys.filter(|key| process.core.persistent.value(key).is_some());
+                (member(machine.id, machine.host), keys.cloned().collect::<Vec<_>>())
+            })
+            .collect();
+        tracing::info!("the faults end");
+        self.heal();
+        let repaired = within(RECOVERY_SECONDS, async || self.whole_cluster().await.map(drop)).await;
+        if !self.has_risked_majority.get() && !self.ledger.has_restored.get() {
+            repaired.context("the cluster has not repaired itself")?;
+        }
+        // After a power failure, a log shows what a sync has really written.
+        self.fleet.all().iter().for_each(|machine| machine.lose_power());
+        self.heal();
+        let last = within(RECOVERY_SECONDS, async || self.whole_cluster().await.map(drop)).await;
+        if !self.has_risked_majority.get() && !self.ledger.has_restored.get() {
+            last.context("the cluster has not survived a power failure")?;
+        }
+        let Ok(leader) = self.leader().await else {
+            return Ok(());
+        };
+        let members = leader.core.consensus.status().members;
+        let of_members = held.into_iter();
+        let of_members = of_members.filter(|(holder, _)| members.iter().any(|known| known.member == *holder));
+        let held = of_members.flat_map(|(_, keys)| keys).collect();
+        self.ledger.check_writes(&leader, &acknowledged, &held)
+    }
+}
+
+fn copy_disk(machine: &Machine) {
+    machine.old_copy.replace(Some(machine.disk.borrow().copy()));
+}
