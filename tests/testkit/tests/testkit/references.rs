@@ -1,4 +1,4 @@
-//! Checks names and texts that refer to other parts of the workspace: the tests that `docs/` names, the log lines that tests look for,
+//! Checks names and texts that refer to other parts of the workspace: the tests of the guarantees, the log lines that tests look for,
 //! and the errors that arrive without a code.
 
 use std::fs;
@@ -20,12 +20,16 @@ fn sources(folder: &Path, into: &mut String) {
 fn every_guarantee_has_a_command_and_its_filter_selects_tests() {
     let root = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../..");
     let page = fs::read_to_string(root.join("docs/reference/guarantees.md")).unwrap();
+    let table = fs::read_to_string(root.join("tests/README.md")).unwrap();
     let mut tests = String::new();
     sources(&root.join("tests/guarantees/cluster/tests"), &mut tests);
     let guarantees: Vec<_> = page.split("\n## G").skip(1).collect();
     assert!(guarantees.len() >= 13);
     for guarantee in guarantees {
-        let (_, rest) = guarantee.split_once("\nTest: `cargo ").expect(guarantee);
+        let number = guarantee.split(' ').next().unwrap();
+        let start = format!("| [G{number}]");
+        let row = table.lines().find(|line| line.starts_with(&start)).expect(&start);
+        let (_, rest) = row.split_once("| `cargo ").expect(row);
         let command = rest.split('`').next().unwrap();
         let Some(filter) = command.strip_prefix("xtask cluster ") else {
             continue;
