@@ -83,6 +83,9 @@ enum Top {
     /// Print the page docs/reference/command-reference.md
     #[command(hide = true)]
     CommandsPage,
+    /// Print an example for nginx in deploy/proxies
+    #[command(hide = true)]
+    NginxExample { block: muster_cli::NginxExample },
 }
 
 #[derive(Subcommand)]
@@ -134,6 +137,7 @@ fn run() -> ExitCode {
         }
         Top::Man { folder } => code_of(write_man_pages(&folder)),
         Top::CommandsPage => print(commands_page(Line::command()).as_bytes()),
+        Top::NginxExample { block } => print(block.text().as_bytes()),
         Top::ConfigPage => print(muster_server::settings::config_page().as_bytes()),
     }
 }

@@ -57,7 +57,7 @@ pub enum Command {
         #[command(subcommand)]
         command: NamespaceCommand,
     },
-    /// Show the cluster, and change its members, leader and switches
+    /// Prepare the machines of a cluster, show it, and change its members, leader and switches
     Cluster {
         #[command(flatten)]
         options: Options,
@@ -198,7 +198,12 @@ impl Command {
     /// A verb that is not named here counts as a write.
     pub(crate) fn usage(&self) -> Usage {
         let only_reads = match self {
-            Command::Context { .. } | Command::Version { client: true, .. } => return Usage::Offline,
+            Command::Context { .. }
+            | Command::Version { client: true, .. }
+            | Command::Cluster {
+                command: ClusterCommand::Init(_),
+                ..
+            } => return Usage::Offline,
             Command::Login { .. } => return Usage::LogsIn,
             Command::Service { command, .. } => matches!(
                 command,

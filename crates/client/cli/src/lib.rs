@@ -35,6 +35,7 @@ pub use clock_face::{past_time, time_of_day};
 pub use command::Command;
 pub use commands::accounts::logins::named_clients;
 pub use commands::cluster::balance::uneven_connections;
+pub use commands::cluster::init::nginx::NginxExample;
 pub use commands::cluster::{explain_keys, explain_level, key_problems};
 pub use commands::config::ReadBackup;
 pub use connection::Connection;

@@ -27,6 +27,8 @@ const ENVIRONMENT_NOT_SETTINGS: [&str; 11] = [
     "CLIENT_KEY",
     "TOKEN",
 ];
+/// At the start of a text in the file, this stands for the folder of the file. Other relative paths start at the working directory.
+const CONFIG_DIR: &str = "${config_dir}/";
 /// The settings with URLs. People may write a login into them, such as `http://ann:secret@host`.
 const URLS: [&str; 7] = [
     "access.issuer",
@@ -107,10 +109,13 @@ impl Layers {
     /// The file cannot be read, or is not TOML.
     pub fn file(self, path: &Path) -> Result<Self, LoadError> {
         let text = muster_text::read_lines(path)?;
-        let data = Toml::string(&text).data().map_err(|error| LoadError::Syntax {
+        let mut data = Toml::string(&text).data().map_err(|error| LoadError::Syntax {
             path: path.to_owned(),
             text: without_source(&error.to_string()),
         })?;
+        let folder = path.parent().unwrap_or(path);
+        let values = data.values_mut().flat_map(Dict::values_mut);
+        values.for_each(|value| expand_config_dir(value, folder));
         Ok(self.merge(path.display().to_string(), data))
     }
 
@@ -250,6 +255,19 @@ impl Layers {
         self.figment
             .find_metadata(key)
             .map_or_else(|| "unset".to_owned(), |metadata| metadata.name.to_string())
+    }
+}
+
+fn expand_config_dir(value: &mut Value, folder: &Path) {
+    match value {
+        Value::String(_, text) => {
+            if let Some(rest) = text.strip_prefix(CONFIG_DIR) {
+                *text = folder.join(rest.trim_start_matches('/')).display().to_string();
+            }
+        }
+        Value::Dict(_, section) => section.values_mut().for_each(|value| expand_config_dir(value, folder)),
+        Value::Array(_, values) => values.iter_mut().for_each(|value| expand_config_dir(value, folder)),
+        _ => {}
     }
 }
 
@@ -558,6 +576,17 @@ mod tests {
         std::fs::write(&file, "peers = http://ann:secret@b").unwrap();
         let broken = Layers::default().file(&file).err().unwrap().to_string();
         assert!(broken.contains("line 1") && !broken.contains("secret"), "{broken}");
+    }
+
+    #[test]
+    fn only_paths_that_begin_with_config_dir_start_at_the_folder_of_the_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("muster.toml");
+        let text = "data_dir = 'data'\n[peer]\ncluster_key = '${config_dir}/keys/cluster.key'\n";
+        std::fs::write(&file, text).unwrap();
+        let settings = Layers::default().file(&file).unwrap().load().unwrap();
+        assert_eq!(settings.data_dir, Path::new("data"));
+        assert_eq!(settings.peer.cluster_key, Some(folder.path().join("keys/cluster.key")));
     }
 
     #[test]

@@ -175,6 +175,8 @@ const HEAD: &str = "\
 
 In the environment and in flags, the elements of a list are separated by commas. Keys that end in `_ms` are milliseconds.
 
+A relative path starts at the working directory. In the file, a path can begin with `${config_dir}/`, which is the folder of the file.
+
 The server does not start if a key is unknown or a value is wrong. `muster server --print-config` prints all settings and where
 each comes from.
 

@@ -1,4 +1,4 @@
-//! `cargo xtask docs`: writes the generated pages in `docs/`, and checks all pages.
+//! `cargo xtask docs`: writes the generated pages in `docs/` and the examples for nginx, and checks all pages.
 
 use crate::cargo::{build, output};
 use crate::{api_pages, manual, metrics_page, root};
@@ -31,6 +31,14 @@ pub(crate) fn run(check: bool) -> anyhow::Result<()> {
             output(Command::new(&program).arg("commands-page"))?,
         ),
         ("docs/reference/metrics.md", metrics_page::page()?),
+        (
+            "deploy/proxies/nginx.conf",
+            output(Command::new(&program).args(["nginx-example", "http"]))?,
+        ),
+        (
+            "deploy/proxies/nginx-stream.conf",
+            output(Command::new(&program).args(["nginx-example", "stream"]))?,
+        ),
     ];
     write(&pages, check, "cargo xtask docs")?;
     manual::check(&root())

@@ -1,6 +1,7 @@
-//! `muster cluster`: shows the members, changes them, and sets switches.
+//! `muster cluster`: prepares machines, shows the members, changes them, and sets switches.
 
 pub(crate) mod balance;
+pub(crate) mod init;
 mod switches;
 
 use crate::output::{Output, Table, or_dash, yes_or_no};
@@ -12,6 +13,8 @@ use muster_sdk::{Client, MemberChange};
 
 #[derive(Clone, Debug, Subcommand)]
 pub enum ClusterCommand {
+    /// Write the settings, keys and certificates for the machines of a cluster, and files for nginx and Prometheus. Needs no server
+    Init(init::InitArguments),
     /// Show the members, the leader, and the progress of each member
     Status,
     /// Ask gRPC clients to move now, and wait until all members have about the same number
@@ -45,6 +48,7 @@ pub enum ClusterCommand {
 
 pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     match command {
+        ClusterCommand::Init(arguments) => init::run(&arguments, output),
         ClusterCommand::Status => {
             let status = client.cluster_status().await?;
             output.show(&status, show)?;
