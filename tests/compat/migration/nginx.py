@@ -29,10 +29,10 @@ class Nginx:
         return http, f"stream {{ server {{ listen 127.0.0.1:{self.port + GRPC_OFFSET}; proxy_pass 127.0.0.1:{port + GRPC_OFFSET}; }} }}"
 
     def for_muster(self) -> tuple[str, str]:
-        """Returns the example and the block `stream` of the manual, with these addresses and without TLS."""
+        """Returns the examples for the blocks `http` and `stream`, with these addresses and without TLS."""
         http = (ROOT / "deploy/proxies/nginx.conf").read_text().replace("listen 443 ssl;", f"listen {self.address};")
         http = re.sub(r"ssl_certificate.*", "", http)
-        (stream,) = re.findall(r"```nginx\n(stream .*?)```", (ROOT / "docs/guide/nginx.md").read_text(), re.DOTALL)
+        stream = (ROOT / "deploy/proxies/nginx-stream.conf").read_text()
         stream = stream.replace("listen 9848;", f"listen 127.0.0.1:{self.port + GRPC_OFFSET};")
         for number, node in enumerate(self.sides.nodes, 1):
             http = http.replace(f"10.0.0.{number}:8848", f"127.0.0.1:{node.port}")

@@ -12,6 +12,7 @@ mod egress;
 mod environments;
 mod eureka;
 mod http2;
+mod init;
 mod limits;
 mod log_levels;
 mod logins;

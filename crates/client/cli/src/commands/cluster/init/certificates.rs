@@ -12,7 +12,7 @@ use x509_parser::pem::parse_x509_pem;
 /// A name in the certificates of all nodes. nginx verifies one name for all servers of an upstream.
 pub(super) const NODE_NAME: &str = "node.muster";
 /// Apple's systems refuse a server's certificate that is valid for more than 825 days.
-const SERVER_VALID_FOR: Duration = Duration::days(730);
+pub(super) const SERVER_VALID_FOR: Duration = Duration::days(730);
 const AUTHORITY_VALID_FOR: Duration = Duration::days(20 * 365);
 /// The clock of another machine may be behind.
 const VALID_BEFORE: Duration = Duration::days(1);

@@ -1,6 +1,7 @@
 //! Tells the operator what to do with the files. The commands are those for the Debian package and systemd.
 
 use super::address::Address;
+use super::certificates::SERVER_VALID_FOR;
 use super::plan::{self, Plan, SETTINGS_DIR, is_plain};
 use std::path::Path;
 
@@ -30,6 +31,10 @@ pub(super) fn of_new_cluster(folder: &Path, plan: &Plan) -> Vec<String> {
         true => "If you use nginx.conf, first run this command again with --proxy. Otherwise the nodes take all its clients for one.",
         false => "For nginx, copy nginx.conf, proxy.crt, proxy.key and ca.crt to /etc/nginx, and restart it.",
     });
+    steps.say(&format!(
+        "The certificates are valid for {} days. Renew them before that with --renew.",
+        SERVER_VALID_FOR.whole_days()
+    ));
     steps.say("Keep this folder secret, and keep a copy of it away from the nodes:");
     let backup_key = "backup.key          opens the backups, which are lost without it";
     let secrets = [
@@ -55,8 +60,7 @@ pub(super) fn of_change(folder: &Path, old: &Plan, new: &Plan, written: &[String
         steps.allow_backups(new);
     }
     if old.nodes != new.nodes {
-        let login = format!("muster login nacos {connection} < {}", steps.file("admin-password"));
-        steps.add("Log in:", [login]);
+        steps.add("Log in:", [format!("muster login nacos {connection}")]);
     }
     for (id, address) in old.nodes.iter().filter(|(id, _)| !new.nodes.contains_key(id)) {
         steps.add(
