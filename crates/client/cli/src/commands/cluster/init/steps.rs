@@ -29,7 +29,7 @@ pub(super) fn of_new_cluster(folder: &Path, plan: &Plan) -> Vec<String> {
     );
     steps.say(match plan.proxy.is_empty() {
         true => "If you use nginx.conf, first run this command again with --proxy. Otherwise the nodes take all its clients for one.",
-        false => "For nginx, copy nginx.conf, proxy.crt, proxy.key and ca.crt to /etc/nginx, and restart it.",
+        false => "For nginx, copy nginx.conf, proxy.crt, proxy.key and ca.crt to /etc/nginx, and reload it. This replaces its configuration.",
     });
     steps.say(&format!(
         "The certificates are valid for {} days. Renew them before that with --renew.",
