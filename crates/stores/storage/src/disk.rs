@@ -1,4 +1,13 @@
 //! The file system as a trait, so that tests can lose data, write only a part, and fail.
+//!
+//! **Nothing counts as stored because it can be read.** The kernel also serves bytes and names that a killed process has not synced. After a
+//! failed sync, Linux goes on serving the bytes that it could not write, and later syncs succeed without them. So a start must not trust
+//! what it finds:
+//!
+//! | a file that is | is trusted after |
+//! | --- | --- |
+//! | written as a draft, synced and renamed | a sync of its folder. A draft whose sync has failed never gets the name |
+//! | changed in place: the last segment of the log, and the files of sled | [`DiskFile::reload`] |
 
 use crate::cipher::Keys;
 use muster_runtime::system;
@@ -38,6 +47,13 @@ pub trait DiskFile: Send + std::marker::Sync + 'static {
     /// # Errors
     /// Disk errors.
     fn sync(&self) -> io::Result<()>;
+
+    /// Syncs what an earlier process has written, and drops the pages that the kernel has cached. Afterwards, reads return what is on the
+    /// disk, also after a failed sync.
+    ///
+    /// # Errors
+    /// Disk errors.
+    fn reload(&self) -> io::Result<()>;
 }
 
 /// Free space that snapshots and checkpoints leave for the log. A log that cannot be written ends the node, but a
@@ -166,6 +182,11 @@ impl DiskFile for File {
 
     fn sync(&self) -> io::Result<()> {
         self.sync_data()
+    }
+
+    fn reload(&self) -> io::Result<()> {
+        self.sync_data()?;
+        system::drop_cached_pages(self)
     }
 }
 

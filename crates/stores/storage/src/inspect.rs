@@ -50,6 +50,11 @@ impl DiskFile for DryRunFile {
     fn sync(&self) -> io::Result<()> {
         Ok(())
     }
+
+    /// It changes nothing that is stored, and a start would read the same.
+    fn reload(&self) -> io::Result<()> {
+        self.0.as_ref().map_or(Ok(()), |file| file.reload())
+    }
 }
 
 impl Disk for DryRunDisk {

@@ -3,7 +3,7 @@
 //! | type | file below the data folder | content |
 //! | --- | --- | --- |
 //! | [`RaftLog`] | `raft/log/*.log` | entries, vote, truncations and purges as one stream of records |
-//! | [`Doubt`] | `raft/log/synced`, `raft/log/doubt` | how far the log was synced, and whether its end is lost |
+//! | [`Doubt`] | `raft/log/synced`, `doubt` and `committed` | how far the log was synced, whether its end is lost, and a committed entry that it lacks |
 //! | [`Snapshots`] | `raft/snapshots/*.snap` | the whole replicated state at one position of the log |
 //! | [`Identity`] | `raft/identity`, `raft/grown` | the member and the cluster that this folder belongs to, and whether it has added a second voter |
 //! | [`SledTables`] | `state/` | a checkpoint of the replicated state, so that a start replays only the newest entries |

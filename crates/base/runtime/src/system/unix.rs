@@ -47,6 +47,19 @@ pub fn sync_file(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_data()
 }
 
+/// Makes the next reads of a synced file come from the disk. Only Linux needs this: other systems keep the pages of a failed sync dirty,
+/// or drop them at once.
+///
+/// # Errors
+/// The system refuses the call.
+pub fn drop_cached_pages(file: &File) -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed)?;
+    #[cfg(not(target_os = "linux"))]
+    let _ = file;
+    Ok(())
+}
+
 /// Syncs the names of the files in a folder.
 ///
 /// # Errors

@@ -59,6 +59,10 @@ pub fn sync_file(path: &Path) -> io::Result<()> {
     OpenOptions::new().write(true).open(path)?.sync_data()
 }
 
+pub fn drop_cached_pages(_: &File) -> io::Result<()> {
+    Ok(())
+}
+
 pub fn sync_folder(folder: &Path) -> io::Result<()> {
     let mut options = OpenOptions::new();
     options.write(true).custom_flags(FILE_FLAG_BACKUP_SEMANTICS);

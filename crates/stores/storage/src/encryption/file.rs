@@ -157,6 +157,10 @@ impl DiskFile for EncryptedFile {
         }
         self.file.sync()
     }
+
+    fn reload(&self) -> io::Result<()> {
+        self.file.reload()
+    }
 }
 
 /// Encrypts new files, and opens plain and encrypted ones.

@@ -1,4 +1,4 @@
-//! Two small files beside the segments, which show that the end of the log is lost.
+//! Three small files beside the segments, which show that the log lacks entries at its end.
 //!
 //! The segments alone cannot show it: a damaged last write looks like an incomplete one, and a log that was cut off looks
 //! like a shorter one.
@@ -7,6 +7,7 @@
 //! | --- | --- | --- |
 //! | `synced` | after each sync of the log, before anything is acknowledged | the vote and the last entry that are on the disk |
 //! | `doubt` | before a start removes the end of the log | see [`Doubt`] |
+//! | `committed` | while the member catches up | an entry that the cluster has committed, and that the log lacks |
 //!
 //! A write does not sync `synced`. So the file is exact after a crash of the process, and can be old, damaged or missing after
 //! a power failure. It never names more than was on the disk.
@@ -23,6 +24,7 @@ use std::sync::Arc;
 
 const SYNCED: &str = "synced";
 const DOUBT: &str = "doubt";
+pub(super) const COMMITTED: &str = "committed";
 const MAGIC: &[u8; 8] = b"MUSTEND1";
 const LENGTH: usize = 8 + 1 + 5 * 8 + 4;
 const HAS_VOTE: u8 = 1;
@@ -38,7 +40,7 @@ pub struct Doubt {
     pub lost: Option<Position>,
 }
 
-/// The content of either file.
+/// The content of each file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct Mark {
     pub(super) vote: Option<Vote>,
@@ -120,10 +122,31 @@ impl Doubt {
     }
 
     pub(super) fn remove(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
-        match disk.remove(&folder.join(DOUBT)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => removed.and_then(|()| disk.sync_folder(folder)),
-        }
+        remove(disk, folder, DOUBT)
+    }
+}
+
+/// Reads the file `committed`. Returns `Some(None)` if it is damaged.
+pub(super) fn load_committed(disk: &dyn Disk, folder: &Path) -> io::Result<Option<Option<Position>>> {
+    Ok(Mark::load(disk, &folder.join(COMMITTED))?.map(|mark| mark.last))
+}
+
+/// Replaces the file `committed`. `None` removes it.
+pub(super) fn store_committed(disk: &dyn Disk, folder: &Path, entry: Option<Position>) -> io::Result<()> {
+    let mark = Mark {
+        vote: None,
+        last: entry,
+    };
+    match entry {
+        Some(_) => replace_file(disk, folder, COMMITTED, &mark.encode()).map(drop),
+        None => remove(disk, folder, COMMITTED),
+    }
+}
+
+fn remove(disk: &dyn Disk, folder: &Path, name: &str) -> io::Result<()> {
+    match disk.remove(&folder.join(name)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.and_then(|()| disk.sync_folder(folder)),
     }
 }
 

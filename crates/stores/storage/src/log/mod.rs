@@ -79,6 +79,7 @@ pub struct RaftLog {
     memtable: Arc<Mutex<MemTable>>,
     queue: Arc<Queue>,
     doubt: Mutex<Option<Doubt>>,
+    lacked_commit: Mutex<Option<Position>>,
     disk: Arc<dyn Disk>,
     folder: PathBuf,
     /// `None` once closed, and if the flusher is a task.
@@ -110,6 +111,7 @@ impl RaftLog {
             memtable,
             queue,
             doubt: Mutex::new(recovered.doubt),
+            lacked_commit: Mutex::new(recovered.lacked_commit),
             disk,
             folder,
             thread: Mutex::new(thread),
@@ -140,6 +142,21 @@ impl RaftLog {
     pub fn end_doubt(&self) -> io::Result<()> {
         Doubt::remove(&*self.disk, &self.folder)?;
         *self.doubt.lock() = None;
+        Ok(())
+    }
+
+    /// Returns what [`RaftLog::store_lacked_commit`] has last stored, also before a restart.
+    pub fn lacked_commit(&self) -> Option<Position> {
+        *self.lacked_commit.lock()
+    }
+
+    /// Stores an entry that the cluster has committed, and that this log lacks. `None` removes it. Blocks.
+    ///
+    /// # Errors
+    /// Disk errors.
+    pub fn store_lacked_commit(&self, entry: Option<Position>) -> io::Result<()> {
+        marks::store_committed(&*self.disk, &self.folder, entry)?;
+        *self.lacked_commit.lock() = entry;
         Ok(())
     }
 

@@ -1,7 +1,7 @@
 //! Reads the segments when the log is opened.
 
 use super::entry::{LogEntry, Position};
-use super::marks::{Doubt, Mark};
+use super::marks::{COMMITTED, Doubt, Mark, load_committed};
 use super::memtable::MemTable;
 use super::record::{self, Record};
 use super::segment::{Place, Segment, decode_headers, segment_name, segment_numbers};
@@ -27,6 +27,8 @@ pub enum LogError {
 pub(super) struct Recovery {
     pub(super) memtable: MemTable,
     pub(super) doubt: Option<Doubt>,
+    /// See [`RaftLog::lacked_commit`](super::RaftLog::lacked_commit).
+    pub(super) lacked_commit: Option<Position>,
     pub(super) next_segment: u64,
 }
 
@@ -43,6 +45,10 @@ struct Replay {
 pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) -> Result<Recovery, LogError> {
     let path = |number| folder.join(segment_name(number));
     let mut numbers = segment_numbers(disk, folder)?;
+    // A segment is synced before the next one is created, so only the last one can have bytes that are not on the disk.
+    if let Some(last) = numbers.last() {
+        disk.open(&path(*last))?.reload()?;
+    }
     let unfinished = match numbers.last() {
         Some(last) if is_unfinished(disk, &path(*last))? => numbers.pop(),
         _ => None,
@@ -65,6 +71,11 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
         torn,
     } = replayed;
     check_start(folder, &memtable)?;
+    let lacked_commit = match load_committed(disk, folder)? {
+        // The member no longer knows which candidates it must refuse, as if it had lost its votes.
+        Some(None) => return Err(damaged(folder.join(COMMITTED), 0, "the checksum is wrong")),
+        stored => stored.flatten(),
+    };
 
     let synced = Mark::load_synced(disk, folder)?;
     let lost = synced.last.max(memtable.committed).filter(|it| Some(*it) > reached);
@@ -90,6 +101,7 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
     Ok(Recovery {
         memtable,
         doubt,
+        lacked_commit,
         next_segment: numbers.last().map_or(1, |last| last + 1),
     })
 }
@@ -146,9 +158,6 @@ fn replay(disk: &dyn Disk, path: PathBuf, number: u64, is_last: bool, replayed: 
             _ => {}
         }
     }
-    // After a crash of the process these bytes may be only in the memory of the kernel. From here on they count as
-    // stored.
-    file.sync()?;
     let segment = Segment {
         id,
         path,

@@ -60,6 +60,8 @@ both_ways!(
     the_cache_is_bounded_and_older_entries_come_from_disk,
     after_a_full_disk_all_writes_fail_and_earlier_ones_are_kept,
     a_failed_sync_is_never_tried_again,
+    what_a_failed_sync_has_left_readable_does_not_count_after_a_restart,
+    a_lacked_commit_is_kept_until_it_is_removed,
     one_sync_serves_all_waiting_writes,
     recovered_entries_are_synced_before_they_count,
 );
@@ -475,6 +477,46 @@ fn a_failed_sync_is_never_tried_again() {
     }
     close(log);
     assert_eq!(disk.syncs(), syncs);
+}
+
+fn what_a_failed_sync_has_left_readable_does_not_count_after_a_restart() {
+    let disk = FaultyDisk::new(1);
+    let log = open(&disk);
+    append(&log, vec![entry(0)]).unwrap();
+    disk.fail_syncs();
+    assert!(append(&log, vec![entry(1)]).is_err());
+    close(log);
+    disk.repair();
+
+    let log = open(&disk);
+    assert_eq!(log.state().last, Some(entry(0).position));
+    append(&log, vec![entry(1), entry(2)]).unwrap();
+    close(log);
+    disk.lose_power();
+    assert_eq!(open(&disk).state().last, Some(entry(2).position));
+}
+
+fn a_lacked_commit_is_kept_until_it_is_removed() {
+    // Written by version 0.7.0.
+    const FIXTURE: &[u8] = b"MUSTEND1\x04\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\
+        \x03\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\x09\0\0\0\0\0\0\0\xc9\x48\x4b\x58";
+    let (disk, path) = (FaultyDisk::new(1), Path::new("/log/committed"));
+    let committed = Position {
+        term: 3,
+        leader: 1,
+        index: 9,
+    };
+    open(&disk).store_lacked_commit(Some(committed)).unwrap();
+    disk.lose_power();
+    assert_eq!(disk.read(path), FIXTURE);
+    assert_eq!(open(&disk).lacked_commit(), Some(committed));
+
+    disk.flip(path, 30, 1);
+    assert!(matches!(try_open(&disk, config()), Err(LogError::Damaged { .. })));
+    disk.flip(path, 30, 1);
+    open(&disk).store_lacked_commit(None).unwrap();
+    disk.lose_power();
+    assert_eq!(open(&disk).lacked_commit(), None);
 }
 
 fn one_sync_serves_all_waiting_writes() {

@@ -24,7 +24,7 @@ mod records;
 #[cfg(test)]
 mod tests;
 
-use crate::disk::{Space, lock_file};
+use crate::disk::{Disk, RealDisk, Space, lock_file};
 use crate::tables::{
     NO_CHECKPOINT, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables, VisitRecord,
 };
@@ -168,6 +168,7 @@ impl SledTable {
         let aside = sibling(&config.dir, "unfinished");
         let removed = || remove_dir_if_there(&aside).map_err(|source| io_error(&config.dir, source));
         removed()?;
+        reload_files(&config.dir).map_err(|source| io_error(&config.dir, source))?;
         let (table, is_incomplete) = Self::open_any(config, lock)?;
         if !is_incomplete {
             return Ok(table);
@@ -269,6 +270,16 @@ impl SledTable {
         let synced = system::sync_file(&self.dir.join("db")).and_then(|()| system::sync_folder(&self.dir));
         synced.map_err(|source| io_error(&self.dir, source))
     }
+}
+
+/// Makes sled read what is on the disk. Otherwise it would build the next checkpoints on one whose sync has failed.
+fn reload_files(dir: &Path) -> io::Result<()> {
+    for name in RealDisk.list(dir)? {
+        RealDisk.open(&dir.join(&name))?.reload()?;
+        // One sequential read fills the cache again. The reads of sled are random, and would take much longer on a network disk.
+        io::copy(&mut File::open(dir.join(name))?, &mut io::sink())?;
+    }
+    Ok(())
 }
 
 impl StateTable for SledTable {

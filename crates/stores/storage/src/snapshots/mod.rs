@@ -48,6 +48,8 @@ impl Snapshots {
     /// Disk errors.
     pub fn open(disk: Arc<dyn Disk>, folder: PathBuf) -> io::Result<Self> {
         disk.create_folder(&folder)?;
+        // The log is purged up to the newest snapshot, whose name a killed process may not have synced.
+        disk.sync_folder(&folder)?;
         let mut newest: Option<SnapshotFile> = None;
         for name in disk.list(&folder)? {
             let path = folder.join(&name);

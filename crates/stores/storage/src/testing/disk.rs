@@ -411,6 +411,13 @@ impl DiskFile for FaultyFile {
             Ok(())
         })
     }
+
+    fn reload(&self) -> io::Result<()> {
+        self.sync()?;
+        let mut content = self.content()?;
+        *content = Content::all_synced(content.written_back());
+        Ok(())
+    }
 }
 
 impl Disk for FaultyDisk {

@@ -11,7 +11,7 @@
 //! Every second member has a key file, which changes between its starts.
 //!
 //! A failure prints its seed. `MUSTER_POWER_SEED=<seed> cargo test -p muster-storage --test power` repeats it.
-//! `MUSTER_POWER_MEMBERS` sets the number of members, 125 by default.
+//! `MUSTER_POWER_MEMBERS` sets the number of members, 135 by default.
 
 mod member;
 mod model;
@@ -19,8 +19,8 @@ mod model;
 use member::{Counts, Member};
 use muster_runtime::keep_to_one_thread;
 
-/// Each member is started ten times, and nine of ten runs end with a power loss. So there are more than 1,000 losses.
-const MEMBERS: u64 = 125;
+/// Each member is started ten times, and most runs end with a power loss. So there are more than 1,000 losses.
+const MEMBERS: u64 = 135;
 const LIVES: u64 = 10;
 
 fn variable(name: &str) -> Option<u64> {

@@ -119,7 +119,10 @@ impl Member {
             self.disk.lose_power_after(operations);
         }
         runtime.block_on(self.run(end));
-        if end != End::Killed && self.disk.losses() == losses {
+        // A supervisor restarts the process, and the kernel still has the pages that it could not write.
+        if end == End::SyncsFail && self.chance.below(2) == 0 {
+            self.disk.repair();
+        } else if end != End::Killed && self.disk.losses() == losses {
             self.disk.lose_power();
         } else if end != End::Killed {
             self.counts.during += 1;
