@@ -85,7 +85,7 @@ impl Config {
             snapshot_policy: openraft::SnapshotPolicy::LogsSinceLast(self.snapshot_every_entries),
             // A member that restarts needs only these entries, and not a whole snapshot.
             max_in_snapshot_log_to_keep: keep,
-            // A follower that has lost the end of its log gets it again. `doubt.rs` keeps its votes safe meanwhile.
+            // A follower that has lost the end of its log gets it again. `votes.rs` keeps its votes safe meanwhile.
             allow_log_reversion: Some(true),
             enable_pre_vote: Some(true),
             // `start` allows elections when it knows whether this member catches up.

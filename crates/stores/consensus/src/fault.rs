@@ -44,6 +44,14 @@ pub enum Fault {
         address: String,
         reason: String,
     },
+    /// A majority runs, but elects no leader, because none of its members has some acknowledged writes. The `absent` members may have them.
+    MissingWrites {
+        absent: Vec<MemberId>,
+    },
+    /// Other members have elected a leader that lacks acknowledged writes. Member `writer` has had them.
+    LostWrites {
+        writer: MemberId,
+    },
     Link {
         member: MemberId,
         /// The address that does not work: that of `member`, or that of this member for [`LinkFault::NoCalls`].
@@ -79,6 +87,8 @@ impl Fault {
             Fault::Duplicate { .. } => "duplicate",
             Fault::RefusedDuplicate { .. } => "refused_duplicate",
             Fault::Refused { .. } => "refused",
+            Fault::MissingWrites { .. } => "missing_writes",
+            Fault::LostWrites { .. } => "lost_writes",
             Fault::Link { fault, .. } => match fault {
                 LinkFault::NoAnswer => "no_answer",
                 LinkFault::NoCalls => "no_calls",
@@ -148,6 +158,15 @@ impl fmt::Display for Fault {
             } => {
                 return write!(f, "this node cannot use member {member} at {address}: {reason}");
             }
+            Fault::MissingWrites { absent } => return write_missing(f, absent),
+            Fault::LostWrites { writer } => {
+                return write!(
+                    f,
+                    "the cluster has lost acknowledged writes, probably because disks have gone back to old copies. Member {writer} has had \
+                     these writes: if its data folder is intact, start it, and it saves them in raft/diverged. A restart of this node ends \
+                     this report"
+                );
+            }
             Fault::Link { member, address, fault } => (member, address, fault),
         };
         match fault {
@@ -174,4 +193,20 @@ impl fmt::Display for Fault {
             ),
         }
     }
+}
+
+fn write_missing(f: &mut fmt::Formatter<'_>, absent: &[MemberId]) -> fmt::Result {
+    f.write_str("there is no leader, because no member that runs has the last acknowledged writes. ")?;
+    let names: Vec<_> = absent.iter().map(|id| format!("member {id}")).collect();
+    match &names[..] {
+        [] => f.write_str(
+            "Check data_dir and the mounts of all nodes: some of them run on old copies of their data folders. Only if no newer folder exists",
+        )?,
+        names => write!(
+            f,
+            "They may be at {}: start that node with its data folder, or repair the connection to it. Only if its data is gone for good",
+            names.join(" or ")
+        )?,
+    }
+    f.write_str(", give the writes up with `muster cluster give-up-writes`")
 }

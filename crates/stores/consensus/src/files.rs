@@ -191,6 +191,8 @@ impl<'a> Opening<'a> {
     fn open(self) -> Result<Files, StartError> {
         let (disk, folder) = (&*self.disk, self.folder);
         disk.create_folder(folder).map_err(io_error(folder))?;
+        // A killed process may have replaced the identity without syncing its name.
+        disk.sync_folder(folder).map_err(io_error(folder))?;
         let mut identity = Files::check_owner(disk, folder, self.member)?;
         if let Some(own) = identity.filter(|own| own.discards_log) {
             identity = Some(discard_log(disk, folder, own).map_err(io_error(folder))?);

@@ -82,6 +82,7 @@ pub fn samples() -> Vec<(u8, Bytes)> {
         id: 3,
         client_address: "10.0.0.3:8848".into(),
         peer_address: "10.0.0.3:9849".into(),
+        marker: 5,
     };
     let request = |operation| {
         wire::encode(&Request {
@@ -119,6 +120,7 @@ pub fn samples() -> Vec<(u8, Bytes)> {
         offset: 4_096,
         total: 8_192,
         bytes: Bytes::from_static(b"piece"),
+        to_marker: 5,
     };
     let vote = VoteRequest::<Types>::new(crate::types::vote(5, 2, false), Some(crate::types::log_id(4, 1, 12)));
     let granted = VoteResponse::<Types>::new(crate::types::vote(5, 2, false), None, true);
@@ -145,6 +147,7 @@ pub fn samples() -> Vec<(u8, Bytes)> {
                 forwarded: true,
                 known_level: 3,
                 process: 6,
+                knows_admission: true,
             })),
         ),
         (9, wire::encode(&Response::new([Outcome::Refused("no".into())]))),
@@ -189,6 +192,7 @@ pub fn harmful_calls(caller: MemberId) -> Vec<(Route, Bytes)> {
         offset: 0,
         total: 320 << 20,
         bytes: vec![0; crate::protocol::network::CHUNK_BYTES].into(),
+        to_marker: 0,
     };
     vec![
         (

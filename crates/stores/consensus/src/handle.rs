@@ -129,11 +129,12 @@ impl Consensus {
     }
 
     /// Call this between the stop and the next start of a member that [`reloads`](Consensus::reloads). If its state has diverged,
-    /// keeps the state in a file, and makes the next start get all data from the others.
+    /// keeps the state in a file, and makes the next start get all data from the others. Also completes [`Consensus::give_up_writes`].
     ///
     /// # Errors
     /// The disk fails or is full. The member has kept its log.
     pub async fn prepare_reload(&self) -> std::io::Result<()> {
+        self.node.forget_given_up_writes().await?;
         if let Some(path) = self.node.guard.keep_aside(self.node.clock.wall_ms()).await? {
             tracing::error!(
                 file = %path.display(),
@@ -232,6 +233,15 @@ impl Consensus {
             id: to.map_or(0, |to| to.0),
         });
         self.change(operation, deadline).await
+    }
+
+    /// Gives up the writes of [`Fault::MissingWrites`](crate::Fault::MissingWrites), so that the members that run can elect a leader. The
+    /// members that have required these writes [reload](Consensus::reloads).
+    ///
+    /// # Errors
+    /// [`MemberChangeError::Refused`] if this member does not have that fault, or if another one does not agree.
+    pub async fn give_up_writes(&self, deadline: Instant) -> Result<(), MemberChangeError> {
+        self.node.give_up_writes(deadline).await
     }
 
     async fn change(&self, operation: Operation, deadline: Instant) -> Result<MemberId, MemberChangeError> {

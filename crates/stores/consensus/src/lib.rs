@@ -34,7 +34,8 @@
 //! After a restart the member loads the state machine's own checkpoint or the snapshot, and applies the rest of the
 //! log.
 //!
-//! A member that may have lost the end of its log keeps the rest, and restricts its votes until it has caught up (`doubt.rs`).
+//! A member that has lost its disk or the end of its log, or that only lags, restricts its votes until it has caught up. `votes.rs` has all
+//! rules about votes, and their invariant.
 //!
 //! # Members with different binaries
 //!
@@ -73,7 +74,6 @@ mod cluster_id;
 mod config;
 mod disk_io;
 mod disk_space;
-mod doubt;
 mod error;
 mod fatal;
 mod fault;
@@ -105,6 +105,7 @@ mod tasks;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod types;
+mod votes;
 mod wire;
 
 pub use config::{Config, StartError};

@@ -6,7 +6,7 @@ use crate::health::SyncTimer;
 use crate::leadership::election::ElectionPacer;
 use crate::types::{Entry, LogId, Types, Vote, vote};
 use crate::wire;
-use muster_storage::{LogEntry, Position, RaftLog, Reading};
+use muster_storage::{LogEntry, RaftLog, Reading};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
 use std::fmt::Debug;
@@ -24,30 +24,6 @@ pub(crate) struct LogStore {
     pub(crate) fatal: FatalError,
     pub(crate) syncs: SyncTimer,
     pub(crate) elections: Arc<ElectionPacer>,
-    /// `None` only in the test suite of openraft, which expects a vote as it was saved.
-    pub(crate) restart: Option<Restart>,
-}
-
-/// The facts by which a starting member corrects its saved vote. openraft assumes that the log has lost nothing.
-#[derive(Clone, Copy)]
-pub(crate) struct Restart {
-    pub(crate) local: u64,
-    /// The last entry in the state or in the snapshot.
-    pub(crate) applied: Option<Position>,
-}
-
-impl Restart {
-    /// Invariant: this member never leads twice in one term. It could write two different entries with the same id.
-    fn correct(self, saved: Vote) -> Vote {
-        let (term, leader) = (saved.leader_id.term, saved.leader_id.node_id);
-        match self.applied {
-            // The log has lost the vote for the leader of an applied entry.
-            Some(entry) if (entry.term, entry.leader) > (term, leader) => vote(entry.term, entry.leader, false),
-            // openraft ends the old leadership only if the log still names this member as a member.
-            _ if leader == self.local => vote(term, leader, false),
-            _ => saved,
-        }
-    }
 }
 
 impl LogStore {
@@ -83,11 +59,8 @@ impl RaftLogReader<Types> for LogStore {
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
-        let Some(saved) = self.log.state().vote else {
-            return Ok(None);
-        };
-        let saved = vote(saved.term, saved.leader, saved.committed);
-        Ok(Some(self.restart.map_or(saved, |restart| restart.correct(saved))))
+        let saved = self.log.state().vote;
+        Ok(saved.map(|saved| vote(saved.term, saved.leader, saved.committed)))
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {

@@ -4,7 +4,6 @@ use crate::batcher::{Proposal, ask};
 use crate::cluster_id::ClusterId;
 use crate::config::Config;
 use crate::disk_space::DiskSpace;
-use crate::doubt::VoteGuard;
 use crate::error::ProposeError;
 use crate::fatal::FatalError;
 use crate::health::{Monitor, SyncTimer};
@@ -18,7 +17,8 @@ use crate::state::applied_index::AppliedIndex;
 use crate::state::state_guard::StateGuard;
 use crate::status::{Role, Status};
 use crate::types::Metrics;
-use crate::wire::{Operation, Outcome};
+use crate::votes::VoteGuard;
+use crate::wire::{NodeMessage, Operation, Outcome};
 use muster_model::MemberId;
 use muster_runtime::{Backoff, Clock, Shutdown};
 use muster_storage::{Disk, RaftLog};
@@ -144,6 +144,14 @@ impl Node {
         self.config.local.id
     }
 
+    /// Returns this member as the group should record it.
+    pub(crate) fn as_message(&self) -> NodeMessage {
+        NodeMessage {
+            marker: self.folder.marker,
+            ..NodeMessage::from(&self.config.local)
+        }
+    }
+
     pub(crate) fn cluster_id(&self) -> ClusterId {
         *self.cluster_id.lock()
     }
@@ -165,6 +173,7 @@ impl Node {
         status.in_doubt = self.log.doubt().is_some();
         status.diverged_states = self.guard.kept();
         status.health = self.monitor.lock().health(self.clock.now());
+        status.health.faults.extend(self.votes.faults());
         let followers = metrics.replication.iter().flat_map(BTreeMap::keys);
         status.levels = self.levels.status(followers.map(|id| MemberId(*id)));
         if self.participation.is_removed.load(Ordering::Acquire) {

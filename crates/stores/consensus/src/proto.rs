@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: dd14e5432beedce9
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: d7657a452cdf6915
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -44,6 +44,10 @@ pub(crate) struct NodeMessage {
     pub client_address: ::prost::alloc::string::String,
     #[prost(string, tag = "3")]
     pub peer_address: ::prost::alloc::string::String,
+    /// The marker of the data folder with which the member was added. 0 for a founder, and if a member before 0.7.0 has written or passed on
+    /// the membership.
+    #[prost(fixed64, tag = "90")]
+    pub marker: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct EntryMessage {
@@ -67,6 +71,9 @@ pub(crate) struct AppendRequestMessage {
     /// The feature level of the cluster; 0 from the first two releases.
     #[prost(uint32, tag = "20")]
     pub cluster_level: u32,
+    /// The marker of the receiver in the membership of the sender. A receiver with another data folder refuses the call. Since 0.7.0.
+    #[prost(fixed64, tag = "90")]
+    pub to_marker: u64,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub(crate) struct AppendResponseMessage {
@@ -101,6 +108,9 @@ pub(crate) struct VoteRequestMessage {
     /// The sender is not the candidate, but passes on its request. Members before 0.4.0 refuse that.
     #[prost(bool, tag = "4")]
     pub is_relayed: bool,
+    /// See `AppendRequestMessage`.
+    #[prost(fixed64, tag = "90")]
+    pub to_marker: u64,
 }
 /// A request for the vote of a member that the candidate may not reach.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -161,6 +171,9 @@ pub(crate) struct SnapshotChunkMessage {
     pub total: u64,
     #[prost(bytes = "bytes", tag = "5")]
     pub bytes: ::prost::bytes::Bytes,
+    /// See `AppendRequestMessage`.
+    #[prost(fixed64, tag = "90")]
+    pub to_marker: u64,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct SnapshotResponseMessage {
@@ -212,7 +225,7 @@ pub(crate) struct Request {
     /// How long the caller waits for the response.
     #[prost(uint64, tag = "1")]
     pub within_ms: u64,
-    #[prost(oneof = "request::Operation", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 30, 60, 50")]
+    #[prost(oneof = "request::Operation", tags = "2, 3, 4, 5, 6, 7, 8, 9, 10, 30, 60, 50, 90")]
     pub operation: ::core::option::Option<request::Operation>,
 }
 /// Nested message and enum types in `Request`.
@@ -239,7 +252,7 @@ pub mod request {
         Readmit(super::Readmit),
         /// Asks whether the caller is still a member. Sent by a member that hears no leader.
         #[prost(message, tag = "9")]
-        CheckMembership(()),
+        CheckMembership(super::CheckMembership),
         /// As `add_member`, but only if the group knows the member. Sent by a member that has another address than before: an
         /// operator may have removed it. For member 0, it asks any member for its feature level.
         #[prost(message, tag = "10")]
@@ -254,7 +267,16 @@ pub mod request {
         /// Asks any member whether another process answers as the caller. The answer is `taken` or `member`.
         #[prost(message, tag = "50")]
         Claim(super::Claim),
+        /// Tells any member that the operator gives up the missing entries up to this one. Since 0.7.0.
+        #[prost(message, tag = "90")]
+        GiveUpWrites(super::LogIdMessage),
     }
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct CheckMembership {
+    /// The marker of the caller's data folder. Since 0.7.0.
+    #[prost(fixed64, tag = "90")]
+    pub marker: u64,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct Claim {
@@ -320,6 +342,9 @@ pub(crate) struct Readmit {
     /// See `HelloResponse`.
     #[prost(fixed64, tag = "50")]
     pub process: u64,
+    /// The caller understands the outcome `admission`. Since 0.7.0.
+    #[prost(bool, tag = "90")]
+    pub knows_admission: bool,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub(crate) struct Response {
@@ -331,7 +356,7 @@ pub(crate) struct Response {
 pub(crate) struct ResultMessage {
     #[prost(
         oneof = "result_message::Outcome",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30, 31, 60, 50"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30, 31, 60, 50, 90"
     )]
     pub outcome: ::core::option::Option<result_message::Outcome>,
 }
@@ -381,7 +406,19 @@ pub mod result_message {
         /// Not done, because another process answers as this member: its address.
         #[prost(string, tag = "50")]
         Taken(::prost::alloc::string::String),
+        /// The result of `readmit`, instead of `member` and `not_a_member`.
+        #[prost(message, tag = "90")]
+        Admission(super::Admission),
     }
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub(crate) struct Admission {
+    /// The caller was added again. Otherwise the group does not know it.
+    #[prost(bool, tag = "1")]
+    pub is_member: bool,
+    /// A committed entry at which the caller is no voter.
+    #[prost(message, optional, tag = "2")]
+    pub committed: ::core::option::Option<LogIdMessage>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct CommittedMessage {
@@ -432,12 +469,15 @@ pub(crate) struct HelloResponse {
 pub(crate) struct LogEnd {
     #[prost(message, optional, tag = "1")]
     pub last: ::core::option::Option<LogIdMessage>,
-    /// The log has certainly lost later entries.
+    /// The log has certainly lost later entries. Only members before 0.7.0 read it.
     #[prost(bool, tag = "2")]
     pub is_short: bool,
     /// The voters that the log names at its end. Members before version 0.3 do not send them.
     #[prost(uint64, repeated, tag = "3")]
     pub voters: ::prost::alloc::vec::Vec<u64>,
+    /// The member supports only a candidate that has this entry, which its own log lacks. Since 0.7.0.
+    #[prost(message, optional, tag = "90")]
+    pub required: ::core::option::Option<LogIdMessage>,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

@@ -3,9 +3,8 @@
 use crate::batcher::{Batcher, Proposal};
 use crate::cluster_id::ClusterId;
 use crate::config::{Config, StartError};
-use crate::disk_io::blocking;
+use crate::disk_io::{blocking, flushed};
 use crate::disk_space::DiskSpace;
-use crate::doubt::VoteGuard;
 use crate::files::{Files, refused};
 use crate::handle::Consensus;
 use crate::health::{Monitor, SyncTimer};
@@ -13,7 +12,7 @@ use crate::joining::bootstrap;
 use crate::leadership::election::ElectionPacer;
 use crate::leadership::tracker::LeaderTracker;
 use crate::level_guard::LevelGuard;
-use crate::log_store::{LogStore, Restart};
+use crate::log_store::LogStore;
 use crate::metrics;
 use crate::node::{DataFolder, Dispute, Founding, Node, Participation, Proposals};
 use crate::protocol::network::Network;
@@ -25,7 +24,8 @@ use crate::state::applier::Applier;
 use crate::state::state_guard::StateGuard;
 use crate::state_machine::StateMachine;
 use crate::status::Status;
-use crate::tasks::{disk_task, doubt_task, health_task, state_check, status_task};
+use crate::tasks::{disk_task, health_task, state_check, status_task, votes_task};
+use crate::votes::{self, VoteGuard};
 use futures_util::future::BoxFuture;
 use muster_runtime::{Clock, Pauses, Shutdown, TaskKind, Tasks};
 use muster_storage::{Sync, random_id};
@@ -105,16 +105,22 @@ impl Consensus {
             let log = log.clone();
             blocking(move || log.begin_doubt()).await.map_err(&io_error)?;
         }
-        let votes = Arc::new(VoteGuard::new(log.clone()));
+        let votes = Arc::new(VoteGuard::new(log.clone(), identity.marker));
         let guard = StateGuard::open(machine.clone(), disk.clone(), config.data_dir.clone(), fatal.clone()).await;
         let mut applier = Applier::new(machine, snapshots.clone(), guard.clone()).map_err(&io_error)?;
         applier.levels = Some(levels.clone());
-        Applier::remove_overtaken_entries(&log, applied).map_err(io_error)?;
+        Applier::remove_overtaken_entries(&log, applied).map_err(&io_error)?;
         let applied_index = applier.applied_index();
         let space = DiskSpace::new(disk.clone(), config.data_dir.clone(), config.disk_reserve_bytes);
         let space = Arc::new(space);
         let local = config.local.id;
-        let last_leader = log.state().vote.map(|vote| vote.leader);
+        let saved_vote = log.state().vote;
+        let last_leader = saved_vote.map(|vote| vote.leader);
+        if let Some(vote) = saved_vote.map(|saved| votes::corrected(saved, local.0, applied))
+            && Some(vote) != saved_vote
+        {
+            flushed(|done| log.save_vote(vote, done)).await.map_err(io_error)?;
+        }
         let syncs = SyncTimer::new(clock.clone());
         let elections = Arc::new(ElectionPacer::new(clock.clone(), syncs.clone()));
         let store = LogStore {
@@ -122,10 +128,6 @@ impl Consensus {
             fatal: fatal.clone(),
             syncs: syncs.clone(),
             elections: elections.clone(),
-            restart: Some(Restart {
-                local: local.0,
-                applied,
-            }),
         };
         let ending = Shutdown::new();
         let network = Network {
@@ -229,7 +231,7 @@ impl Consensus {
             disk_task::run(node.clone(), snapshots.clone()),
         );
         tasks.spawn("raft-state-check", TaskKind::Critical, state_check::run(node.clone()));
-        tasks.spawn("raft-doubt", TaskKind::Critical, doubt_task::run(node.clone()));
+        tasks.spawn("raft-votes", TaskKind::Critical, votes_task::run(node.clone()));
         tasks.spawn("raft-health", TaskKind::Critical, health_task::run(node.clone()));
         let joining = bootstrap::run(node.clone(), snapshots, identity, mode);
         tasks.spawn("raft-bootstrap", TaskKind::Critical, joining);

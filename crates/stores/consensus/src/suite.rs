@@ -24,7 +24,6 @@ fn store(log: RaftLog) -> LogStore {
         fatal: FatalError::default(),
         elections: Arc::new(ElectionPacer::new(Clock::system(), syncs.clone())),
         syncs,
-        restart: None,
     }
 }
 

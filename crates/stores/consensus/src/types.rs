@@ -33,12 +33,14 @@ impl fmt::Display for Command {
     }
 }
 
-/// The addresses of a member, as the membership of the group records them. They are for information: calls go by member
-/// id.
+/// A member, as the membership of the group records it. The addresses are for information: calls go by member id.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Peer {
     pub(crate) client_address: String,
     pub(crate) peer_address: String,
+    /// The marker of the data folder with which the member was added, or 0 if it is not known. An id can be used again, and only the
+    /// marker tells the new member from the old one.
+    pub(crate) marker: u64,
 }
 
 impl From<&Member> for Peer {
@@ -46,11 +48,17 @@ impl From<&Member> for Peer {
         Self {
             client_address: member.client_address.clone(),
             peer_address: member.peer_address.clone(),
+            marker: 0,
         }
     }
 }
 
 impl Peer {
+    /// Whether the data folder with `marker` can be that of this member.
+    pub(crate) fn has_folder(&self, marker: u64) -> bool {
+        self.marker == 0 || marker == 0 || self.marker == marker
+    }
+
     pub(crate) fn member(&self, id: u64) -> Member {
         Member {
             id: MemberId(id),

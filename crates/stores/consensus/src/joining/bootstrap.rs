@@ -14,6 +14,8 @@
 //! - **A group exists without this member**: wait until somebody adds it. With [`Config::joins`](crate::Config::joins), the
 //!   leader adds it as in the case before: first as a learner, and as a voter only when it has caught up.
 //!
+//! In both cases the leader names a committed entry. Until the member has it, it helps nobody who lacks it (`votes.rs`).
+//!
 //! The founders agree on the id of the cluster before they write the first entry (`founding.rs`). Every other member takes the id of the
 //! members that admit it (`cluster_id.rs`).
 //!
@@ -30,10 +32,11 @@ use crate::raft::current;
 use crate::requests::dispatch::Retry;
 use crate::start_mode::StartMode;
 use crate::status::{RaftMember, Status};
+use crate::tasks::votes_task;
 use crate::types::Peer;
-use crate::wire::{Hello, HelloResponse, Operation, Outcome, Readmit};
+use crate::wire::{self, Hello, HelloResponse, Operation, Outcome, Readmit};
 use muster_model::MemberId;
-use muster_storage::{Identity, Snapshots};
+use muster_storage::{Identity, Position, Snapshots};
 use muster_transport::Affiliation;
 use openraft::errors::{InitializeError, RaftError};
 use std::collections::BTreeMap;
@@ -58,8 +61,8 @@ const CHECK_EVERY: Duration = Duration::from_millis(500);
 enum Entrance {
     /// It writes the first entry, as the other founders do.
     Founder(ClusterId),
-    /// It gets its log from the leader.
-    Learner(ClusterId),
+    /// It gets its log from the leader, which has named this committed entry.
+    Learner(ClusterId, Option<Position>),
 }
 
 /// This member takes no part in the group. The reason is in its status.
@@ -101,17 +104,31 @@ async fn join(node: &Node, identity: &mut Identity, server: RaftServer) -> Resul
             if let Some(level) = node.level_of_founders() {
                 node.founding.level.get_or_init(|| level);
             }
+            require(node, None).await?;
             record_cluster(node, identity, cluster)?;
             server.serve(&*node.transport);
             initialize(node).await;
         }
-        Entrance::Learner(cluster) => {
+        Entrance::Learner(cluster, committed) => {
+            require(node, committed).await?;
             record_cluster(node, identity, cluster)?;
             node.participation.catches_up.store(true, Ordering::Release);
             node.raft.runtime_config().elect(false);
             server.serve(&*node.transport);
         }
     }
+    Ok(())
+}
+
+/// Stores the committed entry that this member requires of candidates and leaders. A failure is fatal.
+async fn require(node: &Node, committed: Option<Position>) -> Result<(), Stopped> {
+    if node.log.lacked_commit() != committed
+        && let Err(error) = votes_task::store(node, committed).await
+    {
+        node.fatal.set(format!("cannot write the raft log: {error}"));
+        return Err(Stopped);
+    }
+    node.votes.enter(committed);
     Ok(())
 }
 
@@ -222,21 +239,26 @@ async fn ask_for_admission(
     // A member that has not answered, or has no id, can belong to another cluster.
     let asked = answers.iter().filter(|(_, answer)| answer.cluster_id == theirs.id());
     let asked: Vec<_> = asked.map(|(id, _)| MemberId(*id)).collect();
-    match readmit(node, &asked, *request != Request::Readmit).await {
-        Readmitted::Yes if *request == Request::Add => tracing::info!("the cluster has added this member"),
-        Readmitted::Yes => {
-            tracing::warn!("this member had no log, but the cluster knows it; the leader has added it again");
+    let committed = match readmit(node, &asked, *request != Request::Readmit).await {
+        Readmitted::Yes(committed) if *request == Request::Add => {
+            tracing::info!("the cluster has added this member");
+            committed
         }
-        Readmitted::NotAMember if node.config.joins => {
+        Readmitted::Yes(committed) => {
+            tracing::warn!("this member had no log, but the cluster knows it; the leader has added it again");
+            committed
+        }
+        Readmitted::NotAMember(_) if node.config.joins => {
             tracing::info!("this member does not belong to the cluster, and asks to be added");
             *request = Request::Add;
             return Ok(None);
         }
-        Readmitted::NotAMember => {
+        Readmitted::NotAMember(committed) => {
             identity.incomplete = true;
             identity.rejoining = false;
             save(node, identity)?;
             tracing::info!("this member does not belong to the cluster; waiting until it is added");
+            committed
         }
         Readmitted::Taken(address) => {
             node.withdraw(address);
@@ -250,8 +272,9 @@ async fn ask_for_admission(
             return Ok(None);
         }
         Readmitted::Unknown | Readmitted::NotYet => return Ok(None),
-    }
-    Ok(Some(Entrance::Learner(node.cluster_id().admitted_by(theirs))))
+    };
+    let cluster = node.cluster_id().admitted_by(theirs);
+    Ok(Some(Entrance::Learner(cluster, committed)))
 }
 
 /// Takes a step in the life of the id. The folder comes first, so that no call carries an id that a restart would forget.
@@ -320,9 +343,10 @@ async fn initialize(node: &Node) {
     }
 }
 
+/// The first two have the committed entry of the admission. A leader before 0.7.0 names none.
 enum Readmitted {
-    Yes,
-    NotAMember,
+    Yes(Option<Position>),
+    NotAMember(Option<Position>),
     /// Another process answers as this member, at this address.
     Taken(String),
     /// Certainly nothing was changed.
@@ -335,15 +359,23 @@ async fn readmit(node: &Node, others: &[MemberId], again: bool) -> Readmitted {
     for other in others {
         let deadline = node.clock.now() + CHANGE_WITHIN;
         let operation = Operation::Readmit(Readmit {
-            node: Some((&node.config.local).into()),
+            node: Some(node.as_message()),
             again,
             forwarded: false,
             process: node.process,
             known_level: node.levels.known().0,
+            knows_admission: true,
         });
         match node.ask_member(*other, operation, deadline).await {
-            Outcome::Member(_) => return Readmitted::Yes,
-            Outcome::NotAMember(()) => return Readmitted::NotAMember,
+            Outcome::Admission(admission) => {
+                let committed = admission.committed.map(|id| wire::position(&id.into()));
+                return match admission.is_member {
+                    true => Readmitted::Yes(committed),
+                    false => Readmitted::NotAMember(committed),
+                };
+            }
+            Outcome::Member(_) => return Readmitted::Yes(None),
+            Outcome::NotAMember(()) => return Readmitted::NotAMember(None),
             Outcome::Taken(address) => return Readmitted::Taken(address),
             Outcome::NotDone(()) => {}
             Outcome::Refused(reason) => {
@@ -427,13 +459,12 @@ fn correction(node: &Node, identity: &Identity, status: &Status) -> Option<Opera
     if node.transport.gate().affiliation() == Affiliation::Withdrawn {
         return None;
     }
-    let local = &node.config.local;
     if identity.rejoining {
-        return Some(Operation::AddMember(local.into()));
+        return Some(Operation::AddMember(node.as_message()));
     }
     // The record can be old: an operator may have removed this member while it was down. A move adds nobody.
-    let has_moved = own_record(node, status)?.member != *local;
-    has_moved.then(|| Operation::MoveMember(local.into()))
+    let has_moved = own_record(node, status)?.member != node.config.local;
+    has_moved.then(|| Operation::MoveMember(node.as_message()))
 }
 
 async fn ask_to_record(node: &Node, status: &Status, operation: Operation) {
@@ -459,7 +490,7 @@ pub(crate) async fn has_caught_up(node: &Node) -> bool {
 /// Whether the other voters may need this member as their leader: no leader is known, and this member may have the longest log.
 fn is_needed(node: &Node) -> bool {
     let voters = current(&node.raft).membership_config.membership().voter_ids().count();
-    voters > 1 && node.leader.leader().is_none()
+    node.votes.may_campaign_early(voters) && node.leader.leader().is_none()
 }
 
 /// Sends a request to one member after the other until the leader has carried it out. The others refuse it at once.

@@ -6,7 +6,7 @@
 use crate::node::Node;
 use crate::raft::current;
 use crate::status::Status;
-use crate::wire::{Operation, Outcome};
+use crate::wire::{CheckMembership, Operation, Outcome};
 use muster_model::MemberId;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -31,7 +31,7 @@ impl Node {
         }
         for other in others.filter(|id| *id != local) {
             let deadline = self.clock.now() + ANSWER_WITHIN;
-            match self.ask_member(other, Operation::CheckMembership(()), deadline).await {
+            match self.ask_for_membership(other, deadline).await {
                 Outcome::NotAMember(()) => {
                     if !self.participation.is_removed.swap(true, Ordering::AcqRel) {
                         tracing::warn!(leader = other.0, "the cluster has removed this member");
@@ -48,15 +48,22 @@ impl Node {
         }
     }
 
-    /// As the leader: returns whether `member` belongs to the group.
-    pub(crate) async fn is_member(&self, member: MemberId, deadline: Instant) -> Outcome {
+    /// Asks `other` whether this member belongs to the group. Only a leader answers.
+    pub(crate) async fn ask_for_membership(&self, other: MemberId, deadline: Instant) -> Outcome {
+        let marker = self.folder.marker;
+        let check = Operation::CheckMembership(CheckMembership { marker });
+        self.ask_member(other, check, deadline).await
+    }
+
+    /// As the leader: returns whether `member` belongs to the group with the data folder that has `marker`.
+    pub(crate) async fn is_member(&self, member: MemberId, marker: u64, deadline: Instant) -> Outcome {
         if !matches!(self.read_index(deadline).await, Outcome::Index(_)) {
             return Outcome::NotDone(());
         }
         let metrics = current(&self.raft);
         match metrics.membership_config.membership().get_node(&member.0) {
-            Some(_) => Outcome::Member(member.0),
-            None => Outcome::NotAMember(()),
+            Some(recorded) if recorded.has_folder(marker) => Outcome::Member(member.0),
+            Some(_) | None => Outcome::NotAMember(()),
         }
     }
 }

@@ -9,7 +9,7 @@ use crate::cluster_id::ClusterId;
 use crate::joining::bootstrap::say_hello;
 use crate::node::Node;
 use crate::status::Status;
-use crate::wire::{Operation, Outcome};
+use crate::wire::Outcome;
 use muster_model::MemberId;
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ impl Node {
     /// Whether `voter` leads a group with this member in it. After the loss of its disk, an older release may have founded another
     /// group, which has no id either.
     pub(crate) async fn is_led_by(&self, voter: MemberId) -> bool {
-        let asking = self.ask_member(voter, Operation::CheckMembership(()), self.clock.now() + ANSWER_WITHIN);
+        let asking = self.ask_for_membership(voter, self.clock.now() + ANSWER_WITHIN);
         matches!(asking.await, Outcome::Member(_))
     }
 }

@@ -2,13 +2,13 @@
 
 use crate::config::INSTALL_WITHIN;
 use crate::disk_space::DiskSpace;
-use crate::doubt::VoteGuard;
 use crate::leadership::election::ElectionPacer;
 use crate::level::Level;
 use crate::level_guard::LevelGuard;
 use crate::protocol::term_limit::TermLimit;
 use crate::protocol::vote_relay::Relays;
 use crate::types::{Types, Vote};
+use crate::votes::VoteGuard;
 use crate::wire::{
     self, AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage,
     TransferRequestMessage, TransferResponseMessage, VoteRequestMessage, VoteResponseMessage,
@@ -68,6 +68,8 @@ pub(crate) struct Connection {
     network: Network,
     to: MemberId,
     peer_address: String,
+    /// See [`Peer::marker`](crate::types::Peer::marker).
+    to_marker: u64,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -80,6 +82,7 @@ impl RaftNetworkFactory<Types> for Network {
             network: self.clone(),
             to: MemberId(target),
             peer_address: peer.peer_address.clone(),
+            to_marker: peer.marker,
         }
     }
 }
@@ -126,6 +129,7 @@ impl Connection {
     ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let mut message = AppendRequestMessage::from(request);
         message.cluster_level = self.network.levels.cluster().0;
+        message.to_marker = self.to_marker;
         let body = wire::encode(&message);
         let message: AppendResponseMessage = self
             .call(Route::RaftAppend, RPCTypes::AppendEntries, body, within)
@@ -162,14 +166,19 @@ impl Connection {
         request: &VoteRequest<Types>,
         within: Duration,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.network.votes.check_own(request).map_err(unreachable)?;
-        let body = wire::encode(&VoteRequestMessage::from(request));
+        let last = request.last_log_id.as_ref();
+        self.network.votes.check_candidate(last).map_err(unreachable)?;
+        let message = VoteRequestMessage {
+            to_marker: self.to_marker,
+            ..VoteRequestMessage::from(request)
+        };
+        let body = wire::encode(&message);
         let direct = pin!(self.call::<VoteResponseMessage>(route, RPCTypes::Vote, body, within));
         let relayed = pin!(self.network.relays.ask(
             &*self.network.transport,
             (self.to, &self.peer_address),
             route,
-            request,
+            message,
             within
         ));
         let message = match select(direct, relayed).await {
@@ -313,6 +322,7 @@ impl Connection {
                 offset,
                 total: file.length(),
                 bytes,
+                to_marker: self.to_marker,
             };
             let within = if is_last { INSTALL_WITHIN } else { CHUNK_WITHIN };
             let answer: Result<SnapshotResponseMessage, _> = self

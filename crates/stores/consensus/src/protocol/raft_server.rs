@@ -2,7 +2,6 @@
 
 use crate::disk_io::blocking;
 use crate::disk_space::{DiskSpace, Free};
-use crate::doubt::VoteGuard;
 use crate::fatal::FatalError;
 use crate::leadership::election::ElectionPacer;
 use crate::leadership::tracker::LeaderTracker;
@@ -15,6 +14,7 @@ use crate::raft::{Raft, current, is_alone};
 use crate::state::applier::to_raft;
 use crate::state::state_guard::StateGuard;
 use crate::types::{Types, Vote};
+use crate::votes::VoteGuard;
 use crate::wire::{
     self, AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage,
     TransferRequestMessage, TransferResponseMessage, VoteRequestMessage, VoteResponseMessage,
@@ -124,6 +124,7 @@ impl RaftServer {
             )));
         }
         self.check_group(from)?;
+        self.votes.check_leader(vote).map_err(failed)?;
         self.terms.check(vote.leader_id.term).map_err(failed)
     }
 
@@ -176,6 +177,7 @@ impl RaftServer {
         from: MemberId,
         message: AppendRequestMessage,
     ) -> Result<AppendResponseMessage, HandlerError> {
+        self.votes.check_folder(message.to_marker).map_err(failed)?;
         let level = Level::reported(message.cluster_level);
         let request = AppendEntriesRequest::<Types>::try_from(message).map_err(failed)?;
         self.check(from, &request.vote)?;
@@ -183,7 +185,8 @@ impl RaftServer {
         let ids = request.entries.iter().map(|entry| &entry.log_id);
         let positions = request.prev_log_id.iter().chain(ids).map(wire::position);
         let committed = request.leader_commit.as_ref().map(wire::position);
-        self.check_history(&request.vote, positions, committed)?;
+        self.check_history(&request.vote, positions.clone(), committed)?;
+        self.votes.follow(&request.vote, positions, committed);
         let free = self.space.free();
         if free == Free::Critical && !request.entries.is_empty() {
             return Err(failed("the disk is almost full"));
@@ -191,7 +194,6 @@ impl RaftServer {
         let response = self.raft.append_entries(request).await.map_err(failed)?;
         if !matches!(response, Err(AppendError::HigherVote(_))) {
             self.leader.heard();
-            self.votes.leader_has_committed(committed);
         }
         let mut message = AppendResponseMessage::from(response);
         message.disk_is_low = free != Free::Enough;
@@ -200,6 +202,7 @@ impl RaftServer {
     }
 
     fn check_candidate(&self, from: MemberId, message: VoteRequestMessage) -> Result<VoteRequest<Types>, HandlerError> {
+        self.votes.check_folder(message.to_marker).map_err(failed)?;
         let request = message.into_request(current(&self.raft).vote).map_err(failed)?;
         // A relay has checked that the candidate has sent the request.
         let candidate = MemberId(request.vote.leader_id.node_id);
@@ -218,7 +221,9 @@ impl RaftServer {
             },
             &request.vote,
         )?;
-        self.votes.check_other(&request).map_err(failed)?;
+        self.votes.note_asked();
+        let last = request.last_log_id.as_ref();
+        self.votes.check_candidate(last).map_err(failed)?;
         Ok(request)
     }
 
@@ -272,6 +277,7 @@ impl RaftServer {
         from: MemberId,
         chunk: SnapshotChunkMessage,
     ) -> Result<SnapshotResponseMessage, HandlerError> {
+        self.votes.check_folder(chunk.to_marker).map_err(failed)?;
         let vote: Vote = chunk.vote.ok_or_else(|| failed("the vote is missing"))?.into();
         self.check(from, &vote)?;
         let own_vote = current(&self.raft).vote;

@@ -37,17 +37,17 @@ impl Relays {
         transport: &dyn Transport,
         (to, peer_address): (MemberId, &str),
         route: Route,
-        request: &VoteRequest<Types>,
+        request: VoteRequestMessage,
         within: Duration,
     ) -> Option<VoteResponseMessage> {
         let operation = Operation::RelayVote(RelayVote {
             to: to.0,
             peer_address: peer_address.to_owned(),
             is_pre_vote: route == Route::RaftPreVote,
-            request: Some(request.into()),
+            request: Some(request),
         });
         let mut calls: FuturesUnordered<_> = (self.0.lock().iter())
-            .filter(|(relay, last)| **relay != to && **last == request.last_log_id)
+            .filter(|(relay, last)| **relay != to && **last == request.last.map(LogId::from))
             .map(|(relay, _)| ask(transport, *relay, operation.clone(), 1, within))
             .collect();
         while let Some(outcomes) = calls.next().await {

@@ -2,11 +2,12 @@
 
 use crate::batcher::failed_write;
 use crate::disk_io::blocking;
+use crate::joining::bootstrap::say_hello;
 use crate::leadership::successor::Cause;
 use crate::node::Node;
-use crate::raft::{CAUGHT_UP_ENTRIES, current, is_alone, is_voter, matched};
+use crate::raft::{CAUGHT_UP_ENTRIES, current, current_term, is_alone, is_voter, matched};
 use crate::types::{Metrics, Peer};
-use crate::wire::{NodeMessage, Operation, Outcome, Readmit};
+use crate::wire::{self, Admission, NodeMessage, Operation, Outcome, Readmit};
 use muster_model::MemberId;
 use muster_storage::Identity;
 use muster_transport::Error;
@@ -34,6 +35,10 @@ fn voters_without(metrics: &Metrics, id: u64) -> BTreeSet<u64> {
     let mut remaining = voters(metrics);
     remaining.remove(&id);
     remaining
+}
+
+fn has_addresses(recorded: &Peer, node: &NodeMessage) -> bool {
+    recorded.client_address == node.client_address && recorded.peer_address == node.peer_address
 }
 
 impl Node {
@@ -78,6 +83,9 @@ impl Node {
         let Some(_lock) = self.lock_membership(deadline).await else {
             return Outcome::NotDone(());
         };
+        if let Err(failed) = self.record_marker(node.id, deadline).await {
+            return failed;
+        }
         if is_alone(&current(&self.raft), self.local()) {
             let (disk, folder) = (self.folder.disk.clone(), self.config.data_dir.clone());
             if let Err(error) = blocking(move || Identity::note_growth(&*disk, &folder)).await {
@@ -88,11 +96,29 @@ impl Node {
         done(node.id, self.change_membership(change, true, deadline).await)
     }
 
+    /// Records the marker of a learner that an operator has added, who does not know it. The caller holds the lock of the membership.
+    async fn record_marker(&self, id: u64, deadline: Instant) -> Result<(), Outcome> {
+        let recorded = current(&self.raft)
+            .membership_config
+            .membership()
+            .get_node(&id)
+            .cloned();
+        let Some(recorded) = recorded.filter(|recorded| recorded.marker == 0) else {
+            return Ok(());
+        };
+        let marker = match say_hello(self, &[MemberId(id)], 0).await.pop() {
+            Some((_, answer)) => answer.marker,
+            None => return Err(Outcome::Unknown(())),
+        };
+        let change = ChangeMembers::SetNodes(BTreeMap::from([(id, Peer { marker, ..recorded })]));
+        self.change_membership(change, true, deadline).await
+    }
+
     /// Checks that `node` runs at its address, unless the group knows it there. Waits for a node that is starting.
     async fn probe(&self, node: &NodeMessage, deadline: Instant) -> Result<(), Outcome> {
         let metrics = current(&self.raft);
         let recorded = metrics.membership_config.membership().get_node(&node.id);
-        if node.id == self.local().0 || recorded.is_some_and(|recorded| *recorded == Peer::from(node)) {
+        if node.id == self.local().0 || recorded.is_some_and(|recorded| has_addresses(recorded, node)) {
             return Ok(());
         }
         let until = deadline.min(self.clock.now() + PROBE_WITHIN);
@@ -123,8 +149,10 @@ impl Node {
         let change = match metrics.membership_config.membership().get_node(&node.id) {
             None if !may_be_new => return Err(Outcome::NotAMember(())),
             None => ChangeMembers::AddNodes(BTreeMap::from([(node.id, peer)])),
-            Some(recorded) if *recorded != peer => ChangeMembers::SetNodes(BTreeMap::from([(node.id, peer)])),
-            Some(_) => return Ok(()),
+            // Another folder has replaced that of the caller.
+            Some(recorded) if !recorded.has_folder(node.marker) => return Err(Outcome::NotAMember(())),
+            Some(recorded) if has_addresses(recorded, node) => return Ok(()),
+            Some(&Peer { marker, .. }) => ChangeMembers::SetNodes(BTreeMap::from([(node.id, Peer { marker, ..peer })])),
         };
         self.change_membership(change, true, deadline).await
     }
@@ -191,7 +219,10 @@ impl Node {
         };
         let metrics = current(&self.raft);
         if metrics.membership_config.membership().get_node(&node.id).is_none() && !request.again {
-            return Outcome::NotAMember(());
+            return match request.knows_admission {
+                true => self.admission(false, confirmed_index, deadline).await,
+                false => Outcome::NotAMember(()),
+            };
         }
         let remaining = voters_without(&metrics, node.id);
         if let Err(refused) = self.check_majority(&remaining, deadline).await {
@@ -200,7 +231,31 @@ impl Node {
         match self.remove_and_add(&node, confirmed_index, deadline).await {
             // An earlier step may have removed the member. If it heard that nothing was done, it would take that for an operator's removal.
             Err(Outcome::NotDone(())) => Outcome::Unknown(()),
+            Ok(()) if request.knows_admission => match self.admission(true, confirmed_index, deadline).await {
+                Outcome::NotDone(()) => Outcome::Unknown(()),
+                admission => admission,
+            },
             changed => done(node.id, changed),
+        }
+    }
+
+    /// Names a committed entry for a member with an empty folder, which is no voter now. Each log with that entry knows that the earlier
+    /// votes and acknowledgements of the member do not count. The caller holds the lock of the membership.
+    async fn admission(&self, is_member: bool, confirmed_index: u64, deadline: Instant) -> Outcome {
+        let term = current_term(&self.raft);
+        let membership_index = current(&self.raft).membership_config.log_id().map_or(0, |id| id.index);
+        if !self.wait_applied(confirmed_index.max(membership_index), deadline).await {
+            return Outcome::NotDone(());
+        }
+        match self.guard.applied() {
+            // Another leader may have replaced the membership meanwhile.
+            Some(applied) if (applied.term, applied.leader) == (term, self.local().0) => {
+                Outcome::Admission(Admission {
+                    is_member,
+                    committed: Some((&wire::log_id(applied)).into()),
+                })
+            }
+            _ => Outcome::NotDone(()),
         }
     }
 

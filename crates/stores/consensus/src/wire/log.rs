@@ -53,6 +53,7 @@ impl From<&Member> for NodeMessage {
             id: member.id.0,
             client_address: member.client_address.clone(),
             peer_address: member.peer_address.clone(),
+            marker: 0,
         }
     }
 }
@@ -62,6 +63,7 @@ impl From<&NodeMessage> for Peer {
         Self {
             client_address: node.client_address.clone(),
             peer_address: node.peer_address.clone(),
+            marker: node.marker,
         }
     }
 }
@@ -91,7 +93,10 @@ fn membership_message(set_by: Option<&LogId>, membership: &Membership) -> Member
             .collect(),
         nodes: membership
             .nodes()
-            .map(|(id, peer)| NodeMessage::from(&peer.member(*id)))
+            .map(|(id, peer)| NodeMessage {
+                marker: peer.marker,
+                ..NodeMessage::from(&peer.member(*id))
+            })
             .collect(),
     }
 }
@@ -163,4 +168,21 @@ pub(crate) fn decode_entry(entry: LogEntry) -> Result<Entry, DecodeError> {
 /// payloads for a long time: without the copy it used three times the memory that it counts.
 pub(crate) fn own_copy(payload: &Bytes) -> Bytes {
     Bytes::copy_from_slice(payload)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_membership_opens_with_and_without_the_marker_of_its_member() {
+        let of_0_6_0 = &b"\x12\x03\x0a\x01\x02\x1a\x08\x08\x02\x12\x01c\x1a\x01p"[..];
+        let of_0_7_0 = &b"\x12\x03\x0a\x01\x02\x1a\x12\x08\x02\x12\x01c\x1a\x01p\xd1\x05\x09\0\0\0\0\0\0\0"[..];
+        for (bytes, marker) in [(of_0_6_0, 0), (of_0_7_0, 9)] {
+            let stored = decode_membership(Bytes::from_static(bytes)).unwrap();
+            let peer = stored.membership().get_node(&2).unwrap();
+            assert_eq!((&*peer.peer_address, peer.marker), ("p", marker));
+            assert_eq!(encode_membership(&stored), bytes);
+        }
+    }
 }

@@ -13,13 +13,14 @@ mod request;
 pub(crate) use codec::DecodeError;
 pub(crate) use codec::{decode, encode};
 pub(crate) use log::{
-    NodeMessage, decode_entry, decode_membership, encode_entry, encode_membership, log_id, own_copy, position,
+    LogIdMessage, NodeMessage, decode_entry, decode_membership, encode_entry, encode_membership, log_id, own_copy,
+    position,
 };
 pub(crate) use raft::{
     AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage, TransferRequestMessage,
     TransferResponseMessage, VoteRequestMessage, VoteResponseMessage,
 };
 pub(crate) use request::{
-    Claim, Commands, CommittedMessage, Hello, HelloResponse, LogEnd, MemberMessage, MembersMessage, Operation, Outcome,
-    Readmit, Request, Response, StateHash,
+    Admission, CheckMembership, Claim, Commands, CommittedMessage, Hello, HelloResponse, LogEnd, MemberMessage,
+    MembersMessage, Operation, Outcome, Readmit, Request, Response, StateHash,
 };

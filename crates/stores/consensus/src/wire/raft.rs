@@ -33,6 +33,7 @@ impl From<&AppendEntriesRequest<Types>> for AppendRequestMessage {
                 .collect(),
             committed: request.leader_commit.as_ref().map(Into::into),
             cluster_level: 0,
+            to_marker: 0,
         }
     }
 }
@@ -145,6 +146,7 @@ impl From<&VoteRequest<Types>> for VoteRequestMessage {
             last: request.last_log_id.as_ref().map(Into::into),
             leadership_transfer: request.leadership_transfer_from.is_some(),
             is_relayed: false,
+            to_marker: 0,
         }
     }
 }

@@ -2,8 +2,8 @@
 
 use crate::proto::ResultMessage;
 pub(crate) use crate::proto::{
-    Claim, Commands, CommittedMessage, Hello, HelloResponse, LogEnd, MemberMessage, MembersMessage, Readmit, Request,
-    Response, StateHash, request::Operation, result_message::Outcome,
+    Admission, CheckMembership, Claim, Commands, CommittedMessage, Hello, HelloResponse, LogEnd, MemberMessage,
+    MembersMessage, Readmit, Request, Response, StateHash, request::Operation, result_message::Outcome,
 };
 
 impl Operation {

@@ -1,6 +1,7 @@
 //! Members that have lost the end of their log.
 
 use crate::cluster::{Cluster, eventually, files, member};
+use crate::repairs::give_up_writes;
 use std::time::Duration;
 
 /// Longer than a member in doubt waits for a missing voter, and an election.
@@ -141,13 +142,18 @@ async fn a_member_waits_for_a_voter_that_the_lost_end_of_its_log_had_added() {
     );
 }
 
-async fn majority_starts(damage: fn(&mut Vec<u8>, usize), expected: &[&str]) {
+/// Starts two of three members, after `damage` to their logs.
+async fn start_damaged_majority(damage: fn(&mut Vec<u8>, usize)) -> Cluster {
     let mut cluster = stopped(3).await;
     for id in 1..=2 {
         edit_log(&cluster, id, damage);
         cluster.start(id).await;
         assert!(has_doubt_file(&cluster, id));
     }
+    cluster
+}
+
+async fn majority_goes_on(cluster: Cluster, expected: &[&str]) {
     cluster.propose(1, "after").await.unwrap();
     for id in 1..=2 {
         cluster.holds(id, expected).await;
@@ -158,11 +164,17 @@ async fn majority_starts(damage: fn(&mut Vec<u8>, usize), expected: &[&str]) {
 
 #[tokio::test(start_paused = true)]
 async fn a_majority_starts_when_the_last_write_of_each_member_is_torn() {
-    // In the second case, the disks have reported a sync that they had not done.
-    tokio::join!(
-        majority_starts(tear, &["first", LAST, "after"]),
-        majority_starts(cut, &["first", "after"])
-    );
+    majority_goes_on(start_damaged_majority(tear).await, &["first", LAST, "after"]).await;
+}
+
+/// The disks have reported a sync that they had not done.
+#[tokio::test(start_paused = true)]
+async fn a_majority_that_has_lost_a_write_waits_for_the_last_member_or_the_operator() {
+    let mut cluster = start_damaged_majority(cut).await;
+    tokio::time::sleep(PAST_THE_WAIT).await;
+    assert_eq!((cluster.status(1).leader, cluster.status(2).leader), (None, None));
+    give_up_writes(&mut cluster, 1).await;
+    majority_goes_on(cluster, &["first", "after"]).await;
 }
 
 #[tokio::test(start_paused = true)]

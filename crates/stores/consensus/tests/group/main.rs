@@ -13,6 +13,7 @@ mod levels;
 mod lost_ends;
 mod membership;
 mod partial_failures;
+mod repairs;
 mod restarts;
 mod slow_clusters;
 mod state_ahead_of_log;
