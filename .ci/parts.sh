@@ -107,7 +107,7 @@ part_instructions() {
 }
 
 part_sim() {
-  step sim .ci/isolate cargo xtask proof --long 18 sim partial slow sites
+  step sim .ci/isolate cargo xtask proof --long 22 sim partial slow sites repairs
 }
 
 part_fuzz() {

@@ -15,7 +15,7 @@ struct Suite {
     command: fn(u64) -> String,
 }
 
-static SUITES: [Suite; 8] = [
+static SUITES: [Suite; 9] = [
     Suite {
         name: "sim",
         weight: 4,
@@ -35,6 +35,11 @@ static SUITES: [Suite; 8] = [
         name: "sites",
         weight: 2,
         command: |minutes| format!("sim --world sites --seeds 1000000 --minutes {minutes}"),
+    },
+    Suite {
+        name: "repairs",
+        weight: 2,
+        command: |minutes| format!("sim --world repairs --seeds 1000000 --minutes {minutes}"),
     },
     Suite {
         name: "histories",

@@ -43,12 +43,19 @@ pub(super) struct Machine {
 }
 
 impl Machine {
+    pub(super) fn is_installed(&self) -> bool {
+        !self.members.borrow().is_empty()
+    }
+
     pub(super) fn process(&self) -> Option<Rc<Server>> {
         self.process.borrow().clone()
     }
 
+    /// Does nothing before the machine has its settings.
     pub(super) fn switch_on(&self) {
-        self.starts_at.set(self.starts_at.get().or(Some(Instant::now())));
+        if self.is_installed() {
+            self.starts_at.set(self.starts_at.get().or(Some(Instant::now())));
+        }
     }
 
     /// Kills the process. The kernel keeps its pages.

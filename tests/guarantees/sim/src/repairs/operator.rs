@@ -166,7 +166,7 @@ impl<'a> Operator<'a> {
 
     /// Returns the host that the step has hit. `None` if the step is not possible now.
     async fn take(&self, step: Step) -> Option<Host> {
-        let machine = self.pick(&self.fleet.current())?;
+        let machine = self.pick(&self.fleet.current()).filter(|it| it.is_installed())?;
         match step {
             Step::Wipe => {
                 self.wait_for_repairs().await?;
@@ -327,19 +327,12 @@ impl<'a> Operator<'a> {
 
     /// Starts and connects the current machines. The retired ones stay where they are.
     fn heal(&self) {
-        let waiting = self.commands.borrow();
-        let waits = |machine: &Machine| {
-            let mut commands = waiting.iter();
-            commands.any(|command| matches!(command, Command::Start(new) if new.host == machine.host))
-        };
         let mut links = self.fleet.links();
         links.lagging = None;
         links.trap = None;
         for machine in self.fleet.current() {
             links.zones.remove(&machine.host);
-            if !waits(&machine) {
-                machine.switch_on();
-            }
+            machine.switch_on();
         }
     }
 
@@ -347,12 +340,24 @@ impl<'a> Operator<'a> {
     pub(super) async fn change_members(&self) -> Result<()> {
         loop {
             sleep(Duration::from_millis(200)).await;
+            self.fleet.current().iter().for_each(|it| self.stop_namesakes(it));
             let Some(command) = self.commands.borrow().front().cloned() else {
                 continue;
             };
             if self.carry_out(command).await.is_some() {
                 self.commands.borrow_mut().pop_front();
             }
+        }
+    }
+
+    /// A machine is refused while a retired one answers with its id. The runbook says to stop that one, and to restart the new one.
+    fn stop_namesakes(&self, machine: &Machine) {
+        let faults = machine.process().map(|it| it.core.consensus.status().health.faults);
+        if faults.iter().flatten().any(|fault| fault.cause() == "duplicate") {
+            let retired = self.fleet.retired().into_iter();
+            retired.filter(|it| it.id == machine.id).for_each(|it| it.switch_off());
+            machine.switch_off();
+            machine.switch_on();
         }
     }
 
@@ -364,10 +369,9 @@ impl<'a> Operator<'a> {
             Command::Start(new) | Command::Add(new) if new.is_retired.get() => {}
             Command::Start(new) => {
                 // As the manual says. The others read it at their next start.
-                self.fleet
-                    .current()
-                    .iter()
-                    .for_each(|it| self.fleet.update_settings(it));
+                let installed = self.fleet.current().into_iter().filter(|it| it.is_installed());
+                installed.for_each(|it| self.fleet.update_settings(&it));
+                self.fleet.update_settings(&new);
                 new.switch_on();
             }
             Command::Remove(id) => consensus?.remove_member(MemberId(id), deadline).await.ok()?,
