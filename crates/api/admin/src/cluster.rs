@@ -48,6 +48,14 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .fails_with(&[409, 504]),
         )
         .route(
+            Endpoint::post("/v3/admin/muster/cluster/give-up-writes", ADMIN_WRITE, give_up_writes)
+                .named(
+                    "admin_give_up_writes",
+                    "Gives up missing writes, so that the running members can elect a leader",
+                )
+                .fails_with(&[409]),
+        )
+        .route(
             Endpoint::post("/v3/admin/muster/cluster/finish-upgrade", ADMIN_WRITE, finish_upgrade)
                 .named(
                     "admin_finish_upgrade",
@@ -148,6 +156,11 @@ async fn transfer_leader(
 ) -> Result<Json<NewLeader>, Failure> {
     let leader = members::transfer_leader(&admin.naming, &caller, &form).await?;
     Ok(Json(NewLeader { leader: leader.0 }))
+}
+
+async fn give_up_writes(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<Done>, Failure> {
+    members::give_up_writes(&admin.naming, &caller).await?;
+    Ok(Json(DONE))
 }
 
 async fn finish_upgrade(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<NewLevel>, Failure> {

@@ -91,6 +91,7 @@ actions! {
     AddMember "add member"
     RemoveMember "remove member"
     TransferLeader "transfer leader"
+    GiveUpWrites "give up writes"
     BalanceConnections "balance connections"
     KeepConnections "keep connections"
     MoveConnection "move connection"

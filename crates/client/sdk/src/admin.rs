@@ -18,6 +18,7 @@ use std::time::Duration;
 
 const CLUSTER: &str = "/v3/admin/muster/cluster";
 const MEMBERS: &str = "/v3/admin/muster/cluster/members";
+const GIVE_UP_WRITES: &str = "/v3/admin/muster/cluster/give-up-writes";
 const TRANSFER: &str = "/v3/admin/muster/cluster/transfer-leader";
 const BALANCE: &str = "/v3/admin/muster/cluster/balance";
 const TRY_WRITE: &str = "/v3/admin/muster/cluster/try-write";
@@ -193,6 +194,15 @@ impl Client {
             .call(Method::POST, TRANSFER, &parameters, Repeat::IfNotDone)
             .await?;
         Ok(MemberId(answer.json::<NewLeader>()?.leader))
+    }
+
+    /// Gives up the acknowledged writes that no running member has, so that these members can elect a leader. Some of them restart.
+    ///
+    /// # Errors
+    /// [`Error::Refused`] with status 409 if no election waits for such writes, and with 404 from a server before version 0.7.0.
+    pub async fn give_up_writes(&self) -> Result<(), Error> {
+        let given_up = self.call(Method::POST, GIVE_UP_WRITES, &[], Repeat::IfNotDone);
+        given_up.await.map(drop)
     }
 
     /// Tests whether persistent writes work: the called node makes a write that changes no data.

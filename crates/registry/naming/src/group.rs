@@ -24,6 +24,8 @@ pub trait RaftGroup: Send + Sync + 'static {
     fn remove_member(&self, member: MemberId, deadline: Instant) -> MemberChange<'_, ()>;
     /// See [`Consensus::transfer_leader`].
     fn transfer_leader(&self, to: Option<MemberId>, deadline: Instant) -> MemberChange<'_, MemberId>;
+    /// See [`Consensus::give_up_writes`].
+    fn give_up_writes(&self, deadline: Instant) -> MemberChange<'_, ()>;
 }
 
 impl RaftGroup for Consensus {
@@ -49,5 +51,9 @@ impl RaftGroup for Consensus {
 
     fn transfer_leader(&self, to: Option<MemberId>, deadline: Instant) -> MemberChange<'_, MemberId> {
         Box::pin(self.transfer_leader(to, deadline))
+    }
+
+    fn give_up_writes(&self, deadline: Instant) -> MemberChange<'_, ()> {
+        Box::pin(self.give_up_writes(deadline))
     }
 }

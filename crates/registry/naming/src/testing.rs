@@ -393,6 +393,10 @@ impl RaftGroup for TestGroup {
         assert!(!self.panics.load(Ordering::Relaxed), "on purpose");
         fixed_members()
     }
+
+    fn give_up_writes(&self, _deadline: Instant) -> MemberChange<'_, ()> {
+        fixed_members()
+    }
 }
 
 fn member(id: MemberId) -> Member {

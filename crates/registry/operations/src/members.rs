@@ -71,6 +71,15 @@ pub async fn transfer_leader(naming: &Naming, context: &Context, form: &Form<'_>
     Ok(leader)
 }
 
+/// Gives up the acknowledged writes whose lack keeps the running members from electing a leader.
+pub async fn give_up_writes(naming: &Naming, context: &Context) -> Result<(), Error> {
+    let mut change = naming.audit(context, AuditAction::GiveUpWrites, "");
+    let given_up = naming.consensus().give_up_writes(context.deadline).await;
+    given_up.map_err(refused)?;
+    change.done();
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

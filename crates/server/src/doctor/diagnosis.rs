@@ -89,7 +89,7 @@ fn peer_of<'a>(fault: &Fault, nodes: &'a [Node]) -> Option<&'a Node> {
 /// Returns a sentence for each problem. Those of the whole cluster come first.
 pub(super) fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
     // Every other problem follows from this one.
-    if let Some(problem) = lost_majority(nodes) {
+    if let Some(problem) = lost_majority(nodes).or_else(|| missing_writes(nodes)) {
         return vec![problem];
     }
     let reports = reports(nodes);
@@ -129,6 +129,13 @@ fn lost_majority(nodes: &[Node]) -> Option<String> {
         empty = names(&empty),
         others = names(&others)
     ))
+}
+
+/// Returns the words of a member that knows why a running majority elects no leader.
+fn missing_writes(nodes: &[Node]) -> Option<String> {
+    let mut faults = reports(nodes).into_iter().flat_map(|told| &told.status.faults);
+    let missing = faults.find(|fault| fault.cause == "missing_writes")?;
+    Some(missing.text.clone())
 }
 
 fn names(nodes: &[&Node]) -> String {

@@ -24,6 +24,7 @@ mod nacos;
 mod operators;
 mod partial_failures;
 mod pushes;
+mod repairs;
 mod restarts;
 mod sdk;
 mod silence;

@@ -89,6 +89,7 @@ fn chinese(action: AuditAction) -> &'static str {
         AuditAction::AddMember => "添加成员",
         AuditAction::RemoveMember => "移除成员",
         AuditAction::TransferLeader => "转移 Leader",
+        AuditAction::GiveUpWrites => "放弃缺失的写入",
         AuditAction::BalanceConnections => "均衡连接",
         AuditAction::KeepConnections => "限定连接数",
         AuditAction::MoveConnection => "迁移连接",

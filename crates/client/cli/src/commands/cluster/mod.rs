@@ -4,7 +4,7 @@ pub(crate) mod balance;
 pub(crate) mod init;
 mod switches;
 
-use crate::output::{Output, Table, or_dash, yes_or_no};
+use crate::output::{Output, Table, ask_or_warn, or_dash, yes_or_no};
 use anyhow::{bail, ensure};
 use clap::Subcommand;
 use muster_model::{Member, MemberId};
@@ -44,6 +44,8 @@ pub enum ClusterCommand {
         #[arg(long)]
         to: Option<u64>,
     },
+    /// Give up acknowledged writes that no running member has, so that a leader can be elected. Only if `muster doctor` advises it
+    GiveUpWrites,
 }
 
 pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
@@ -83,6 +85,15 @@ pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut O
         ClusterCommand::FinishUpgrade => {
             let level = client.finish_upgrade().await?;
             output.done(&format!("the cluster has feature level {level}"))
+        }
+        ClusterCommand::GiveUpWrites => {
+            let faults = client.cluster_status().await?.faults;
+            let Some(missing) = faults.iter().find(|fault| fault.cause == "missing_writes") else {
+                bail!("nothing was changed, because no election waits for missing writes");
+            };
+            ask_or_warn(&missing.text)?;
+            client.give_up_writes().await?;
+            output.done("gave up the missing writes; the members elect a leader within some seconds")
         }
         ClusterCommand::TransferLeader { to } => {
             let leader = client.transfer_leader(to.map(MemberId)).await?;
