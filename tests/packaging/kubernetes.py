@@ -117,7 +117,7 @@ spec:
 """
 
 # The last release, whose chart is upgraded.
-RELEASE = "5556ad6c"
+RELEASE = "5d7e8387"
 # Where that chart is unpacked, in the folder of the checks. CHART is the current one.
 RELEASED_CHART = "deploy/helm/muster"
 # The address of the cluster in other namespaces.

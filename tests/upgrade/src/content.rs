@@ -74,6 +74,21 @@ const LEVEL_4_WRITES: &[&str] = &[
     "PUT /nacos/v1/ns/operator/switches?entry=sites&value=local",
 ];
 
+/// Relaxed names of each kind, a health check with the header `Host`, permissions in the short form and for a group with a slash, and a
+/// password whose predecessor is kept.
+const LEVEL_7_WRITES: &[&str] = &[
+    "POST /nacos/v1/console/namespaces?customNamespaceId={}.team&namespaceName=The team of {}",
+    "POST /nacos/v1/cs/configs?tenant={}.team&group=SHOP&dataId=relaxed&content=first",
+    "POST /nacos/v1/ns/service?namespaceId={}.team&groupName=team/a&serviceName=订单 Service&protectThreshold=0.75",
+    "PUT /nacos/v1/ns/cluster?namespaceId={}.team&groupName=team/a&serviceName=订单 Service&NO_CHECKS",
+    "POST /nacos/v1/ns/instance?namespaceId={}.team&groupName=team/a&serviceName=订单 Service&ephemeral=false&port=9&ip=127.0.0.1",
+    r#"PUT /nacos/v1/ns/cluster?serviceName={}&clusterName=named&checkPort=9&useInstancePort4Check=true&healthChecker={"type":"HTTP","path":"/up","headers":"Host:shop.example"}"#,
+    "POST /nacos/v1/auth/permissions?role={}-readers&resource={}.team:*&action=r",
+    "POST /nacos/v1/auth/permissions?role={}-readers&resource={}.team:team/a:naming/*&action=w",
+    "POST /nacos/v1/auth/users?username={}-rotated&password=old-PASSWORD",
+    "POST /nacos/v3/admin/muster/access/rotate-password?username={}-rotated&password=PASSWORD",
+];
+
 /// A switch for each part, with a value that is not its default.
 const SWITCHES: [&str; 3] = [
     "defaultCacheMillis&value=4000",
@@ -134,6 +149,12 @@ const LEVEL_6_READS: &[&str] = &[
     "GET /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.6",
 ];
 
+const LEVEL_7_READS: &[&str] = &[
+    "GET /nacos/v2/console/namespace?namespaceId={}.team",
+    "GET /nacos/v3/admin/cs/config?namespaceId={}.team&groupName=SHOP&dataId=relaxed",
+    "GET /nacos/v3/admin/muster/service?namespaceId={}.team&groupName=team/a&serviceName=订单 Service",
+];
+
 /// Shows the other site. Only its name, its servers, the user and the followed configurations are stored.
 const SITES_READ: &str = "GET /nacos/v3/admin/muster/sites";
 
@@ -154,6 +175,7 @@ pub(crate) async fn write(api: &Api, number: usize, program: &Program) -> anyhow
         .chain(if has_records { RECORD_WRITES } else { &[] })
         .chain(if program.has_level_3() { LEVEL_3_WRITES } else { &[] })
         .chain(if program.has_level_4() { LEVEL_4_WRITES } else { &[] })
+        .chain(if program.has_level_7() { LEVEL_7_WRITES } else { &[] })
     {
         let request = request.replace("{}", part).replace("NO_CHECKS", NO_CHECKS);
         let request = request.replace("NUMBER", &number.to_string());
@@ -172,6 +194,12 @@ pub(crate) async fn write(api: &Api, number: usize, program: &Program) -> anyhow
         register_with_own_id(api, part).await?;
     }
     let mut logins = vec![format!("POST /nacos/v1/auth/login?username={part}&password={PASSWORD}")];
+    if program.has_level_7() {
+        // The old password expires, so a later test cannot use it.
+        logins.push(format!(
+            "POST /nacos/v1/auth/login?username={part}-rotated&password={PASSWORD}"
+        ));
+    }
     for is_opaque in [false, true] {
         let id = format!("client_id={part}-{is_opaque}");
         let create = format!("POST /nacos/v3/admin/muster/access/clients?{id}&roles={part}-readers&opaque={is_opaque}");
@@ -214,6 +242,7 @@ pub(crate) async fn read(api: &Api, program: &Program) -> anyhow::Result<Content
         .chain(if program.has_level_4() { LEVEL_4_READS } else { &[] })
         .chain(if program.has_level_5() { LEVEL_5_READS } else { &[] })
         .chain(if program.has_level_6() { LEVEL_6_READS } else { &[] })
+        .chain(if program.has_level_7() { LEVEL_7_READS } else { &[] })
     {
         for request in PARTS.map(|part| request.replace("{}", part)) {
             let mut answer = api.ok(&request).await?;

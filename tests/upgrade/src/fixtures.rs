@@ -7,8 +7,11 @@ use crate::baseline;
 use crate::content::{self, Content, PARTS};
 use crate::contexts;
 use crate::directory::Directory;
+use crate::last_node;
 use crate::nacos;
+use crate::names;
 use crate::program::{Program, output};
+use crate::receipts;
 use crate::site::Site;
 use anyhow::{Context, ensure};
 use muster_testkit::{Cluster, PATIENCE, eventually};
@@ -41,6 +44,9 @@ pub(crate) async fn record(program: &Program, folder: &Path) -> anyhow::Result<(
     if program.has_level_4() {
         record_encrypted(program, &folder.join(ENCRYPTED)).await?;
     }
+    if program.has_level_7() {
+        last_node::record(program, folder).await?;
+    }
     Ok(())
 }
 
@@ -59,6 +65,9 @@ async fn record_plain(program: &Program, folder: &Path) -> anyhow::Result<()> {
         let exported = cluster.folder().join("configs");
         baseline::export(program, &api, &exported)?;
         pack(&exported, &folder.join(baseline::FOLDER))?;
+    }
+    if program.has_level_7() {
+        receipts::record(program, &api, folder).await?;
     }
     cluster.kill(1).await?;
     pack(&cluster.node(1).data_dir, &folder.join(DATA))
@@ -97,8 +106,9 @@ async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Res
     let of_directory = directory.as_ref().map(Directory::flags).unwrap_or_default();
     let with = |flag| {
         let collector = program.has_level_3().then_some(COLLECTOR);
+        let relaxed = program.has_level_7().then_some(names::SETTING);
         let always = flags.iter().chain(&of_directory).map(String::as_str);
-        Vec::from_iter(always.chain(collector).chain(flag))
+        Vec::from_iter(always.chain(collector).chain(relaxed).chain(flag))
     };
     let mut cluster = program
         .cluster(1, &with(Some("--set=raft.snapshot_every_entries=10")))
@@ -218,7 +228,7 @@ fn save_backups(program: &Program, api: &Api, folder: &Path) -> anyhow::Result<(
         .map(drop)
 }
 
-fn pack(folder: &Path, archive: &Path) -> anyhow::Result<()> {
+pub(crate) fn pack(folder: &Path, archive: &Path) -> anyhow::Result<()> {
     let mut tar = Command::new("tar");
     tar.args(["--owner=0", "--group=0", "--numeric-owner", "-czf"])
         .arg(archive);

@@ -6,6 +6,7 @@
 //! - [`fixtures`] makes a release write a data folder, backups and an export. [`content`] says what they contain.
 //! - [`directory`] lets people log in through LDAP, and [`contexts`] has the files of the command line.
 //! - [`approval`] has protections and proposals, [`audit`] the stored events, and [`baseline`] an exported folder.
+//! - [`last_node`] has the folder of a killed member, and [`receipts`] what imports remember in the home folder.
 //! - [`rolling`] upgrades a cluster of a release node by node while [`load`] writes, and rolls it back.
 //!
 //! `cargo test` needs only the folders. `cargo xtask upgrade` builds the released programs for the rest.
@@ -20,10 +21,12 @@ pub mod directory;
 pub mod fixtures;
 pub mod interfaces;
 mod isolation;
+pub mod last_node;
 pub mod load;
 mod nacos;
 pub mod names;
 pub mod program;
+pub mod receipts;
 pub mod rolling;
 mod site;
 pub mod standalone;

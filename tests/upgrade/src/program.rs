@@ -73,7 +73,8 @@ impl Program {
         self.run(&["config", "protections", "--help"]).is_ok()
     }
 
-    /// Whether the program has rotations of passwords, and ends the approval of a gray version at a rejection.
+    /// Whether the program has relaxed names, rotations of passwords, receipts of imports and the file `running`, and ends
+    /// the approval of a gray version at a rejection.
     pub fn has_level_7(&self) -> bool {
         self.run(&["user", "logins", "--help"]).is_ok()
     }

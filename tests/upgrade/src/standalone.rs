@@ -1,4 +1,4 @@
-//! A node that is alone in its cluster.
+//! A node that runs alone.
 //!
 //! The test kit runs only two clusters at a time, to protect their elections. A single node has no peers that could time out, and with a
 //! recorded folder it mostly waits for the Nacos and the site that are gone. So any number of these nodes run at once.
@@ -34,9 +34,21 @@ impl Standalone {
         flags: &[&str],
         prepare: impl FnOnce(&Path) -> anyhow::Result<()>,
     ) -> anyhow::Result<Self> {
+        Self::without_members(&[], program, flags, prepare).await
+    }
+
+    /// The same as [`Standalone::prepared`], for node 1 of a cluster whose `absent` members 2, 3, … do not run.
+    pub(crate) async fn without_members(
+        absent: &[String],
+        program: &Program,
+        flags: &[&str],
+        prepare: impl FnOnce(&Path) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir()?;
         let mut node = Node::new(1, Place::loopback(free_port()?), folder.path());
-        let members = format!("--members=1@{}", node.address());
+        let addresses = [node.address()].into_iter().chain(absent.iter().cloned());
+        let members = Vec::from_iter((1..).zip(addresses).map(|(id, address)| format!("{id}@{address}")));
+        let members = format!("--members={}", members.join(","));
         program.install(&mut node, &[flags, &[&members]].concat());
         prepare(&node.data_dir)?;
         let mut standalone = Self { node, _folder: folder };

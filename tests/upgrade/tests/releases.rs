@@ -12,7 +12,7 @@ use muster_upgrade::fixtures::{
 use muster_upgrade::interfaces::{self, Interfaces, SETTINGS, statuses};
 use muster_upgrade::program::Program;
 use muster_upgrade::standalone::Standalone;
-use muster_upgrade::{approval, audit, baseline, names, releases, workspace};
+use muster_upgrade::{approval, audit, baseline, last_node, names, receipts, releases, workspace};
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::fs;
@@ -338,6 +338,21 @@ fn the_baseline_of_every_release_keeps_an_import_from_reverting_a_later_change()
 }
 
 #[test]
+fn the_receipts_of_every_release_let_an_edit_follow_a_copied_hotfix() -> anyhow::Result<()> {
+    check_each(&fixtures_with(receipts::RECEIPTS)?, async |release| {
+        let (_standalone, api) = open_as_admin(release).await?;
+        receipts::check(&Program::current()?, &api, release).await
+    })
+}
+
+#[test]
+fn a_killed_member_of_every_release_serves_its_data_without_the_others() -> anyhow::Result<()> {
+    check_each(&fixtures_with(last_node::MEMBER)?, async |release| {
+        last_node::check(&Program::current()?, release).await
+    })
+}
+
+#[test]
 fn at_level_6_imports_leave_relaxed_names_out_and_the_plan_counts_on_the_upgrade_of_start() -> anyhow::Result<()> {
     check_each(&[workspace().join("tests/upgrade/releases/0.5.0")], async |release| {
         let standalone = open(release, &[names::SETTING.to_owned()], |_| Ok(())).await?;
@@ -427,7 +442,10 @@ fn a_node_continues_the_scheduled_backups_of_every_release() -> anyhow::Result<(
 fn the_export_of_every_release_is_imported_with_all_its_content() -> anyhow::Result<()> {
     let program = Program::current()?;
     check_each(&fixtures_with(EXPORT)?, async |release| {
-        let standalone = Standalone::empty(&program, &[]).await?;
+        // Unlike a restore, an import takes relaxed names only with the setting.
+        let has_relaxed_names = fs::read_to_string(release.join(EXPORT))?.contains("log.team");
+        let flags = has_relaxed_names.then_some(names::SETTING);
+        let standalone = Standalone::empty(&program, flags.as_slice()).await?;
         let api = standalone.api().first_admin().await?;
         program.ask(&api, &["import", &text(&release.join(EXPORT))])?;
         check_content(api, &content::exported(fixtures::content(release)?)).await

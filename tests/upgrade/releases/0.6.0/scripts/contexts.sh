@@ -1,0 +1,44 @@
+# shellcheck shell=bash
+# Works with several clusters and namespaces.
+# shellcheck source=helpers/lib.sh
+. "$(dirname "$0")/helpers/lib.sh"
+
+node 8848
+node 8868
+muster context add test --server 127.0.0.1:8848 -n test
+muster context add prod --server 127.0.0.1:8848 -n prod
+muster context add other --server 127.0.0.1:8868 -n shop
+muster context use test
+muster config set orders --content of-test
+muster config set orders --content of-public --server 127.0.0.1:8848
+muster config set orders --content of-shop --context other
+check "a context chooses the cluster and the namespace" "of-test of-shop" "$(served orders test) $(served orders shop 8868)"
+check "--server ignores the current context" of-public "$(served orders)"
+check "MUSTER_CONTEXT overrides it" of-shop "$(MUSTER_CONTEXT=other muster config get orders)"
+check "-n overrides its namespace" of-public "$(muster config get orders -n public)"
+check "whoami names it" "test test" "$(muster whoami -o json | jq -r '"\(.context) \(.namespace)"')"
+muster config export release
+
+check "an export goes into the namespace of a typed context" "0 of-test" \
+  "$(status muster config import release --context prod) $(served orders prod)"
+muster config delete orders --context prod
+check "also into that of MUSTER_CONTEXT" "0 of-test" "$(MUSTER_CONTEXT=prod status muster config import release) $(served orders prod)"
+check "--server replaces the servers of a typed context" "0 moved" \
+  "$(status muster config set orders --content moved --context prod --server 127.0.0.1:8868) $(served orders prod 8868)"
+
+check "-n moves an export" "0 of-test" "$(status muster config import release -n stage) $(served orders stage)"
+check "a typed context overrides MUSTER_SERVER" of-test "$(MUSTER_SERVER=127.0.0.1:8868 muster config get orders --context test)"
+muster config set orders --content elsewhere --server 127.0.0.1:8868
+check "another cluster does not get the namespace of MUSTER_CONTEXT" elsewhere \
+  "$(MUSTER_CONTEXT=prod muster config get orders --server 127.0.0.1:8868)"
+check "a write there needs -n" 1 "$(MUSTER_CONTEXT=prod status muster config delete orders --server 127.0.0.1:8868)"
+check "an empty context does not stand for the current one" 1 "$(status muster config delete orders --context '')"
+
+muster config set app.yaml --content $'url: test\npool: 5\n'
+muster config set app.yaml --content $'url: shop\n' --context other
+compare() {
+  status muster config compare 'app*' --context test --to-context other --check
+}
+check "a missing key stops a release" 2 "$(compare)"
+muster config clone 'app*' --context test --to-context other --policy add-keys --yes
+check "add-keys adds it, and keeps the other values" $'0 url: shop\npool: 5' "$(compare) $(served app.yaml shop 8868)"

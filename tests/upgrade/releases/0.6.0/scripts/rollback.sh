@@ -1,0 +1,46 @@
+# shellcheck shell=bash
+# Rolls configurations back, and releases them to some clients.
+# shellcheck source=helpers/lib.sh
+. "$(dirname "$0")/helpers/lib.sh"
+
+node 8848
+muster config set orders --content good
+check "the first version cannot be rolled back" "1 good" "$(status muster config rollback orders) $(served orders)"
+muster config set orders --content bad --wait
+check "a rollback says that it has changed something" true "$(muster config rollback orders --output json | jq .changed)"
+check "clients get the previous content" good "$(served orders)"
+check "a second rollback undoes the first" "0 bad" "$(status muster config rollback orders) $(served orders)"
+check "a number names the version" "0 good" "$(status muster config rollback orders 1 --wait) $(served orders)"
+muster config delete orders
+check "a rollback restores a deleted configuration" "0 good" "$(status muster config rollback orders) $(served orders)"
+
+muster config set orders --content canary --percent 10
+muster config rollout orders 100
+check "a rollout reaches its share" canary "$(served orders)"
+muster config end orders
+check "its end brings the main content back" good "$(served orders)"
+muster config set orders --content canary --percent 10
+muster config promote orders
+check "a promotion reaches all clients" canary "$(served orders)"
+
+muster config set payments --content old
+muster config delete payments
+muster config set payments --content new
+check "a rollback after a new creation publishes the old content" "0 old" "$(status muster config rollback payments) $(served payments)"
+
+muster config delete payments
+muster config set payments --content new
+check "--delete undoes a new creation" "0 nothing" "$(status muster config rollback payments --delete) $(served payments)"
+muster config set payments --content new
+check "a rollback that would undo nothing fails" "1 new" "$(status muster config rollback payments) $(served payments)"
+curl -fsS -A muster-sdk:v0.4.0 -X POST 'http://127.0.0.1:8848/nacos/v3/admin/muster/config/undo?dataId=payments' > /dev/null
+check "the command of 0.4.0 gets the deletion that it has announced" nothing "$(served payments)"
+
+muster config set stock --content only
+muster config delete stock
+muster config rollback stock
+check "a rollback undoes the rollback of a deletion" "0 nothing" "$(status muster config rollback stock) $(served stock)"
+
+muster config set mail --content main
+muster config set mail --content canary --percent 100
+check "a rollback ends a new rollout" "0 main" "$(status muster config rollback mail) $(served mail)"
