@@ -7,7 +7,6 @@ docs/reference/bad-days.md describes the scenes and the method. It needs root, a
 import argparse
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import time
@@ -19,6 +18,7 @@ from pathlib import Path
 sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("testkit", "compat/migration")]
 import report
 from clusters import CACHE, Muster, Nacos
+from isolation import contain
 from jvms import build
 from network import Network
 from recording import Recording
@@ -103,7 +103,7 @@ def main() -> None:
     scenes = [scene for name, scene in SCENES.items() if name in given.scenes or not given.scenes]
     program, results = given.muster.resolve(), given.results.resolve()
     os.environ["PATH"] += ":/usr/sbin:/sbin"
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    contain()
     played = [play_side(side, program, scenes, results) for side in SIDES if given.side in (side, None)]
     # Nacos alone is only measured.
     is_good = given.side == "nacos" or judge(scenes, results, given.write_manual)

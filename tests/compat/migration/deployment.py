@@ -4,8 +4,6 @@ Each server has Nacos's usual ports at its own address of loopback, so this need
 """
 
 import contextlib
-import ctypes
-import os
 import signal
 import socket
 import subprocess
@@ -29,15 +27,6 @@ JARS = f"{CACHE}/spring-shop/classes:{CACHE}/spring-shop/lib/*"
 # The firewall tells the Nacos servers apart by their groups, because all of them call from 127.0.0.1.
 GROUPS = dict(zip(NACOS, (60001, 60002, 60003), strict=True))
 STARTED_WITHIN_S = 900
-
-
-def enter_new_network() -> None:
-    """From now on, this process and its children have only loopback, and a firewall of their own."""
-    new_network = 0x40000000
-    if ctypes.CDLL(None, use_errno=True).unshare(new_network) != 0:
-        raise OSError(ctypes.get_errno(), "cannot make a network namespace")
-    os.environ["PATH"] += ":/usr/sbin:/sbin"
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
 
 
 def answers(ip: str, port: int, path: str) -> bool:

@@ -26,8 +26,8 @@ from deployment import (
     PORT,
     VERSION,
     Deployment,
-    enter_new_network,
 )
+from isolation import enter_new_network
 from programs import CACHE, HERE, Judge, Program
 from sides import COMPAT, Side, servers
 from testkit import eventually, send

@@ -17,7 +17,6 @@ program's color is green while it knows a service of that name. A program prints
 """
 
 import argparse
-import ctypes
 import json
 import os
 import shutil
@@ -31,6 +30,7 @@ from typing import Any
 from urllib.parse import quote
 
 sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("testkit", "compat/migration")]
+from isolation import enter_new_network
 from programs import CACHE, Judge, Program
 from sides import COMPAT, servers
 from testkit import Server, call, eventually, node_arguments, send
@@ -249,6 +249,8 @@ def main() -> None:
     install()
     print(f"the logs are in {FOLDER}", flush=True)
     enter_new_network()
+    # The client for Python does not start without an address outside 127.0.0.0/8.
+    subprocess.run(["ip", "address", "add", "198.18.0.1/32", "dev", "lo"], check=True)
     for name in given.scenes:
         with ExitStack() as stack:
             scene = Scene(given.muster.resolve(), name, stack)
@@ -259,17 +261,6 @@ def main() -> None:
             else:
                 scene.race(given.rounds)
             print(f"ok  {name}", flush=True)
-
-
-def enter_new_network() -> None:
-    """From now on, this process and its children have only loopback, and a firewall of their own."""
-    new_network = 0x40000000
-    if ctypes.CDLL(None, use_errno=True).unshare(new_network) != 0:
-        raise OSError(ctypes.get_errno(), "cannot make a network namespace")
-    os.environ["PATH"] += ":/usr/sbin:/sbin"
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    # The client for Python does not start without an address outside 127.0.0.0/8.
-    subprocess.run(["ip", "address", "add", "198.18.0.1/32", "dev", "lo"], check=True)
 
 
 if __name__ == "__main__":
