@@ -30,6 +30,7 @@ run_tests() {
   step tutorial .ci/isolate tests/interfaces/tutorial/run.py "$muster" docs/guide/tutorial.md docs/guide/configurations.md
   step readme .ci/isolate tests/interfaces/tutorial/run.py "$muster" docs/features/udp-pushes.md README.md
   step releases tests/upgrade/scripts.py "$muster"
+  step reference tests/packaging/reference/run.py "$muster"
   together real_clients oauth_and_dns
 }
 
@@ -40,6 +41,7 @@ build_tests() {
 # These steps mostly wait for downloads.
 check_files() {
   step checkers install_checkers
+  step surroundings install_surroundings
   step scripts .ci/lint/run.py
   step alerts tests/packaging/alerts/run.sh
   step manifests python3 tests/packaging/manifests.py
@@ -204,7 +206,8 @@ part_migration-faults() {
 part_rehearsal() {
   build
   step languages install_java_and_go
-  step servers apt_install mariadb-server-core mariadb-client-core nginx libnginx-mod-stream
+  step database apt_install mariadb-server-core mariadb-client-core
+  step proxy install_nginx
   step nginx tests/compat/migration/behind_nginx.py "$muster"
   step rehearsal tests/compat/migration/rehearsal.py "$muster"
 }
@@ -212,7 +215,8 @@ part_rehearsal() {
 part_bad-days() {
   build
   step languages install_java_and_go
-  step servers apt_install mariadb-server-core mariadb-client-core nginx libnginx-mod-stream
+  step database apt_install mariadb-server-core mariadb-client-core
+  step proxy install_nginx
   step counting tests/compat/bad-days/test_counting.py
   step bad-days tests/compat/bad-days/run.py "$muster"
 }

@@ -66,6 +66,31 @@ install_basics() {
   cargo fetch --locked
 }
 
+# Debian's package would start a server at port 80, now and at each boot. An nginx that the machine has already stays as it is.
+install_nginx() {
+  [ ! -e /usr/lib/nginx/modules/ngx_stream_module.so ] || [ ! -x /usr/sbin/nginx ] || return 0
+  if [ -x /usr/sbin/nginx ]; then
+    apt_install libnginx-mod-stream
+    return
+  fi
+  apt_install_without_starting nginx libnginx-mod-stream && as_root update-rc.d nginx disable
+}
+
+# The scripts of packages ask policy-rc.d before they start a server. Containers have that file already.
+apt_install_without_starting() (
+  policy=/usr/sbin/policy-rc.d
+  if [ ! -e $policy ]; then
+    trap 'as_root rm -f $policy' EXIT
+    printf '#!/bin/sh\nexit 101\n' | as_root tee $policy > /dev/null && as_root chmod +x $policy || exit
+  fi
+  apt_install "$@"
+)
+
+# What the reference deployment runs around the nodes. The package dnsmasq-base has no service.
+install_surroundings() {
+  need /usr/sbin/dnsmasq:dnsmasq-base && install_nginx
+}
+
 install_java_and_go() {
   require javac mvn go
 }

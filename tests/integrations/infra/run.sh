@@ -3,7 +3,7 @@
 # such as test_dns. Everything runs on loopback.
 #
 #   test_dns         dig, unbound, HAProxy and nginx find instances by their names
-#   test_nginx       the example for nginx passes writes on to a node that is ready, and repeats none with an unknown outcome
+#   test_nginx       a refused request does not make an nginx with default settings shut a node out
 #   test_prometheus  Prometheus finds and scrapes instances
 #   test_one_port    Nacos's clients for Java, Go and Python use one port of HAProxy while all nodes restart; needs a JDK, mvn and go
 #   test_moves       24 Java clients that connect slowly stay listed while nodes restart; needs the same

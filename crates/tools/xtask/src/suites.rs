@@ -36,6 +36,7 @@ impl Suite {
             "openapi" => Self::Program("openapi"),
             "packages" => Self::ScriptWithServer("packaging/packages.py"),
             "pods" => Self::ScriptWithServer("integrations/pods/run.sh"),
+            "reference" => Self::ScriptWithServer("packaging/reference/run.py"),
             "systems" => Self::Script("packaging/systems/run.sh"),
             "testkit" => Self::Package("muster-testkit"),
             "tutorial" => Self::ScriptWithServer("interfaces/tutorial/run.py"),

@@ -1,0 +1,56 @@
+"""Two name servers, which all machines of a network and the test itself ask."""
+
+import signal
+import socket
+from pathlib import Path
+
+from isolation import mount
+from network import Machine, Network
+from service import Service
+from testkit import eventually
+
+DOMAIN = "muster.test"
+
+
+class NameServers:
+    def __init__(self, network: Network) -> None:
+        self.folder = network.folder
+        self.addresses: dict[str, str] = {}
+        self.zone = self.folder / "zone"
+        self.zone.touch()
+        # With a time to live of 0, and without another server to ask.
+        options = ["--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", f"--local=/{DOMAIN}/", f"--addn-hosts={self.zone}"]
+        # Resolvers ask them in this order.
+        self.servers = [Service(network, network.add(f"dns-{number}"), ["dnsmasq", *options]) for number in (1, 2)]
+        self.replace("/etc/resolv.conf", "".join(f"nameserver {server.machine.ip}\n" for server in self.servers))
+        self.replace("/etc/hosts", f"127.0.0.1 localhost {socket.gethostname()}\n")
+        # The resolvers of systemd and nscd run outside of the network.
+        self.replace("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n")
+        if Path("/run/nscd").is_dir():
+            mount("--types=tmpfs", "nscd", "/run/nscd")
+        for server in self.servers:
+            server.start()
+            self.wait_for_zone(server, 0)
+
+    def replace(self, path: str, text: str) -> None:
+        """Replaces a file of the system, only for this test."""
+        own = self.folder / Path(path).name
+        own.write_text(text)
+        own.chmod(0o644)
+        mount("--bind", own, path)
+
+    def publish(self, name: str, machine: Machine) -> None:
+        """Lets a name in DOMAIN lead to a machine, also if it has led to another one."""
+        self.addresses[name] = machine.ip
+        self.zone.write_text("".join(f"{ip} {name}\n" for name, ip in self.addresses.items()))
+        for server in self.servers:
+            if server.is_running():
+                readings = self.readings(server)
+                server.process.send_signal(signal.SIGHUP)
+                self.wait_for_zone(server, readings)
+
+    def readings(self, server: Service) -> int:
+        return server.log().count(f"read {self.zone}")
+
+    def wait_for_zone(self, server: Service, readings_before: int) -> None:
+        eventually(f"{server.machine.name} has read the names", lambda: self.readings(server) > readings_before)
