@@ -92,9 +92,10 @@ def node_arguments(address: str, data: str | Path, settings: Sequence[str] = (),
 
 
 def start(command: Sequence[object], log: Path, **options: Any) -> subprocess.Popen[bytes]:
-    """Starts a program with the options of `Popen`, and appends its output to `log`."""
+    """Starts a program with the options of `Popen`, and appends its output to `log` unless they name another place."""
     with log.open("a") as output:
-        return subprocess.Popen([str(word) for word in command], **({"stdout": output, "stderr": output} | options))
+        options = {"stdout": output, "stderr": output} | options
+        return subprocess.Popen([str(word) for word in command], **options)
 
 
 def kill(process: subprocess.Popen[bytes]) -> None:
