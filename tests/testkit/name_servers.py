@@ -2,6 +2,7 @@
 
 import signal
 import socket
+from collections.abc import Callable
 from pathlib import Path
 
 from isolation import mount
@@ -12,16 +13,35 @@ from testkit import eventually
 DOMAIN = "muster.test"
 
 
+class NameServer(Service):
+    def __init__(self, network: Network, name: str, zone: Path) -> None:
+        self.zone = zone
+        # With a time to live of 0, and without another server to ask.
+        options = ["--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", f"--local=/{DOMAIN}/", f"--addn-hosts={zone}"]
+        super().__init__(network, network.add(name), ["dnsmasq", *options])
+
+    def start(self) -> None:
+        """Also waits until the server answers, because nginx does not start without the names of the nodes."""
+        self.read_zone_after(super().start)
+
+    def reload(self) -> None:
+        self.read_zone_after(lambda: self.signal(signal.SIGHUP))
+
+    def read_zone_after(self, cause: Callable[[], None]) -> None:
+        line = f"read {self.zone}"
+        before = self.log().count(line)
+        cause()
+        eventually(f"{self.machine.name} has read the names", lambda: self.log().count(line) > before)
+
+
 class NameServers:
     def __init__(self, network: Network) -> None:
         self.folder = network.folder
         self.addresses: dict[str, str] = {}
         self.zone = self.folder / "zone"
         self.zone.touch()
-        # With a time to live of 0, and without another server to ask.
-        options = ["--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts", f"--local=/{DOMAIN}/", f"--addn-hosts={self.zone}"]
         # Resolvers ask them in this order.
-        self.servers = [Service(network, network.add(f"dns-{number}"), ["dnsmasq", *options]) for number in (1, 2)]
+        self.servers = [NameServer(network, f"dns-{number}", self.zone) for number in (1, 2)]
         self.replace("/etc/resolv.conf", "".join(f"nameserver {server.machine.ip}\n" for server in self.servers))
         self.replace("/etc/hosts", f"127.0.0.1 localhost {socket.gethostname()}\n")
         # The resolvers of systemd and nscd run outside of the network.
@@ -30,7 +50,6 @@ class NameServers:
             mount("--types=tmpfs", "nscd", "/run/nscd")
         for server in self.servers:
             server.start()
-            self.wait_for_zone(server, 0)
 
     def replace(self, path: str, text: str) -> None:
         """Replaces a file of the system, only for this test."""
@@ -40,17 +59,9 @@ class NameServers:
         mount("--bind", own, path)
 
     def publish(self, name: str, machine: Machine) -> None:
-        """Lets a name in DOMAIN lead to a machine, also if it has led to another one."""
+        """Lets a name in DOMAIN lead to a machine, also if it has led to another one. No name server may be paused."""
         self.addresses[name] = machine.ip
         self.zone.write_text("".join(f"{ip} {name}\n" for name, ip in self.addresses.items()))
         for server in self.servers:
             if server.is_running():
-                readings = self.readings(server)
-                server.process.send_signal(signal.SIGHUP)
-                self.wait_for_zone(server, readings)
-
-    def readings(self, server: Service) -> int:
-        return server.log().count(f"read {self.zone}")
-
-    def wait_for_zone(self, server: Service, readings_before: int) -> None:
-        eventually(f"{server.machine.name} has read the names", lambda: self.readings(server) > readings_before)
+                server.reload()

@@ -26,8 +26,12 @@ PORT = 8848
 ADMIN = "nacos"
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 PROXY_NAME = f"registry.{DOMAIN}"
-# Debian's nginx writes into /var/lib/nginx and /run, whatever the place of its configuration.
-NGINX = 'mount -n -t tmpfs nginx /var/lib/nginx && exec nginx -e stderr -g "daemon off; pid $PWD/nginx.pid;" -c "$PWD/nginx.conf"'
+# Debian's nginx writes into /var and /run, whatever the place of its configuration.
+NGINX = """
+mount -n -t tmpfs nginx /var/lib/nginx
+mount -n -t tmpfs nginx /var/log/nginx
+exec nginx -e stderr -g "daemon off; pid $PWD/nginx.pid;" -c "$PWD/nginx.conf"
+"""
 
 
 def answers(machine: Machine, path: str) -> bool:
@@ -56,7 +60,7 @@ class Reference:
         self.network, self.program = network, program
         self.names = NameServers(network)
         self.nodes = [Node(network, self.add(f"node-{number}"), program) for number in (1, 2, 3)]
-        self.nginx = Service(network, self.add("registry"), ["unshare", "--mount", "sh", "-c", NGINX])
+        self.nginx = Service(network, self.add("registry"), ["unshare", "--mount", "sh", "-ec", NGINX])
         self.clients = self.add("clients")
         # The folder that `init` has written.
         self.written = self.clients.folder / "written"

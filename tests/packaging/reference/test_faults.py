@@ -32,7 +32,7 @@ class Faults(ReferenceCase):
         second.stop()
         self.assertEqual(self.resolve(node.name), [])
         first.start()
-        self.until([node.machine.ip], lambda: self.resolve(node.name))
+        self.assertEqual(self.resolve(node.name), [node.machine.ip])
 
     def test_a_name_can_move_to_another_machine(self):
         for node in self.nodes:
