@@ -37,12 +37,20 @@ impl<'a> Hosts<'a> {
     }
 
     pub(crate) fn has_test_address(&self, name: &str, value: &str) -> bool {
-        hosts_in(name, value).into_iter().any(|host| {
-            let says_so =
-                host == "localhost" || host.starts_with("127.") || host.split(['.', '-', '_']).any(is_test_stage);
-            let is_internal = is_ip(host) || !host.contains('.') || PRIVATE_DOMAINS.iter().any(|it| host.ends_with(it));
-            says_so || (!self.used.contains(host) && (is_internal || self.replaced.contains(host)))
-        })
+        hosts_in(name, value).into_iter().any(|host| self.is_test_host(host))
+    }
+
+    fn is_test_host(&self, host: &str) -> bool {
+        let is_loopback = host == "localhost" || host.starts_with("127.");
+        let names_test_stage = host.split(['.', '-', '_']).any(is_test_stage);
+        if is_loopback || names_test_stage {
+            return true;
+        }
+        if self.used.contains(host) {
+            return false;
+        }
+        // A public host is usually the same in all environments, unless the target has another one in its place.
+        is_internal(host) || self.replaced.contains(host)
     }
 }
 
@@ -73,6 +81,11 @@ fn is_ip(word: &str) -> bool {
     word.parse::<Ipv4Addr>().is_ok_and(|it| !it.is_unspecified())
 }
 
+fn is_internal(host: &str) -> bool {
+    let has_private_domain = PRIVATE_DOMAINS.iter().any(|it| host.ends_with(it));
+    is_ip(host) || !host.contains('.') || has_private_domain
+}
+
 /// Whether a word is a host wherever it stands. Java's packages have the domain in front, as in `com.shop.internal`.
 fn has_domain(word: &str) -> bool {
     let first_label = word.split('.').next().unwrap_or_default();
@@ -85,37 +98,109 @@ pub(crate) fn has_host(name: &str, value: &str) -> bool {
     !hosts_in(name, value).is_empty()
 }
 
+/// Returns the hosts in the value of the key `name`.
 fn hosts_in<'a>(name: &str, value: &'a str) -> Vec<&'a str> {
-    let name = name
-        .trim_end_matches(|it: char| !it.is_alphabetic())
-        .to_ascii_lowercase();
-    let names_host = HOST_NAMES.split(' ').any(|end| name.ends_with(end)) && !value.contains('/');
-    let is_in_host = |it: char| it.is_ascii_alphanumeric() || ".-_".contains(it);
-    let mut hosts = Vec::new();
-    let mut offset = 0;
-    for piece in value.split_inclusive(|it| !is_in_host(it)) {
-        let word = piece.trim_end_matches(|it| !is_in_host(it));
-        let (before, after) = (&value[..offset], &value[offset + word.len()..]);
-        offset += piece.len();
+    let kind = ValueKind::of(name, value);
+    let hosts = words(value).filter(|word| word.is_host(kind));
+    hosts.map(|word| word.without_cluster_domain()).collect()
+}
 
-        let is_name = word.starts_with(char::is_alphabetic)
-            && !before.ends_with('{')
-            && !["true", "false", "null"].contains(&word);
-        let has_port = after
-            .strip_prefix(':')
-            .is_some_and(|it| it.starts_with(char::is_numeric));
-        let is_login = after.starts_with('@') || (after.starts_with(':') && !has_port);
-        let follows_scheme = before.ends_with("//") && !SCHEMES_WITHOUT_HOST.iter().any(|it| before.ends_with(it));
-        let is_in_place =
-            names_host || follows_scheme || before.ends_with('@') && !is_login && (has_port || word.contains('.'));
-        let host = word.trim_end_matches(CLUSTER_DOMAIN);
-        let has_form_of_host = has_domain(host) || has_port && word.contains(['.', '-']);
-        let is_host = is_name && !is_login && (is_in_place || has_form_of_host);
-        if is_host || word == "localhost" || (is_ip(word) && !name.ends_with("version")) {
-            hosts.push(host);
+/// What the name of a key says about its value.
+#[derive(Clone, Copy, PartialEq)]
+enum ValueKind {
+    /// Hosts that need no scheme and no port, as in `host: redis`.
+    Hosts,
+    /// It can look like an IP address, as in `version: 1.2.3.4`.
+    Version,
+    Other,
+}
+
+impl ValueKind {
+    fn of(name: &str, value: &str) -> Self {
+        let name = name
+            .trim_end_matches(|it: char| !it.is_alphabetic())
+            .to_ascii_lowercase();
+        if name.ends_with("version") {
+            return Self::Version;
+        }
+        let names_host = HOST_NAMES.split(' ').any(|end| name.ends_with(end));
+        let is_url_or_path = value.contains('/');
+        if names_host && !is_url_or_path {
+            Self::Hosts
+        } else {
+            Self::Other
         }
     }
-    hosts
+}
+
+/// A run of the characters that a host can have, and the rest of the value on both sides.
+struct Word<'a> {
+    before: &'a str,
+    text: &'a str,
+    after: &'a str,
+}
+
+fn words(value: &str) -> impl Iterator<Item = Word<'_>> {
+    let is_separator = |it: char| !it.is_ascii_alphanumeric() && !".-_".contains(it);
+    let mut offset = 0;
+    value.split_inclusive(is_separator).map(move |piece| {
+        let text = piece.trim_end_matches(is_separator);
+        let (before, after) = (&value[..offset], &value[offset + text.len()..]);
+        offset += piece.len();
+        Word { before, text, after }
+    })
+}
+
+impl<'a> Word<'a> {
+    fn is_host(&self, kind: ValueKind) -> bool {
+        if self.text == "localhost" {
+            return true;
+        }
+        if is_ip(self.text) {
+            return kind != ValueKind::Version;
+        }
+        if !self.is_name() || self.is_login() {
+            return false;
+        }
+        kind == ValueKind::Hosts || self.is_in_place_of_host() || self.has_form_of_host()
+    }
+
+    /// Numbers, literals and the variable in `${HOST}` are no names.
+    fn is_name(&self) -> bool {
+        let is_variable = self.before.ends_with('{');
+        let is_literal = ["true", "false", "null"].contains(&self.text);
+        self.text.starts_with(char::is_alphabetic) && !is_variable && !is_literal
+    }
+
+    /// Whether it is the user or the password in `user:password@host`.
+    fn is_login(&self) -> bool {
+        let precedes_password = self.after.starts_with(':') && !self.has_port();
+        precedes_password || self.after.starts_with('@')
+    }
+
+    /// Whether it stands where a URL has its host: behind the scheme, or behind the login.
+    fn is_in_place_of_host(&self) -> bool {
+        if self.before.ends_with("//") {
+            return !SCHEMES_WITHOUT_HOST.iter().any(|it| self.before.ends_with(it));
+        }
+        let follows_login = self.before.ends_with('@');
+        follows_login && (self.has_port() || self.text.contains('.'))
+    }
+
+    /// Whether it looks like `pay.example.com` or `shop-redis:6379`.
+    fn has_form_of_host(&self) -> bool {
+        let has_several_parts = self.text.contains(['.', '-']);
+        has_domain(self.without_cluster_domain()) || (has_several_parts && self.has_port())
+    }
+
+    fn has_port(&self) -> bool {
+        let behind_colon = self.after.strip_prefix(':');
+        behind_colon.is_some_and(|it| it.starts_with(char::is_numeric))
+    }
+
+    fn without_cluster_domain(&self) -> &'a str {
+        self.text.trim_end_matches(CLUSTER_DOMAIN)
+    }
 }
 
 #[cfg(test)]

@@ -38,8 +38,8 @@ pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
 pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
 pub use hosts::lines_with_test_addresses;
 pub use keys::{
-    Doubt, Exemption, FileComparison, KeyAction, KeyComparison, KeyError, KeyFormat, KeyPattern, KeyProblem, KeyRow,
-    KeyRules, KeyState, Remark, Side, SideEffect, TypedValues, is_dubbo_group,
+    Exemption, FileComparison, KeyAction, KeyComparison, KeyError, KeyFormat, KeyPattern, KeyProblem, KeyRow, KeyRules,
+    KeyState, PossibleSideEffect, Remark, Side, SideEffect, TypedValues, is_dubbo_group,
 };
 pub use merge::{MergeError, merge, merge_keeping_additions, merge_preferring_theirs, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;

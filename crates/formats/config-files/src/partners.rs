@@ -23,11 +23,7 @@ pub fn likely_partners(
     profiles: Option<&Profiles>,
     in_place: bool,
 ) -> BTreeMap<ConfigKey, Partner> {
-    let mut families = BTreeMap::<_, Vec<_>>::new();
-    for key in present {
-        let file = File::of(key, profiles);
-        families.entry(family(key, &file.name)).or_default().push(file);
-    }
+    let families = Families::of(present, profiles);
     let mut partners = BTreeMap::new();
     for key in targets {
         let target = File::of(key, profiles);
@@ -38,9 +34,7 @@ pub fn likely_partners(
             // The user has named this profile, and the file exists.
             continue;
         }
-        let relatives = families.get(&family(key, &target.name)).into_iter().flatten();
-        let candidates = relatives.filter(|file| pairing.is_none_or(|it| may_be_meant(it, file.name.profile)));
-        let Some(best) = candidates.max_by_key(|file| Rank::of(file, &target)) else {
+        let Some(best) = families.likeliest_for(&target, pairing) else {
             continue;
         };
         // If both sides have both files, each is paired by its name.
@@ -50,6 +44,28 @@ pub fn likely_partners(
         }
     }
     partners
+}
+
+/// The files of the target, by their [`family`].
+struct Families<'a>(BTreeMap<(String, bool), Vec<File<'a>>>);
+
+impl<'a> Families<'a> {
+    fn of(present: &'a BTreeSet<ConfigKey>, profiles: Option<&Profiles>) -> Self {
+        let mut families = BTreeMap::<_, Vec<_>>::new();
+        for key in present {
+            let file = File::of(key, profiles);
+            families.entry(family(key, &file.name)).or_default().push(file);
+        }
+        Self(families)
+    }
+
+    /// Returns the file that was most likely meant by `target`. It can be the target itself.
+    fn likeliest_for(&self, target: &File<'_>, pairing: Option<&Profiles>) -> Option<&File<'a>> {
+        let relatives = self.0.get(&family(target.key, &target.name))?;
+        let fits_pairing = |file: &&File<'_>| pairing.is_none_or(|it| may_be_meant(it, file.name.profile));
+        let candidates = relatives.iter().filter(fits_pairing);
+        candidates.max_by_key(|file| Rank::of(file, target))
+    }
 }
 
 struct File<'a> {

@@ -29,16 +29,8 @@ pub fn check_masks(old: &str, new: &str) -> Result<(), PastedMask> {
         return Ok(());
     }
     let (secrets_before, secrets_after) = (secrets_by_name(old), secrets_by_name(new));
-    let mut stored: HashMap<_, usize> = HashMap::new();
-    for line in old.lines().filter(|line| has_mask(line)) {
-        *stored.entry(line.trim()).or_default() += 1;
-    }
-    let (masked_old, kept): (_, HashSet<_>) = (mask(old), new.lines().map(str::trim).collect());
-    let pairs = old.lines().map(str::trim).zip(masked_old.lines().map(str::trim));
-    let masks_of_lost_lines: HashSet<_> = pairs
-        .filter(|(line, _)| !kept.contains(line))
-        .map(|(_, it)| it)
-        .collect();
+    let masks_of_lost_lines = masks_of_lost_lines(old, new);
+    let mut stored = lines_with_masks(old);
     let probed = mask(&new.replace(MASK, PROBE));
     let mut doubtful = None;
     for (line, (text, probed)) in (1..).zip(new.lines().map(str::trim).zip(probed.lines())) {
@@ -62,6 +54,24 @@ pub fn check_masks(old: &str, new: &str) -> Result<(), PastedMask> {
         }
     }
     doubtful.map_or(Ok(()), Err)
+}
+
+/// Counts how often the content has each line with a mask, whatever its indentation.
+fn lines_with_masks(content: &str) -> HashMap<&str, usize> {
+    let mut counts = HashMap::new();
+    for line in content.lines().filter(|line| has_mask(line)) {
+        *counts.entry(line.trim()).or_default() += 1;
+    }
+    counts
+}
+
+/// Returns the lines of `old` that `new` lacks, as a masked view has shown them.
+fn masks_of_lost_lines(old: &str, new: &str) -> HashSet<String> {
+    let kept: HashSet<_> = new.lines().map(str::trim).collect();
+    let masked_old = mask(old);
+    let pairs = old.lines().zip(masked_old.lines());
+    let lost = pairs.filter(|(line, _)| !kept.contains(line.trim()));
+    lost.map(|(_, masked)| masked.trim().to_owned()).collect()
 }
 
 /// Returns the last word before each mask of a line. It stays the same if the line is indented, quoted or converted to another format.

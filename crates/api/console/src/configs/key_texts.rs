@@ -2,7 +2,9 @@
 
 use crate::html::Texts;
 use crate::html::texts::{sentences, texts};
-use muster_config_files::{Doubt, Exemption, KeyError, KeyProblem, ProfileError, Remark, Side, SideEffect};
+use muster_config_files::{
+    Exemption, KeyError, KeyProblem, PossibleSideEffect, ProfileError, Remark, Side, SideEffect,
+};
 
 texts! {
     config_key "Key" "配置项"
@@ -118,8 +120,8 @@ impl Texts {
             Remark::TestAddress => self.looks_like_test_address().to_owned(),
             Remark::TestProfile => self.counts_in_all_profiles().to_owned(),
             Remark::SharedFile(effect) => self.if_shared_file_is_loaded(&self.side_effect(effect)),
-            Remark::Doubt(Doubt::Import) => self.import_may_be_foreign().to_owned(),
-            Remark::Doubt(Doubt::Placeholder(key)) => self.may_fill_placeholder(key),
+            Remark::PossibleSideEffect(PossibleSideEffect::Import) => self.import_may_be_foreign().to_owned(),
+            Remark::PossibleSideEffect(PossibleSideEffect::Placeholder(key)) => self.may_fill_placeholder(key),
             Remark::LongerList {
                 source_items,
                 target_items,

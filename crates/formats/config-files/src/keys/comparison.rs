@@ -8,7 +8,7 @@ use super::names::Twins;
 use super::outline::Entry;
 use super::placeholders::exact_names;
 use super::remarks::{Remark, about_copy, differing_spellings, longer_list, other_spelling};
-use super::side_effects::{Doubt, InEffect, Release, SideEffect, short_label};
+use super::side_effects::{InEffect, PossibleSideEffect, Release, SideEffect, short_label};
 use crate::difference::Secrets;
 use crate::hosts::Hosts;
 use crate::neighbours::Layer;
@@ -68,8 +68,10 @@ impl KeyRow {
     }
 
     /// Several files can raise the same doubt.
-    fn note_doubt(&mut self, doubt: Option<Doubt>) {
-        let remark = doubt.map(Remark::Doubt).filter(|it| !self.remarks.contains(it));
+    fn note_doubt(&mut self, doubt: Option<PossibleSideEffect>) {
+        let remark = doubt
+            .map(Remark::PossibleSideEffect)
+            .filter(|it| !self.remarks.contains(it));
         self.remarks.extend(remark);
     }
 

@@ -309,43 +309,64 @@ pub(super) fn with_profile(format: KeyFormat, content: &str, from: &str, to: &st
 /// Returns a text with values that a person has typed in its syntax. Each must be read back whole, and change no other key
 /// than its aliases.
 pub(super) fn with_values(original: &Listing, typed: &[(&Key, &str)]) -> Result<Listing, KeyError> {
-    let refusal = |key: &Key| original.error(key.entries[0], KeyProblem::NotOneValue { key: key.label() });
     let mut splices = Vec::new();
     for (key, value) in typed {
-        let entry = original.whole_entry(key).ok_or_else(|| refusal(key))?;
+        let entry = original.whole_entry(key).ok_or_else(|| not_one_value(original, key))?;
         if !entry.has_own_value() {
             original.check_unlocked(entry, key)?;
         }
         splices.push(new_value(entry, value));
     }
-    let text = apply(&original.lines, splices).ok_or_else(|| refusal(typed[0].0))?;
+    let text = apply(&original.lines, splices).ok_or_else(|| not_one_value(original, typed[0].0))?;
     let result = original.reread(&text).map_err(|error| {
         // The original is valid, so the mistake comes from a typed value at or above its line.
         let line_of = |key: &Key| original.lines.number(original.entries[key.entries[0]].key.start);
         let culprit = typed.iter().rfind(|(key, _)| line_of(key) <= error.line);
-        culprit.map_or(error, |(key, _)| refusal(key))
+        culprit.map_or(error, |(key, _)| not_one_value(original, key))
     })?;
+
     for (key, value) in typed {
-        // Of the password `a #b`, YAML reads only `a`, and a masked preview would not show that.
-        let read = result.key(&key.path).ok_or_else(|| refusal(key))?;
-        if result.written(read).trim() != value.trim() {
-            return Err(refusal(key));
+        check_read_back(original, &result, key, value)?;
+    }
+    check_untyped_keys(original, &result, typed)?;
+    Ok(result)
+}
+
+fn not_one_value(original: &Listing, key: &Key) -> KeyError {
+    original.error(key.entries[0], KeyProblem::NotOneValue { key: key.label() })
+}
+
+/// Checks that an application reads from `result` the value that was typed for `key`.
+fn check_read_back(original: &Listing, result: &Listing, key: &Key, value: &str) -> Result<(), KeyError> {
+    // Of the password `a #b`, YAML reads only `a`, and a masked preview would not show that.
+    let read = result.key(&key.path).ok_or_else(|| not_one_value(original, key))?;
+    if result.written(read).trim() != value.trim() {
+        return Err(not_one_value(original, key));
+    }
+    // Nor would it show that `012345` is an octal number.
+    let is_one_secret = key.values.contains_key("") && (original.is_masked(key) || result.is_masked(read));
+    if is_one_secret && !is_read_as_typed(original.format, value, read) {
+        return Err(original.error(key.entries[0], KeyProblem::Misread { key: key.label() }));
+    }
+    Ok(())
+}
+
+/// Checks that `result` has each key of `original` unchanged, except for the typed keys and their aliases.
+fn check_untyped_keys(original: &Listing, result: &Listing, typed: &[(&Key, &str)]) -> Result<(), KeyError> {
+    let typed_paths: HashSet<&Path> = typed.iter().map(|(key, _)| &key.path).collect();
+    let typed_origins: HashSet<_> = typed.iter().flat_map(|(key, _)| key.origins.values()).collect();
+    for key in &original.keys {
+        if typed_paths.contains(&key.path) {
+            continue;
         }
-        // Nor would it show that `012345` is an octal number.
-        let is_one_secret = key.values.contains_key("") && (original.is_masked(key) || result.is_masked(read));
-        if is_one_secret && !is_read_as_typed(original.format, value, read) {
-            return Err(original.error(key.entries[0], KeyProblem::Misread { key: key.label() }));
+        // An alias follows the typed value, but must not vanish.
+        let is_alias = key.origins.values().any(|it| typed_origins.contains(it));
+        if is_alias && result.key(&key.path).is_some() {
+            continue;
+        }
+        if same_key(result, key).is_none() {
+            return Err(unverified(original, key));
         }
     }
-    let changed: HashSet<&Path> = typed.iter().map(|(key, _)| &key.path).collect();
-    let origins: HashSet<_> = typed.iter().flat_map(|(key, _)| key.origins.values()).collect();
-    let follows = |key: &Key| key.origins.values().any(|it| origins.contains(it)) && result.key(&key.path).is_some();
-    let mut others = original
-        .keys
-        .iter()
-        .filter(|key| !changed.contains(&key.path) && !follows(key));
-    match others.find(|key| same_key(&result, key).is_none()) {
-        Some(damaged) => Err(unverified(original, damaged)),
-        None => Ok(result),
-    }
+    Ok(())
 }

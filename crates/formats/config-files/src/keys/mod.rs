@@ -32,4 +32,4 @@ pub use files::{Exemption, FileComparison, is_dubbo_group};
 pub use listing::KeyFormat;
 pub use remarks::Remark;
 pub use rules::{KeyPattern, KeyRules};
-pub use side_effects::{Doubt, SideEffect};
+pub use side_effects::{PossibleSideEffect, SideEffect};

@@ -78,18 +78,25 @@ impl<'a> Namesakes<'a> {
         if namesakes.len() > VALUES_MAX || namesakes.iter().any(|key| key.chooses_profiles()) {
             return vec![UNKNOWN];
         }
-        let mut values = Vec::new();
-        let mut is_always_set = false;
-        for key in namesakes.iter().filter(|key| is_relaxed(name) || key.name == name) {
-            let value = key.values.get("").filter(|it| it.len() <= PLACEHOLDER_BYTES_MAX);
-            values.push(value.map_or(UNKNOWN, String::as_str));
-            is_always_set |= key.counts_with(user);
-        }
+        let is_bound = |key: &&Key| is_relaxed(name) || key.name == name;
+        let bound: Vec<&Key> = namesakes.iter().copied().filter(is_bound).collect();
+        let mut values: Vec<_> = bound.iter().map(|key| value_in_placeholder(key)).collect();
+
+        // Where no key of this text is active, the value comes from elsewhere, or is the default.
+        let is_always_set = bound.iter().any(|key| key.counts_with(user));
         if !is_always_set {
             values.push(UNKNOWN);
             values.extend(default);
         }
         values
+    }
+}
+
+/// Returns the text that a placeholder gets from `key`. Only a single, short value is followed.
+fn value_in_placeholder(key: &Key) -> &str {
+    match key.values.get("") {
+        Some(value) if value.len() <= PLACEHOLDER_BYTES_MAX => value,
+        _ => UNKNOWN,
     }
 }
 

@@ -1,7 +1,7 @@
 //! What a person should know about a key, although it stops nothing.
 
 use super::listing::Key;
-use super::side_effects::{Doubt, SideEffect};
+use super::side_effects::{PossibleSideEffect, SideEffect};
 use crate::hosts::{Hosts, has_host};
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ pub enum Remark {
     #[error("{0}, if the application loads that shared file")]
     SharedFile(SideEffect),
     #[error("{0}")]
-    Doubt(Doubt),
+    PossibleSideEffect(PossibleSideEffect),
     #[error("has a longer list in the source: {source_items} items instead of {target_items}")]
     LongerList { source_items: usize, target_items: usize },
     #[error(
@@ -29,7 +29,7 @@ impl Remark {
     pub fn is_about_copy(&self) -> bool {
         matches!(
             self,
-            Self::TestAddress | Self::TestProfile | Self::SharedFile(_) | Self::Doubt(_)
+            Self::TestAddress | Self::TestProfile | Self::SharedFile(_) | Self::PossibleSideEffect(_)
         )
     }
 }

@@ -28,7 +28,7 @@ pub enum SideEffect {
 
 /// A side effect that can be neither shown nor ruled out. It stops nothing.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum Doubt {
+pub enum PossibleSideEffect {
     #[error("imports a file that may not be meant for the target")]
     Import,
     #[error("may change {0}, whose placeholders are too many or too complex to check")]
@@ -109,12 +109,12 @@ impl<'a> InEffect<'a> {
     }
 
     /// Returns what a new key without a side effect may still do to these values.
-    pub(super) fn doubt_about(&self, new: &Key) -> Option<Doubt> {
+    pub(super) fn doubt_about(&self, new: &Key) -> Option<PossibleSideEffect> {
         if new.is_import() && self.layer != Some(Layer::Shared) {
-            return Some(Doubt::Import);
+            return Some(PossibleSideEffect::Import);
         }
         let user = self.placeholders.unfollowed?;
-        Some(Doubt::Placeholder(self.label(user)))
+        Some(PossibleSideEffect::Placeholder(self.label(user)))
     }
 
     fn label(&self, key: &Key) -> String {
@@ -160,8 +160,8 @@ impl<'a> Release<'a> {
     }
 
     /// Returns what a new key without a side effect may still bring.
-    pub(super) fn doubt_about(&self, new: &Key) -> Option<Doubt> {
-        (self.fit_of_imports(new) != Fit::Fits).then_some(Doubt::Import)
+    pub(super) fn doubt_about(&self, new: &Key) -> Option<PossibleSideEffect> {
+        (self.fit_of_imports(new) != Fit::Fits).then_some(PossibleSideEffect::Import)
     }
 
     fn fit_of_imports(&self, new: &Key) -> Fit {

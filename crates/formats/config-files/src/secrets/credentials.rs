@@ -71,11 +71,19 @@ fn is_credential(before: &str, word: &str) -> bool {
         let text = before.trim_end().as_bytes();
         text[text.len().saturating_sub(end.len())..].eq_ignore_ascii_case(end.as_bytes())
     };
-    if follows("bearer") || follows("authorization, basic") {
-        return !word.starts_with(['$', '#']) && !PROSE.iter().any(|it| it.eq_ignore_ascii_case(word));
+    let is_announced = follows("bearer") || follows("authorization, basic");
+    if is_announced {
+        let is_placeholder = word.starts_with(['$', '#']);
+        let is_prose = PROSE.iter().any(|it| it.eq_ignore_ascii_case(word));
+        return !is_placeholder && !is_prose;
     }
+
+    // Without such an announcement, the word itself must look like a credential. Ordinary words also follow "basic".
     let looks_random = word[1..].contains(|it: char| it.is_ascii_uppercase() || it.is_ascii_digit());
     let is_login = follows("basic") && word.len() >= 8;
-    let is_token = word.len() >= TOKEN_BYTES_MIN && TOKEN_STARTS.iter().any(|start| word.starts_with(start));
-    looks_random && (is_login || is_token)
+    looks_random && (is_login || has_form_of_token(word))
+}
+
+fn has_form_of_token(word: &str) -> bool {
+    word.len() >= TOKEN_BYTES_MIN && TOKEN_STARTS.iter().any(|start| word.starts_with(start))
 }

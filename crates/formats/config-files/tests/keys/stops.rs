@@ -44,7 +44,7 @@ fn stops(comparison: &KeyComparison) -> String {
 /// Says what the first key does to a run.
 fn verdict(comparison: &KeyComparison) -> &'static str {
     let row = &comparison.rows()[0];
-    let has_doubt = row.remarks.iter().any(|it| matches!(it, Remark::Doubt(_)));
+    let has_doubt = row.remarks.iter().any(|it| matches!(it, Remark::PossibleSideEffect(_)));
     match (&row.side_effect, has_doubt) {
         (Some(_), _) => "stops",
         (None, true) => "cautions",
