@@ -76,14 +76,8 @@ fn rebased(
 ) -> Option<(ConfigChange, Option<LaterChange>)> {
     let current = Current::read(table, old.key);
     let gray = old.stored.gray.as_ref().map(|gray| &*gray.name);
-    let name = gray.unwrap_or(MAIN);
     let replaced = current.version(gray);
-    // The clients of a gray version that does not exist have the main content.
-    let base_name = if base.mark(name).is_some() { name } else { MAIN };
-    let later = LaterChange {
-        from: base.entry(base_name).cloned(),
-        to: replaced.or(current.version(None)).cloned(),
-    };
+    let later = later_change(base, &current, gray);
 
     let (draft, keeps_content) = if old.stored.put.is_some() {
         // There is no result if the stored version is the proposed one.
@@ -91,13 +85,10 @@ fn rebased(
         let (draft, keeps_content) = combined(old.key, &later, &proposed);
         (Some(draft), keeps_content)
     } else {
-        // A deletion also removes the gray versions.
-        let mut removed = current.entries().filter(|it| gray.is_none() || it.is_gray(name));
-        (None, removed.all(|it| base.has(it)))
+        (None, deletes_only_known_versions(base, &current, gray))
     };
-    let is_removed_since = base.mark(name).is_some() && replaced.is_none();
-    let keeps_rule = base.entry(name).and_then(|it| it.gray.as_ref()) == replaced.and_then(|it| it.gray.as_ref());
-    let is_clean = keeps_content && keeps_rule && !is_removed_since;
+    let is_clean = keeps_content && reaches_same_clients(base, &current, gray);
+    let conflict = if is_clean { None } else { Some(later) };
 
     let mut new = Change::new(
         AuditAction::ProposeChange,
@@ -110,7 +101,40 @@ fn rebased(
     }
     let survives_deletion = after_deletion && draft.is_some();
     let has_effect = survives_deletion || act_of(table, &new) != Act::Nothing;
-    has_effect.then(|| (new.stored, (!is_clean).then_some(later)))
+    has_effect.then_some((new.stored, conflict))
+}
+
+/// Returns what the clients of a gray version, or else of the main content, had at the time of the proposal, and what they have now.
+fn later_change(base: &Base<'_>, current: &Current, gray: Option<&str>) -> LaterChange {
+    // The clients of a gray version that does not exist have the main content.
+    let name_then = match gray {
+        Some(name) if base.mark(name).is_some() => name,
+        _ => MAIN,
+    };
+    LaterChange {
+        from: base.entry(name_then).cloned(),
+        to: current.version(gray).or(current.version(None)).cloned(),
+    }
+}
+
+/// Whether the proposal was made from each version that its deletion would remove now.
+fn deletes_only_known_versions(base: &Base<'_>, current: &Current, gray: Option<&str>) -> bool {
+    let is_removed = |version: &Entry| match gray {
+        Some(name) => version.is_gray(name),
+        // The deletion of the main content also removes the gray versions.
+        None => true,
+    };
+    current.entries().filter(|it| is_removed(it)).all(|it| base.has(it))
+}
+
+/// Whether nobody has removed the version since the proposal, or has changed its gray rule.
+fn reaches_same_clients(base: &Base<'_>, current: &Current, gray: Option<&str>) -> bool {
+    let name = gray.unwrap_or(MAIN);
+    let now = current.version(gray);
+    let is_removed_since = base.mark(name).is_some() && now.is_none();
+    let rule_then = base.entry(name).and_then(|it| it.gray.as_ref());
+    let rule_now = now.and_then(|it| it.gray.as_ref());
+    !is_removed_since && rule_then == rule_now
 }
 
 impl Store {

@@ -76,26 +76,37 @@ impl Facts<'_> {
         }
     }
 
+    /// Whether the proposal has published the present main content, or has deleted it.
+    fn is_main_of_proposal(&self) -> bool {
+        match self.current.version(None) {
+            Some(main) => self.is_of_proposal(main),
+            None => self.had_main() && self.published.contains(&None),
+        }
+    }
+
+    fn had_main(&self) -> bool {
+        self.base.mark(MAIN).is_some()
+    }
+
+    fn is_all_as_before(&self) -> bool {
+        let has_main = self.current.version(None).is_some();
+        has_main == self.had_main() && self.current.entries().all(|it| self.is_as_before(it))
+    }
+
     fn effect(&self, deletes_created: bool) -> UndoEffect {
-        let main = self.current.version(None);
-        let had_main = self.base.mark(MAIN).is_some();
         let (own_grays, other_grays): (Vec<_>, Vec<_>) =
             self.current.grays().into_iter().partition(|it| self.is_of_proposal(it));
-        let undoes_main = match main {
-            Some(main) => self.is_of_proposal(main),
-            None => had_main && self.published.contains(&None),
-        };
 
         let mut steps = Vec::new();
-        if undoes_main {
+        if self.is_main_of_proposal() {
             match self.base.entry(MAIN) {
-                None if had_main => return UndoEffect::BaseLost,
-                // A deletion would take them along.
+                None if self.had_main() => return UndoEffect::BaseLost,
+                // A deletion would take the gray versions of others along.
                 None if !other_grays.is_empty() => return UndoEffect::ChangedSince,
                 None if !deletes_created => return UndoEffect::StaysCreated,
                 before => steps.push(RollbackChange {
                     is_gray: false,
-                    from: main.cloned(),
+                    from: self.current.version(None).cloned(),
                     to: before.cloned(),
                 }),
             }
@@ -104,7 +115,7 @@ impl Facts<'_> {
 
         if !steps.is_empty() {
             UndoEffect::Steps(steps)
-        } else if had_main == main.is_some() && self.current.entries().all(|it| self.is_as_before(it)) {
+        } else if self.is_all_as_before() {
             UndoEffect::AsBefore
         } else {
             UndoEffect::ChangedSince

@@ -79,6 +79,18 @@ fn loaded_before(name: &str) -> Vec<String> {
 /// `others` says whether another protection covers a name. A `*` in a name stands for itself, so only a wildcard covers it.
 fn gaps_of(pattern: &ConfigPattern, existing: &BTreeSet<&str>, others: impl Fn(&str) -> bool) -> Vec<ProtectionGap> {
     let is_open = |name: &str| !pattern.matches(name) && !others(name);
+    let mut gaps = open_files(pattern, existing, is_open);
+    gaps.extend(open_profiles(pattern, existing, is_open));
+    gaps.extend(open_dubbo_groups(pattern, is_open));
+    gaps
+}
+
+/// Finds the existing open files that Spring loads together with a protected one.
+fn open_files(
+    pattern: &ConfigPattern,
+    existing: &BTreeSet<&str>,
+    is_open: impl Fn(&str) -> bool,
+) -> Vec<ProtectionGap> {
     let [namespace, group, id] = pattern.parts();
     let own_name = format!("{namespace}/{group}/{id}");
 
@@ -86,7 +98,9 @@ fn gaps_of(pattern: &ConfigPattern, existing: &BTreeSet<&str>, others: impl Fn(&
     for &later in existing {
         for earlier in loaded_before(later) {
             let exists = existing.contains(&*earlier);
-            if (exists || earlier == own_name) && pattern.matches(&earlier) && is_open(later) {
+            // The file that the pattern spells out counts even before it is created.
+            let is_protected = (exists || earlier == own_name) && pattern.matches(&earlier);
+            if is_protected && is_open(later) {
                 gaps.push(ProtectionGap::Override {
                     open: later.to_owned(),
                     protected: earlier,
@@ -100,24 +114,37 @@ fn gaps_of(pattern: &ConfigPattern, existing: &BTreeSet<&str>, others: impl Fn(&
         }
     }
     gaps.truncate(NAMED_MAX);
+    gaps
+}
 
-    let mut profiles = BTreeSet::new();
+/// Finds the protected files for which any writer can create the file of a profile.
+fn open_profiles(
+    pattern: &ConfigPattern,
+    existing: &BTreeSet<&str>,
+    is_open: impl Fn(&str) -> bool,
+) -> Vec<ProtectionGap> {
+    let [namespace, group, id] = pattern.parts();
     let protected = existing.iter().filter(|name| pattern.matches(name));
     let ids = protected.filter_map(|name| name.rsplit('/').next()).chain([id]);
+
+    let mut advised = BTreeSet::new();
     for (stem, extension) in ids.filter_map(split_extension) {
         let is_of_profile = stem.ends_with("-prod") || stem.ends_with("-production");
         if !is_of_profile && is_open(&format!("{namespace}/{group}/{stem}-*.{extension}")) {
-            profiles.insert(format!("{namespace}:{group}:config/{stem}-*.{extension}"));
+            advised.insert(format!("{namespace}:{group}:config/{stem}-*.{extension}"));
         }
     }
-    let profiles = profiles.into_iter().take(NAMED_MAX);
-    gaps.extend(profiles.map(|pattern| ProtectionGap::NewProfiles { pattern }));
+    let named = advised.into_iter().take(NAMED_MAX);
+    named.map(|pattern| ProtectionGap::NewProfiles { pattern }).collect()
+}
 
-    if matches_wildcards(group, "dubbo") && is_open(&format!("{namespace}/dubbo/{id}")) {
-        let pattern = format!("{namespace}:dubbo:config/{id}");
-        gaps.push(ProtectionGap::DubboGroups { pattern });
-    }
-    gaps
+/// Finds out whether the pattern seems to cover Dubbo's group, which stays open nevertheless.
+fn open_dubbo_groups(pattern: &ConfigPattern, is_open: impl Fn(&str) -> bool) -> Option<ProtectionGap> {
+    let [namespace, group, id] = pattern.parts();
+    let is_gap = matches_wildcards(group, "dubbo") && is_open(&format!("{namespace}/dubbo/{id}"));
+    is_gap.then(|| ProtectionGap::DubboGroups {
+        pattern: format!("{namespace}:dubbo:config/{id}"),
+    })
 }
 
 impl Store {
