@@ -41,26 +41,39 @@ struct CheckerJson<'a> {
 
 /// Says why no request can be sent with this path and these headers, which `|` separates.
 fn fault(path: &str, headers: &str) -> Option<&'static str> {
-    let is_token = |name: &str| {
-        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`~".contains(c);
-        !name.is_empty() && name.chars().all(is_allowed)
-    };
-    let is_header = |header: &str| header.split_once(':').is_some_and(|(name, _)| is_token(name.trim()));
+    path_fault(path).or_else(|| headers_fault(headers))
+}
+
+fn path_fault(path: &str) -> Option<&'static str> {
     let names_scheme = path.split(['?', '/']).next().is_some_and(|first| first.ends_with(':'));
     if path.starts_with("//") || names_scheme {
-        Some("the path must not name a host")
-    } else if path.contains(|c: char| c.is_control() || " <>`".contains(c)) {
-        Some("the path must not contain spaces, control characters, <, > or `")
-    } else if headers.contains(|c: char| c.is_control() && c != '\t') {
-        Some("headers must not contain line breaks or other control characters")
-    } else if !headers
-        .split('|')
-        .all(|header| header.trim().is_empty() || is_header(header))
-    {
-        Some("headers must be written as Name:value|Name:value")
-    } else {
-        None
+        return Some("the path must not name a host");
     }
+    if path.contains(|c: char| c.is_control() || " <>`".contains(c)) {
+        return Some("the path must not contain spaces, control characters, <, > or `");
+    }
+    None
+}
+
+fn headers_fault(headers: &str) -> Option<&'static str> {
+    if headers.contains(|c: char| c.is_control() && c != '\t') {
+        return Some("headers must not contain line breaks or other control characters");
+    }
+    let mut written = headers.split('|').filter(|header| !header.trim().is_empty());
+    if !written.all(is_header) {
+        return Some("headers must be written as Name:value|Name:value");
+    }
+    None
+}
+
+/// Whether the text is `Name:value`, with a name that HTTP allows.
+fn is_header(text: &str) -> bool {
+    let Some((name, _)) = text.split_once(':') else {
+        return false;
+    };
+    let name = name.trim();
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`~".contains(c);
+    !name.is_empty() && name.chars().all(is_allowed)
 }
 
 /// Parses `healthChecker`: a JSON object with a `type` in any case.

@@ -122,36 +122,17 @@ impl OAuthClientEdit {
     }
 
     pub(crate) fn check(&self) -> Result<(), AccountError> {
-        for (names, one, all) in [
-            (&self.roles, "role", "roles of a client"),
-            (&self.authorities, "role or authority", "authorities of a client"),
-        ] {
-            let names = names.as_deref().unwrap_or_default();
-            names.iter().try_for_each(|name| check_name(one, name))?;
-            if names.len() > ROLES_PER_USER_MAX {
-                return Err(full(all, ROLES_PER_USER_MAX));
-            }
-        }
-        for words in [&self.scopes, &self.audiences].into_iter().flatten() {
-            if words.is_empty() || !words.iter().all(|word| is_word(word)) {
-                return Err(AccountError::BadScope);
-            }
-            let in_a_token = words.iter().map(|word| word.len() + WORD_BYTES_MORE);
-            if in_a_token.sum::<usize>() > WORDS_BYTES_MAX {
-                return Err(full("bytes of scopes or audiences", WORDS_BYTES_MAX));
-            }
-        }
-        for (seconds, range) in [
-            (self.token_seconds, TOKEN_SECONDS),
-            (self.refresh_seconds, REFRESH_SECONDS),
-        ] {
-            if seconds.is_some_and(|seconds| !range.contains(&seconds)) {
-                return Err(AccountError::BadTokenSeconds {
-                    min: *range.start(),
-                    max: *range.end(),
-                });
-            }
-        }
+        check_names(self.roles.as_deref(), "role", "roles of a client")?;
+        check_names(
+            self.authorities.as_deref(),
+            "role or authority",
+            "authorities of a client",
+        )?;
+        check_words(self.scopes.as_deref())?;
+        check_words(self.audiences.as_deref())?;
+        check_lifetime(self.token_seconds, TOKEN_SECONDS)?;
+        check_lifetime(self.refresh_seconds, REFRESH_SECONDS)?;
+
         let keys = self.keys.as_deref().unwrap_or_default();
         if !keys.is_empty() && !is_key_set(keys) {
             return Err(AccountError::BadKeys);
@@ -195,6 +176,41 @@ impl OAuthClientEdit {
         if let Some(keys) = &self.keys {
             client.keys.clone_from(keys);
         }
+    }
+}
+
+/// Checks roles or authorities. Errors call one of them `one`, and the list `all`.
+fn check_names(names: Option<&[String]>, one: &'static str, all: &'static str) -> Result<(), AccountError> {
+    let names = names.unwrap_or_default();
+    names.iter().try_for_each(|name| check_name(one, name))?;
+    if names.len() > ROLES_PER_USER_MAX {
+        return Err(full(all, ROLES_PER_USER_MAX));
+    }
+    Ok(())
+}
+
+/// Checks scopes or audiences, which must fit into a token.
+fn check_words(words: Option<&[String]>) -> Result<(), AccountError> {
+    let Some(words) = words else {
+        return Ok(());
+    };
+    if words.is_empty() || !words.iter().all(|word| is_word(word)) {
+        return Err(AccountError::BadScope);
+    }
+    let bytes_in_token: usize = words.iter().map(|word| word.len() + WORD_BYTES_MORE).sum();
+    if bytes_in_token > WORDS_BYTES_MAX {
+        return Err(full("bytes of scopes or audiences", WORDS_BYTES_MAX));
+    }
+    Ok(())
+}
+
+fn check_lifetime(seconds: Option<u64>, allowed: RangeInclusive<u64>) -> Result<(), AccountError> {
+    match seconds {
+        Some(seconds) if !allowed.contains(&seconds) => Err(AccountError::BadTokenSeconds {
+            min: *allowed.start(),
+            max: *allowed.end(),
+        }),
+        _ => Ok(()),
     }
 }
 

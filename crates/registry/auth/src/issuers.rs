@@ -222,29 +222,15 @@ impl Issuer {
         claims: &Value,
         now: u64,
     ) -> Result<(External, u64), TokenFault> {
-        let header: Header = token.parse_header().ok_or(TokenFault::Kind)?;
-        let is_known = |kind: &str| TYPES.iter().any(|known| known.eq_ignore_ascii_case(kind));
-        let is_access_token = header.typ.as_deref().is_none_or(is_known);
-        if header.crit.is_some() || !is_access_token {
-            return Err(TokenFault::Kind);
-        }
-        if !jwk::ALGORITHMS.contains(&header.alg.as_str()) {
-            return Err(TokenFault::Algorithm);
-        }
+        let header = access_token_header(token)?;
         // The access tokens of Amazon Cognito name only the client that they were issued to.
         let named = claims.get("aud").unwrap_or(&claims["client_id"]);
-        let is_for = |audience: &String| contains(named, audience);
-        if !audiences.iter().any(is_for) {
+        if !audiences.iter().any(|audience| contains(named, audience)) {
             return Err(TokenFault::Audience);
         }
-        // Duende IdentityServer and others leave it out if a client gets a token for itself.
-        let subject = ["sub", "client_id", "azp"].iter().find_map(|name| claims.get(name));
-        let subject = subject.and_then(Value::as_str).unwrap_or_default();
-        let is_name = (1..=SUBJECT_BYTES_MAX).contains(&subject.len()) && !subject.contains(char::is_control);
-        let begins = claims.get("nbf").map_or(Some(0), seconds);
-        let (true, Some(begins), Some(expires)) = (is_name, begins, seconds(&claims["exp"])) else {
-            return Err(TokenFault::Claims);
-        };
+        let subject = subject_of(claims).ok_or(TokenFault::Claims)?;
+        let begins = claims.get("nbf").map_or(Some(0), seconds).ok_or(TokenFault::Claims)?;
+        let expires = seconds(&claims["exp"]).ok_or(TokenFault::Claims)?;
         if begins > now + CLOCK_SKEW {
             return Err(TokenFault::NotYet);
         }
@@ -385,6 +371,29 @@ impl Issuer {
         let read = document::read(place, self.config.authority.as_deref()).await;
         read.map_err(|error| format!("{place}: {error}").into())
     }
+}
+
+/// Returns the header, if it is that of an access token whose signature this node can verify.
+fn access_token_header(token: &Parts<'_>) -> Result<Header, TokenFault> {
+    let header: Header = token.parse_header().ok_or(TokenFault::Kind)?;
+    let is_known = |kind: &str| TYPES.iter().any(|known| known.eq_ignore_ascii_case(kind));
+    let is_access_token = header.typ.as_deref().is_none_or(is_known);
+    if header.crit.is_some() || !is_access_token {
+        return Err(TokenFault::Kind);
+    }
+    if !jwk::ALGORITHMS.contains(&header.alg.as_str()) {
+        return Err(TokenFault::Algorithm);
+    }
+    Ok(header)
+}
+
+/// Returns whom a token was issued for, if that can serve as a name.
+fn subject_of(claims: &Value) -> Option<&str> {
+    // Duende IdentityServer and others leave `sub` out if a client gets a token for itself.
+    let claim = ["sub", "client_id", "azp"].iter().find_map(|name| claims.get(name))?;
+    let subject = claim.as_str()?;
+    let is_name = (1..=SUBJECT_BYTES_MAX).contains(&subject.len()) && !subject.contains(char::is_control);
+    is_name.then_some(subject)
 }
 
 #[cfg(test)]

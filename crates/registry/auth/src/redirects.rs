@@ -11,20 +11,29 @@ pub(crate) fn is_safe(uri: &str) -> bool {
         return false;
     }
     match uri.split_once(':') {
-        Some(("https", rest)) => rest
-            .strip_prefix("//")
-            .is_some_and(|rest| !rest.starts_with('/') && !rest.is_empty()),
-        Some(("http", _)) => ["http://localhost"]
-            .iter()
-            .chain(&LOOPBACK)
-            .any(|host| path_behind(host, uri).is_some()),
-        // Of an application, such as `com.example.app:/callback`.
-        Some((scheme, _)) => {
-            let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-+".contains(&byte);
-            scheme.contains('.') && scheme.bytes().all(is_allowed)
-        }
+        Some(("https", rest)) => names_host(rest),
+        Some(("http", _)) => stays_on_machine(uri),
+        Some((scheme, _)) => is_scheme_of_application(scheme),
         None => false,
     }
+}
+
+fn names_host(behind_scheme: &str) -> bool {
+    let Some(rest) = behind_scheme.strip_prefix("//") else {
+        return false;
+    };
+    !rest.is_empty() && !rest.starts_with('/')
+}
+
+fn stays_on_machine(uri: &str) -> bool {
+    let mut hosts = ["http://localhost"].iter().chain(&LOOPBACK);
+    hosts.any(|host| path_behind(host, uri).is_some())
+}
+
+/// Such as that of `com.example.app:/callback`. The dot rules out `javascript:` and `data:`.
+fn is_scheme_of_application(scheme: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b".-+".contains(&byte);
+    scheme.contains('.') && scheme.bytes().all(is_allowed)
 }
 
 /// Whether `asked` is the registered address. Only the port of a loopback address may differ.
