@@ -1,7 +1,7 @@
 //! Copies the beta release of a configuration from Nacos, whenever it changes there.
 
 use crate::decisions;
-use crate::merge::{Doubt, MergeBase, StoredBase};
+use crate::merge::{LossRisk, MergeBase, StoredBase};
 use crate::nacos::configs::{AUTHOR, md5};
 use crate::reader::Connection;
 use crate::{Error, metrics};
@@ -14,7 +14,7 @@ pub(crate) const LEFT_AT_NACOS: &str =
     "Nacos still serves a beta release that has ended or changed in muster; stop it at Nacos";
 
 /// `doubt` says why a change may be a loss. Most versions of Nacos keep no history of beta releases.
-pub(crate) async fn follow(link: Connection<'_>, key: &ConfigKey, doubt: Option<Doubt>) -> Result<(), Error> {
+pub(crate) async fn follow(link: Connection<'_>, key: &ConfigKey, doubt: Option<LossRisk>) -> Result<(), Error> {
     let mut beta = None;
     for tenant in link.nacos.tenants(key) {
         beta = beta.or(link.nacos.beta(tenant, key).await?);

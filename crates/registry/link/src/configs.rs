@@ -1,7 +1,7 @@
 //! Compares one configuration of both sides, with its details, and makes them equal.
 
 use crate::decisions::{Finding, permitted};
-use crate::merge::{Doubt, MergeBase, Step, StoredBase};
+use crate::merge::{LossRisk, MergeBase, Step, StoredBase};
 use crate::nacos::configs::{Stamp, md5};
 use crate::nacos::history::History;
 use crate::reader::Connection;
@@ -156,10 +156,10 @@ fn history_of_unchanged(base: &MergeBase, exists: bool, last_id: u64) -> Option<
 }
 
 /// Says why a step may spread a loss of data. `is_in_history`: Nacos's history leads from the merge base to what Nacos has.
-fn doubt_about(step: Step, is_restoring: bool, is_in_history: bool) -> Option<Doubt> {
+fn doubt_about(step: Step, is_restoring: bool, is_in_history: bool) -> Option<LossRisk> {
     match step {
-        Step::ToNacos | Step::Conflict if is_restoring => Some(Doubt::Restored),
-        Step::ToMuster | Step::Conflict if !is_in_history => Some(Doubt::NotInHistory),
+        Step::ToNacos | Step::Conflict if is_restoring => Some(LossRisk::Restored),
+        Step::ToMuster | Step::Conflict if !is_in_history => Some(LossRisk::NotInHistory),
         _ => None,
     }
 }
@@ -240,7 +240,7 @@ async fn permitted_step(link: Connection<'_>, key: &ConfigKey, facts: &Facts<'_>
 
     let is_in_history = facts.history.explains(&facts.stored.base, at_nacos.is_some());
     let doubt = doubt_about(step, facts.is_restoring, is_in_history);
-    let may_be_lost_at_nacos = doubt == Some(Doubt::NotInHistory);
+    let may_be_lost_at_nacos = doubt == Some(LossRisk::NotInHistory);
     // An ordinary write between the reads of the history and of the content looks the same.
     if may_be_lost_at_nacos && link.nacos.history(key).await? != facts.history {
         reader.due_configs.add(key.clone(), node.now());
@@ -284,13 +284,16 @@ async fn copy(link: Connection<'_>, key: &ConfigKey, facts: &Facts<'_>, step: St
 async fn conclude(link: Connection<'_>, key: &ConfigKey, facts: &Facts<'_>, next: MergeBase) -> Result<(), Error> {
     let Connection { reader, node, .. } = link;
     let old = &facts.stored.base;
-    let was_in_doubt = old.question.as_ref().is_some_and(|it| it.doubt == Doubt::NotInHistory);
+    let was_in_doubt = old
+        .question
+        .as_ref()
+        .is_some_and(|it| it.doubt == LossRisk::NotInHistory);
     let has_gone_back = was_in_doubt || next.history < old.history;
     let is_new = facts.base.is_none();
     let is_watched = is_new || reader.with_config(key, |state| state.is_beta_watched);
     let doubt = match (has_gone_back, is_watched) {
-        (true, _) => Some(Doubt::NotInHistory),
-        (false, false) => Some(Doubt::Unwatched),
+        (true, _) => Some(LossRisk::NotInHistory),
+        (false, false) => Some(LossRisk::Unwatched),
         (false, true) => None,
     };
 
@@ -395,12 +398,12 @@ mod tests {
         for (step, is_restoring, is_in_history, doubt) in [
             (Step::Equal, true, false, None),
             (Step::ToNacos, false, false, None),
-            (Step::ToNacos, true, true, Some(Doubt::Restored)),
+            (Step::ToNacos, true, true, Some(LossRisk::Restored)),
             (Step::ToMuster, true, true, None),
-            (Step::ToMuster, false, false, Some(Doubt::NotInHistory)),
+            (Step::ToMuster, false, false, Some(LossRisk::NotInHistory)),
             (Step::Conflict, false, true, None),
-            (Step::Conflict, false, false, Some(Doubt::NotInHistory)),
-            (Step::Conflict, true, false, Some(Doubt::Restored)),
+            (Step::Conflict, false, false, Some(LossRisk::NotInHistory)),
+            (Step::Conflict, true, false, Some(LossRisk::Restored)),
         ] {
             assert_eq!(doubt_about(step, is_restoring, is_in_history), doubt, "{step:?}");
         }

@@ -1,7 +1,7 @@
 //! Differences that wait for a person. The question and its answer are stored with the merge base, so they outlast the reader.
 
 use crate::Error;
-use crate::merge::{Doubt, MergeBase, PendingWrites, Question, Step, StoredBase};
+use crate::merge::{LossRisk, MergeBase, PendingWrites, Question, Step, StoredBase};
 use crate::node::Node;
 use crate::queue::each;
 use muster_admin_model::migration::{Side, Undecided};
@@ -18,7 +18,7 @@ pub(crate) struct Finding<'a> {
     pub(crate) step: Step,
     /// The digests of the merge base, in muster and at Nacos.
     pub(crate) digests: [Option<&'a str>; 3],
-    pub(crate) doubt: Option<Doubt>,
+    pub(crate) doubt: Option<LossRisk>,
 }
 
 /// Returns the step that may be taken, or the question that has to be answered first. A question stays until it is answered or the sides
@@ -27,7 +27,7 @@ fn judge(asked: Option<&Question>, Finding { step, digests, doubt }: Finding<'_>
     let [base, muster, nacos] = digests;
     let sides = [muster, nacos].map(|digest| digest.map(str::to_owned));
     // A Nacos that starts can have its data a moment later.
-    let asked = asked.filter(|asked| asked.doubt == Doubt::Restored || nacos != base);
+    let asked = asked.filter(|asked| asked.doubt == LossRisk::Restored || nacos != base);
     let keep = asked.filter(|asked| asked.sides == sides).and_then(|asked| asked.keep);
     match (step, keep, asked.map(|asked| asked.doubt).or(doubt)) {
         (Step::Equal, ..) | (_, None, None) => Ok(step),
@@ -73,17 +73,21 @@ pub(crate) async fn may_take(
     stored: &StoredBase,
     own: Option<&str>,
     nacos: Option<&str>,
-    doubt: Option<Doubt>,
+    doubt: Option<LossRisk>,
 ) -> Result<bool, Error> {
     let base = stored.base.digest.as_deref();
-    let restored = stored.base.question.as_ref().filter(|it| it.doubt == Doubt::Restored);
+    let restored = stored
+        .base
+        .question
+        .as_ref()
+        .filter(|it| it.doubt == LossRisk::Restored);
     let own = own.filter(|_| nacos != base).or(base);
     let own = restored.map_or(own, |it| it.sides[0].as_deref());
     let step = PendingWrites::default().step(base, own, nacos);
     let finding = Finding {
         step,
         digests: [base, own, nacos],
-        doubt: doubt.or((step == Step::Conflict).then_some(Doubt::BothChanged)),
+        doubt: doubt.or((step == Step::Conflict).then_some(LossRisk::BothChanged)),
     };
     Ok(permitted(node, stored, finding, || own.map(str::to_owned)).await? == Step::ToMuster)
 }
@@ -153,13 +157,13 @@ pub(crate) async fn answer(node: &Node, keep: Side, chosen: &[Undecided]) -> Res
 mod tests {
     use super::*;
 
-    fn finding(step: Step, digests: [&'static str; 3], doubt: Option<Doubt>) -> Finding<'static> {
+    fn finding(step: Step, digests: [&'static str; 3], doubt: Option<LossRisk>) -> Finding<'static> {
         let digests = digests.map(Some);
         Finding { step, digests, doubt }
     }
 
     fn rolled_back() -> Question {
-        let found = finding(Step::ToMuster, ["new", "new", "old"], Some(Doubt::NotInHistory));
+        let found = finding(Step::ToMuster, ["new", "new", "old"], Some(LossRisk::NotInHistory));
         judge(None, found).unwrap_err()
     }
 
@@ -169,7 +173,7 @@ mod tests {
         assert_eq!(judge(None, edited), Ok(Step::ToMuster));
         assert_eq!(
             judge(Some(&rolled_back()), edited).unwrap_err().doubt,
-            Doubt::NotInHistory
+            LossRisk::NotInHistory
         );
     }
 

@@ -47,12 +47,7 @@ pub(crate) async fn configs(link: Connection<'_>) -> Result<(), Error> {
     let (reader, begun) = (link.reader, link.node.now());
     let (mut refused, mut listed) = (BTreeMap::new(), HashMap::<_, Vec<_>>::new());
     for row in link.nacos.configs().await? {
-        // What was copied under other settings stays in the list. Otherwise it would look deleted at Nacos.
-        let readable = |key: ConfigKey| match Admission::now(link.node).config_key(&key) {
-            Err(why) if !link.node.parts.configs.is_used(&key.namespace) => Err(why),
-            _ => Ok(key),
-        };
-        match row.key().and_then(readable) {
+        match row.key().and_then(|key| admitted(link, key)) {
             Ok(key) => listed.entry(key).or_default().push(row.md5),
             Err(_) if refused.len() == REFUSED_MAX => {}
             Err(why) => drop(refused.insert(row.name(), why)),
@@ -64,12 +59,25 @@ pub(crate) async fn configs(link: Connection<'_>) -> Result<(), Error> {
     }
     for (key, config) in configs.iter_mut() {
         config.is_listed = listed.contains_key(key);
-        let is_known = |md5s: &Vec<_>| md5s.iter().all(|md5| *md5 == config.md5);
-        if !listed.get(key).map_or(config.md5.is_none(), is_known) {
+        let is_as_known = match listed.get(key) {
+            Some(md5s) => md5s.iter().all(|md5| *md5 == config.md5),
+            None => config.md5.is_none(),
+        };
+        if !is_as_known {
             config.lack.is_announced = true;
             reader.due_configs.add(key.clone(), begun);
         }
     }
     *reader.refused[CONFIGS].lock() = refused;
     Ok(())
+}
+
+/// Returns the key, or why muster refuses it.
+fn admitted(link: Connection<'_>, key: ConfigKey) -> Result<ConfigKey, String> {
+    let Err(why) = Admission::now(link.node).config_key(&key) else {
+        return Ok(key);
+    };
+    // What was copied under other settings stays in the list. Otherwise it would look deleted at Nacos.
+    let may_have_been_copied = link.node.parts.configs.is_used(&key.namespace);
+    if may_have_been_copied { Ok(key) } else { Err(why) }
 }

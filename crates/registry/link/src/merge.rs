@@ -41,7 +41,7 @@ pub(crate) struct MergeBase {
 /// A difference that waits for a person.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
 pub(crate) struct Question {
-    pub(crate) doubt: Doubt,
+    pub(crate) doubt: LossRisk,
     /// The digests in muster and at Nacos. The answer counts only for these.
     pub(crate) sides: [Option<String>; 2],
     pub(crate) keep: Option<Side>,
@@ -49,7 +49,7 @@ pub(crate) struct Question {
 
 /// Why a difference may be a loss of data, and not a change that somebody wants.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize, Serialize, thiserror::Error)]
-pub(crate) enum Doubt {
+pub(crate) enum LossRisk {
     #[error("Nacos's history lacks this change, as after a restore or a loss of its database")]
     NotInHistory,
     #[error("it has changed at Nacos while the link was down, and Nacos may have lost data")]

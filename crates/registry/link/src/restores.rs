@@ -2,7 +2,7 @@
 //! base waits for a person.
 
 use crate::configs::{self, Digests};
-use crate::merge::{Doubt, Question, StoredBase};
+use crate::merge::{LossRisk, Question, StoredBase};
 use crate::node::{Node, RESTORES};
 use crate::queue::each;
 use crate::{Error, accounts, betas, decisions, record, stored};
@@ -60,7 +60,7 @@ async fn try_to_end(node: &Node, key: &str) -> Result<(), Error> {
     let mut asking = Vec::new();
     let mut compare = |stored: StoredBase, own: Option<String>, base: Option<String>| {
         if own != base && stored.base.question.is_none() {
-            let (doubt, sides, keep) = (Doubt::Restored, [own, base], None);
+            let (doubt, sides, keep) = (LossRisk::Restored, [own, base], None);
             asking.push(async move { decisions::ask(node, &stored, Question { doubt, sides, keep }).await });
         }
     };

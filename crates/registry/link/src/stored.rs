@@ -3,7 +3,7 @@
 
 use crate::admission::Admission;
 use crate::decisions::{self, Finding, permitted};
-use crate::merge::{Doubt, MergeBase, Step, StoredBase};
+use crate::merge::{LossRisk, MergeBase, Step, StoredBase};
 use crate::nacos::configs::md5;
 use crate::nacos::instances::NacosInstance;
 use crate::node::Node;
@@ -77,7 +77,7 @@ pub(crate) async fn settings(
     let digest = settings_digest(settings);
     let digest = digest.as_deref();
     let is_watched = link.reader.with_service(service, |state| state.are_settings_watched);
-    let doubt = (base.is_some() && !is_watched).then_some(Doubt::Unwatched);
+    let doubt = (base.is_some() && !is_watched).then_some(LossRisk::Unwatched);
     let own = persistent
         .service(service)
         .and_then(|own| settings_digest(&own.settings));
@@ -200,12 +200,12 @@ async fn instance(
     // A service without instances is forgotten, so its first comparison can come long after the link has connected.
     let may_be_lost = base.is_some() || was_removed && !reader.health.lock().has_read_services;
     let doubt = match step {
-        Step::ToNacos if is_restoring => Some(Doubt::Restored),
-        Step::ToMuster if may_be_lost && !pending.is_watched => Some(Doubt::Unwatched),
+        Step::ToNacos if is_restoring => Some(LossRisk::Restored),
+        Step::ToMuster if may_be_lost && !pending.is_watched => Some(LossRisk::Unwatched),
         // Somebody has changed it before the link could read it back.
         Step::Conflict if pending.has_accepted(own) => None,
         // Neither side keeps a history of instances.
-        Step::Conflict => Some(Doubt::BothChanged),
+        Step::Conflict => Some(LossRisk::BothChanged),
         _ => None,
     };
     let digests = [base, own, other];

@@ -130,23 +130,7 @@ fn apart_from_pod(
         return Why::NoWeight(by.map(operator));
     }
     let mut basis = basis(snapshot, instance, lease, checks);
-    if let Basis::Site {
-        name,
-        used,
-        usable_here,
-        cluster,
-        ..
-    } = &mut basis
-    {
-        let mut local = snapshot.instances.iter().filter(|it| it.site().is_none()).peekable();
-        let is_shared = local.peek().is_some() && local.all(|it| it.cluster == instance.cluster);
-        *cluster = (!is_shared).then(|| instance.cluster.to_string());
-        *used = naming.site_use(&snapshot.key, name);
-        *usable_here = snapshot
-            .entries()
-            .filter(|it| it.instance.site().is_none() && it.is_usable())
-            .count();
-    }
+    add_site_details(&mut basis, naming, snapshot, instance);
     let is_withheld_for_silence = !snapshot.offers(instance) && naming.pod_verdict(&snapshot.key, instance).is_none();
     if is_withheld_for_silence {
         return Why::Unhealthy(basis);
@@ -161,6 +145,28 @@ fn apart_from_pod(
         } => Why::Unhealthy(basis),
         Protection { http, grpc } => Why::Protected { http, grpc, basis },
     }
+}
+
+/// For an instance of another site, fills in how it relates to the instances of this site.
+fn add_site_details(basis: &mut Basis, naming: &Naming, snapshot: &ServiceSnapshot, instance: &Instance) {
+    let Basis::Site {
+        name,
+        used,
+        usable_here,
+        cluster,
+        ..
+    } = basis
+    else {
+        return;
+    };
+    let mut local = snapshot.instances.iter().filter(|it| it.site().is_none()).peekable();
+    let shares_cluster_name = local.peek().is_some() && local.all(|it| it.cluster == instance.cluster);
+    *cluster = (!shares_cluster_name).then(|| instance.cluster.to_string());
+    *used = naming.site_use(&snapshot.key, name);
+    *usable_here = snapshot
+        .entries()
+        .filter(|it| it.instance.site().is_none() && it.is_usable())
+        .count();
 }
 
 /// What the health of an instance is based on.
