@@ -3,7 +3,7 @@
 //! - What is typed beats a variable, and a variable beats the current context.
 //! - Flags and variables override single settings of a context, except variables that were set for another cluster.
 //! - The login of a context goes only to the cluster of that context.
-//! - If the person may have meant another target, the choice has a [`Doubt`].
+//! - If the person may have meant another target, the choice has an [`UnclearTarget`].
 
 use crate::address::{Addresses, DEFAULT_PREFIX, DEFAULT_SERVER, Endpoint, listed};
 use crate::connection::{Connection, Origin, Rank, Source, Sources};
@@ -19,14 +19,14 @@ pub(crate) struct Choice {
     /// The text that names the namespace. Only the servers can explain one that is no id.
     pub(crate) namespace: Option<String>,
     /// Why the person may have meant another cluster.
-    pub(crate) cluster_doubt: Option<Doubt>,
-    pub(crate) namespace_doubt: Option<Doubt>,
+    pub(crate) cluster_doubt: Option<UnclearTarget>,
+    pub(crate) namespace_doubt: Option<UnclearTarget>,
     /// The named context, if it does not list the named servers. They can still be members of its cluster.
     pub(crate) bypassed_context: Option<String>,
 }
 
 /// Why a command may not go where its user means. A command that only reads warns of both kinds.
-pub(crate) enum Doubt {
+pub(crate) enum UnclearTarget {
     /// All releases have chosen this target. A write asks on a terminal, and warns in a script.
     Surprising(String),
     /// Nothing shows which of two targets is meant, so a write refuses.
@@ -58,7 +58,7 @@ struct Cluster<'c> {
     context: Option<NamedContext<'c>>,
     /// The context of `MUSTER_CONTEXT`, if `--server` has beaten it.
     beaten_context: Option<NamedContext<'c>>,
-    doubt: Option<Doubt>,
+    doubt: Option<UnclearTarget>,
 }
 
 /// A script that names its servers does not depend on what its user has selected, nor on the file with the contexts.
@@ -118,13 +118,13 @@ pub(crate) fn choose(
         connection,
         namespace,
         cluster_doubt: cluster.doubt.or_else(|| empty_context_doubt(options, cluster.source)),
-        namespace_doubt: namespace_doubt.map(Doubt::Ambiguous),
+        namespace_doubt: namespace_doubt.map(UnclearTarget::Ambiguous),
         bypassed_context: bypassed_context.map(|it| it.name.to_owned()),
     })
 }
 
 /// `--context "$NAME"` with a variable that is not set would fall back to any other cluster.
-fn empty_context_doubt(options: &Options, cluster: Source) -> Option<Doubt> {
+fn empty_context_doubt(options: &Options, cluster: Source) -> Option<UnclearTarget> {
     if options.context.as_deref() != Some("") || options.variables.context {
         return None;
     }
@@ -132,8 +132,8 @@ fn empty_context_doubt(options: &Options, cluster: Source) -> Option<Doubt> {
     match cluster.rank {
         Rank::Typed => None,
         // No script has chosen the current context.
-        Rank::Stored => Some(Doubt::Ambiguous(text)),
-        Rank::Variable | Rank::Default => Some(Doubt::Surprising(text)),
+        Rank::Stored => Some(UnclearTarget::Ambiguous(text)),
+        Rank::Variable | Rank::Default => Some(UnclearTarget::Surprising(text)),
     }
 }
 
@@ -261,7 +261,7 @@ impl<'c> Cluster<'c> {
         );
         Self {
             context: Some(context),
-            doubt: (source.rank == context.source.rank).then_some(Doubt::Surprising(doubt)),
+            doubt: (source.rank == context.source.rank).then_some(UnclearTarget::Surprising(doubt)),
             ..Self::alone(addresses, Origin::Named, source)
         }
     }
@@ -276,7 +276,7 @@ impl<'c> Cluster<'c> {
         );
         Self {
             beaten_context: Some(context),
-            doubt: loses_prefix.then_some(Doubt::Ambiguous(doubt)),
+            doubt: loses_prefix.then_some(UnclearTarget::Ambiguous(doubt)),
             ..Self::alone(addresses, Origin::Named, source)
         }
     }
@@ -398,8 +398,8 @@ mod tests {
         let choice = choice(line);
         let doubt = match choice.cluster_doubt.or(choice.namespace_doubt) {
             None => "",
-            Some(Doubt::Surprising(_)) => " !",
-            Some(Doubt::Ambiguous(_)) => " ?",
+            Some(UnclearTarget::Surprising(_)) => " !",
+            Some(UnclearTarget::Ambiguous(_)) => " ?",
         };
         let [token, namespace] = [choice.connection.token(), choice.namespace].map(crate::output::or_dash);
         format!("{} {token} {namespace}{doubt}", choice.connection.endpoints()[0])

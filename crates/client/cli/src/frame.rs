@@ -1,7 +1,7 @@
 //! What happens before and after every command: it finds the cluster, says which one it changes, and explains a failure.
 
 use crate::advice::advice;
-use crate::choice::{Choice, Doubt, Unlisted, choose, needs_contexts};
+use crate::choice::{Choice, UnclearTarget, Unlisted, choose, needs_contexts};
 use crate::connection::{Connection, MEMBERS_WAIT};
 use crate::context_file::Contexts;
 use crate::namespace_ids;
@@ -136,11 +136,11 @@ async fn connection_of_context(
     Some(connection)
 }
 
-fn tell_doubt(doubt: Option<Doubt>, is_at_stake: bool) -> anyhow::Result<()> {
+fn tell_doubt(doubt: Option<UnclearTarget>, is_at_stake: bool) -> anyhow::Result<()> {
     match doubt {
-        Some(Doubt::Ambiguous(text)) if is_at_stake => anyhow::bail!("nothing is changed: {text}"),
-        Some(Doubt::Surprising(text)) if is_at_stake => ask_or_warn(text)?,
-        Some(Doubt::Ambiguous(text) | Doubt::Surprising(text)) => note(text),
+        Some(UnclearTarget::Ambiguous(text)) if is_at_stake => anyhow::bail!("nothing is changed: {text}"),
+        Some(UnclearTarget::Surprising(text)) if is_at_stake => ask_or_warn(text)?,
+        Some(UnclearTarget::Ambiguous(text) | UnclearTarget::Surprising(text)) => note(text),
         None => {}
     }
     Ok(())

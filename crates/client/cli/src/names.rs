@@ -59,29 +59,21 @@ pub(crate) async fn service(
     connection: &Connection,
     client: &Client,
 ) -> anyhow::Result<ServiceKey> {
-    let default_group = GroupName::default_group();
-    let key = |parts: Parts<'_>| {
-        let [namespace, group, name] = parts.or_options(connection, default_group.as_str());
-        ServiceKey::parse(namespace, group, name)
-    };
-    // Tables print a service of the relaxed group `team/a` as `team/a@@orders`, which can also name the namespace `team`.
-    if let Some((group, name)) = text.split_once("@@").filter(|(scope, _)| scope.contains('/'))
-        && let Ok(printed) = ServiceKey::parse(connection.namespace.as_str(), group, name)
-        && means_group(&printed, key(Parts::of(text)).ok(), client).await
-    {
-        return Ok(printed);
+    if let Some(service) = in_group_with_slash(text, connection, client).await {
+        return Ok(service);
     }
     let mut readings = Parts::readings(text);
-    let whole = key(readings.pop().unwrap_or(Parts::of(text)))?;
+    let whole = service_key(readings.pop().unwrap_or(Parts::of(text)), connection)?;
     let mut split = Vec::new();
     for parts in readings {
-        let Ok(key) = key(parts) else { continue };
-        // The plain service `acme.com/api/orders` is not in the namespace `acme.com`, unless the cluster has that group.
-        let is_unlikely = whole.check_plain().is_ok() && key.check_plain().is_err();
-        if !is_unlikely || has_group(&key, client).await.unwrap_or(false) {
+        let Ok(key) = service_key(parts, connection) else {
+            continue;
+        };
+        if is_plausible(&key, &whole, client).await {
             split.push((parts, key));
         }
     }
+    let default_group = GroupName::default_group();
     let service = match &split[..] {
         [] => whole,
         // Releases have created the service `a/b`, whatever else exists.
@@ -96,6 +88,31 @@ pub(crate) async fn service(
     };
     namespace_ids::check(service.namespace(), intent, connection, client).await?;
     Ok(service)
+}
+
+fn service_key(parts: Parts<'_>, connection: &Connection) -> anyhow::Result<ServiceKey> {
+    let default_group = GroupName::default_group();
+    let [namespace, group, name] = parts.or_options(connection, default_group.as_str());
+    Ok(ServiceKey::parse(namespace, group, name)?)
+}
+
+/// Tables print a service of the relaxed group `team/a` as `team/a@@orders`, which can also name the namespace `team`.
+/// Returns that service, if the text means the group.
+async fn in_group_with_slash(text: &str, connection: &Connection, client: &Client) -> Option<ServiceKey> {
+    let (group, name) = text.split_once("@@")?;
+    if !group.contains('/') {
+        return None;
+    }
+    let printed = ServiceKey::parse(connection.namespace.as_str(), group, name).ok()?;
+    let with_namespace = service_key(Parts::of(text), connection).ok();
+    means_group(&printed, with_namespace, client).await.then_some(printed)
+}
+
+/// Whether a text can mean `split`, although it also names the service `whole`.
+async fn is_plausible(split: &ServiceKey, whole: &ServiceKey, client: &Client) -> bool {
+    // The plain service `acme.com/api/orders` is not in the namespace `acme.com`, unless the cluster has that group.
+    let is_unlikely = whole.check_plain().is_ok() && split.check_plain().is_err();
+    !is_unlikely || has_group(split, client).await.unwrap_or(false)
 }
 
 /// Whether the group of `printed` exists, and that of the reading with a namespace does not.

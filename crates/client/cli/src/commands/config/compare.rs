@@ -113,15 +113,15 @@ fn check_reaches(source: &Configurations, wanted: &NamespaceId, is_only_target: 
 
 /// Without any option for a second side, the only argument is the folder.
 fn take_folder(arguments: &mut CompareArgs) -> anyhow::Result<Option<PathBuf>> {
-    if arguments.folder.is_some() || arguments.to.to_namespace.is_some() || arguments.to.to_context.is_some() {
+    let names_target = arguments.to.to_namespace.is_some() || arguments.to.to_context.is_some();
+    if names_target || arguments.folder.is_some() {
         return Ok(arguments.folder.take());
     }
-    let is_path = arguments.pattern.as_ref().is_some_and(|it| {
-        Path::new(it).is_dir()
-            || Path::new(it)
-                .extension()
-                .is_some_and(|end| end == "zip" || end == "sql")
-    });
+    // Profiles can pair the files of one namespace. The only argument is then a pattern, unless it looks like a path.
+    let is_path = arguments
+        .pattern
+        .as_ref()
+        .is_some_and(|it| is_folder_or_export(Path::new(it)));
     if arguments.profiles.to_profile.is_some() && !is_path {
         return Ok(None);
     }
@@ -131,6 +131,10 @@ fn take_folder(arguments: &mut CompareArgs) -> anyhow::Result<Option<PathBuf>> {
         "name the other side: --to-namespace, --to-context, --from-profile with --to-profile, or a folder that exists"
     );
     Ok(folder)
+}
+
+fn is_folder_or_export(path: &Path) -> bool {
+    path.is_dir() || path.extension().is_some_and(|end| end == "zip" || end == "sql")
 }
 
 fn read_files(path: &Path, arguments: &CompareArgs) -> anyhow::Result<Bundle> {

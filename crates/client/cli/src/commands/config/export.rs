@@ -195,16 +195,12 @@ impl Export<'_> {
         // An older server tells no id, so its baseline can be from any cluster.
         let baseline = baseline.filter(|it| it.cluster.is_some() && self.cluster.is_some());
         let is_older_export = baseline.is_none() && self.target.join(METADATA_FILE).is_file();
-        let (unedited, edited) = self.earlier_export(baseline.filter(|it| it.cluster == self.cluster));
+        let own_baseline = baseline.filter(|it| it.cluster == self.cluster);
+        let (unedited, edited) = self.earlier_export(own_baseline);
+
         let (mut lost, mut doubtful) = (Vec::new(), Vec::new());
         for file in replaced {
-            let in_namespace = || ConfigKey::from_name(&format!("{}/{}", self.namespace, file.name));
-            let in_history = match ConfigKey::from_name(&file.name).or_else(in_namespace) {
-                Some(key) if unedited.contains(&key) => continue,
-                Some(key) => self.search_history(&key, &file.content).await?,
-                None => InHistory::Absent,
-            };
-            match in_history {
+            match self.search_file(file, &unedited).await? {
                 InHistory::Found => {}
                 // Without a baseline, an edit looks like a version that the history has dropped.
                 InHistory::MaybeDropped if is_older_export => doubtful.push(file),
@@ -215,6 +211,16 @@ impl Export<'_> {
             lost.push(METADATA_FILE);
         }
         Ok(Losses { lost, doubtful })
+    }
+
+    /// Searches the cluster for the content of a file. An unedited file has come from the cluster, and counts as found.
+    async fn search_file(&self, file: &ReplacedFile, unedited: &BTreeSet<ConfigKey>) -> anyhow::Result<InHistory> {
+        let in_namespace = || ConfigKey::from_name(&format!("{}/{}", self.namespace, file.name));
+        match ConfigKey::from_name(&file.name).or_else(in_namespace) {
+            Some(key) if unedited.contains(&key) => Ok(InHistory::Found),
+            Some(key) => self.search_history(&key, &file.content).await,
+            None => Ok(InHistory::Absent),
+        }
     }
 
     /// Returns the configurations of the folder that are known to be unedited, and the others.

@@ -5,7 +5,7 @@ use super::exported_folder::{ExportedFolder, main_versions};
 use super::target::content_of;
 use crate::output::note;
 use anyhow::{Context, bail, ensure};
-use muster_config_files::{Item, check_masks, has_mask};
+use muster_config_files::{Item, PastedMask, check_masks, has_mask};
 use muster_model::NamespaceId;
 use muster_sdk::configs::{BATCH_MAX, ConfigItem, ImportEffect, ImportPolicy, ImportReport, ImportStep};
 use muster_sdk::{Client, ConfigWriter};
@@ -240,28 +240,27 @@ impl<'a> Plan<'a> {
         skips && !self.report.steps.iter().any(is_written)
     }
 
+    /// Holds back the items whose mask may replace a secret, if masks are refused. Other new masks get a note.
     async fn hold_back_masks(&mut self, masks: Masks, client: &Client) -> anyhow::Result<()> {
+        let refuses = match masks {
+            Masks::Allowed => return Ok(()),
+            Masks::Noted => false,
+            Masks::Refused => true,
+        };
         for (place, item) in self.items.iter().enumerate() {
             let step = &self.report.steps[place];
             let is_written = matches!(step.effect, ImportEffect::Create | ImportEffect::Update);
-            if masks == Masks::Allowed || !is_written || !has_mask(&item.draft.content) {
+            if !is_written || !has_mask(&item.draft.content) {
                 continue;
             }
-            let (stored, may_hide_secret) = match client.config(&item.key(&NamespaceId::public()), false).await {
-                // An import needs only the permission to write.
-                Err(error) if error.is_denied() => (None, step.effect == ImportEffect::Update),
-                served => (served?.main, false),
+            let Some(mask) = pasted_mask(item, step.effect, client).await? else {
+                continue;
             };
-            match check_masks(content_of(stored.as_ref()), &item.draft.content) {
-                Ok(()) => {}
-                Err(mask) if masks == Masks::Noted || !(mask.replaces_secret || may_hide_secret) => {
-                    note(format!("{}: {mask}", step.key))
-                }
-                Err(mask) => self.hold_back(
-                    place,
-                    ImportEffect::Invalid,
-                    format!("{mask} (--allow-mask imports it)"),
-                ),
+            if refuses && mask.replaces_secret {
+                let reason = format!("{mask} (--allow-mask imports it)");
+                self.hold_back(place, ImportEffect::Invalid, reason);
+            } else {
+                note(format!("{}: {mask}", step.key));
             }
         }
         Ok(())
@@ -323,6 +322,20 @@ impl<'a> Plan<'a> {
         }
         batch
     }
+}
+
+/// Compares the masks of an item with the stored content. A content that the caller may not read counts as having the secret.
+async fn pasted_mask(item: &Item, effect: ImportEffect, client: &Client) -> anyhow::Result<Option<PastedMask>> {
+    let (stored, may_hide_secret) = match client.config(&item.key(&NamespaceId::public()), false).await {
+        // An import needs only the permission to write.
+        Err(error) if error.is_denied() => (None, effect == ImportEffect::Update),
+        served => (served?.main, false),
+    };
+    let Err(mut mask) = check_masks(content_of(stored.as_ref()), &item.draft.content) else {
+        return Ok(None);
+    };
+    mask.replaces_secret |= may_hide_secret;
+    Ok(Some(mask))
 }
 
 pub(super) fn is_refused(step: &ImportStep) -> bool {

@@ -154,22 +154,45 @@ impl<'a> Planner<'a> {
             Stored::Absent => None,
             Stored::Present(main) => Some(&main.draft),
         };
-        let has_nothing_to_do = self.rules.remove.is_empty() && present.is_some_and(|it| it.content == source.content);
-        let decision = match FileComparison::new(key, source, present, self.profiles) {
+        match present {
+            Some(present) => self.decide_update(key, source, present, plan),
+            None => self.decide_creation(key, source, plan),
+        }
+    }
+
+    fn decide_update(
+        &mut self,
+        key: &ConfigKey,
+        source: &ConfigDraft,
+        present: &ConfigDraft,
+        plan: &mut FilePlan,
+    ) -> Decision {
+        let has_nothing_to_do = self.rules.remove.is_empty() && present.content == source.content;
+        match FileComparison::new(key, source, Some(present), self.profiles) {
             FileComparison::Exempt(exemption) => Decision::Skip(exemption.to_string()),
-            FileComparison::ByKey(mut comparison) => match self.decide_keys(key, &mut comparison, plan) {
-                Decision::Unchanged if present.is_none() => Decision::Skip(ALL_KEYS_LEFT.to_owned()),
-                decision => decision,
-            },
+            FileComparison::ByKey(mut comparison) => self.decide_keys(key, &mut comparison, plan),
             FileComparison::Unreadable(_) if has_nothing_to_do => Decision::Unchanged,
-            FileComparison::Unreadable(error) => Decision::Refuse(with_remedy(&error, file)),
-            FileComparison::Whole { .. } if present.is_none() => self.decide_new_file(file, &source.content, plan),
+            FileComparison::Unreadable(error) => Decision::Refuse(with_remedy(&error, &key.to_string())),
             FileComparison::Whole { is_equal: true } => Decision::Unchanged,
             FileComparison::Whole { is_equal: false } => {
                 Decision::Skip("it differs, but has no keys in YAML or properties".to_owned())
             }
+        }
+    }
+
+    /// Invariant: the file of an unpaired profile is created only if `--take` names it.
+    fn decide_creation(&mut self, key: &ConfigKey, source: &ConfigDraft, plan: &mut FilePlan) -> Decision {
+        let file = &key.to_string();
+        let decision = match FileComparison::new(key, source, None, self.profiles) {
+            FileComparison::Exempt(exemption) => Decision::Skip(exemption.to_string()),
+            FileComparison::ByKey(mut comparison) => match self.decide_keys(key, &mut comparison, plan) {
+                Decision::Unchanged => Decision::Skip(ALL_KEYS_LEFT.to_owned()),
+                decision => decision,
+            },
+            FileComparison::Unreadable(error) => Decision::Refuse(with_remedy(&error, file)),
+            FileComparison::Whole { .. } => self.decide_new_file(file, &source.content, plan),
         };
-        let creates_unasked = present.is_none() && matches!(decision, Decision::Write(_)) && !self.takes_whole(file);
+        let creates_unasked = matches!(decision, Decision::Write(_)) && !self.takes_whole(file);
         match self.profiles.and_then(|it| it.unpaired_profile(key)) {
             Some(profile) if creates_unasked => Decision::Refuse(format!(
                 "the profile {profile} is not paired; add --take '{file}/*' or --leave '{file}/*'"

@@ -213,17 +213,22 @@ impl Plan {
     fn sentence(&self, step: &Step) -> String {
         let name =
             |side: Option<&ConfigVersion>| side.map_or("nothing".to_owned(), |it| format!("version {}", it.version));
-        let release = |side: &Option<ConfigVersion>| side.as_ref().and_then(|it| it.gray.as_ref()).map(described);
         let [now, then] = self.sides(step).map(name);
-        match (release(&step.from), release(&step.to)) {
-            _ if step.gray.is_none() && step.keeps_its_version() => {
-                format!("the clients of the main content keep {now}")
-            }
-            _ if step.gray.is_none() && self.reaches_nobody() => {
+        match &step.gray {
+            Some(gray_name) => self.sentence_about_gray(step, gray_name, &now, &then),
+            None if step.keeps_its_version() => format!("the clients of the main content keep {now}"),
+            None if self.reaches_nobody() => {
                 format!("the main content becomes {then} instead of {now}, but no client gets it")
             }
-            _ if step.gray.is_none() => format!("the clients of the main content get {then} instead of {now}"),
-            (None, Some(new)) if self.kept_by.iter().any(|gray| step.gray.as_ref() == Some(&gray.name)) => {
+            None => format!("the clients of the main content get {then} instead of {now}"),
+        }
+    }
+
+    fn sentence_about_gray(&self, step: &Step, gray_name: &str, now: &str, then: &str) -> String {
+        let release = |side: &Option<ConfigVersion>| side.as_ref().and_then(|it| it.gray.as_ref()).map(described);
+        let keeps_rolled_back = self.kept_by.iter().any(|gray| gray.name == gray_name);
+        match (release(&step.from), release(&step.to)) {
+            (None, Some(new)) if keeps_rolled_back => {
                 format!("{new} starts again with {then}: its clients keep what is rolled back")
             }
             (Some(old), None) => format!("{old} ends: its clients get {then} instead of {now}"),

@@ -75,14 +75,16 @@ impl FromStr for Host {
 
 /// The rules of RFC 1123.
 fn is_host_name(name: &str) -> bool {
-    let is_label = |label: &str| {
-        let is_plain = label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-        is_plain && (1..=63).contains(&label.len()) && !label.starts_with('-') && !label.ends_with('-')
-    };
     // The system takes a mistyped `10.0.1` for 10.0.0.1, and `0x7f` for a number.
     let last_label = name.rsplit('.').next().unwrap_or(name);
     let is_number = last_label.chars().all(|c| c.is_ascii_digit()) || last_label.starts_with("0x");
     name.len() <= 253 && name.split('.').all(is_label) && !is_number
+}
+
+fn is_label(label: &str) -> bool {
+    let is_plain = label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+    let has_outer_hyphen = label.starts_with('-') || label.ends_with('-');
+    is_plain && (1..=63).contains(&label.len()) && !has_outer_hyphen
 }
 
 /// Writes an IPv6 address in brackets, so that a port can follow.

@@ -38,36 +38,72 @@ pub(crate) fn decide(
     change: KeptChange,
 ) -> ChangedSide {
     let base = base(exported, history, checkout);
-    let against_base = base.map_or(ChangedSide::NotCluster, |base| {
-        replace_base(base, exported, history, checkout)
-    });
-    let stored = history.first().filter(|it| it.fingerprint.is_some());
-    if stored.and_then(|it| it.fingerprint) == base.and_then(|it| it.fingerprint) {
-        return against_base;
-    }
-    // Publishing such a file again would undo a rollback, or the change of a colleague.
-    if base.into_iter().chain(since(base, history)).any(|it| it.equals_file) {
-        return ChangedSide::OnlyCluster;
-    }
-    let Some(stored) = stored else {
-        return ChangedSide::Both;
+    let against_base = match base {
+        Some(base) => replace_base(base, exported, history, checkout),
+        None => ChangedSide::NotCluster,
     };
-    if change == KeptChange::Contained || is_rollback_within_folder(stored, exported, history) {
-        return match (against_base, change) {
+    match later_change(base, exported, history, checkout, change) {
+        LaterChange::Nothing => against_base,
+        // Publishing such a file again would undo a rollback, or the change of a colleague.
+        LaterChange::ReplacedFile => ChangedSide::OnlyCluster,
+        LaterChange::WithinFolder => match (against_base, change) {
             // The file still has the lines that the rollback has taken back. An edit elsewhere may or may not be their fix.
             (ChangedSide::NotCluster, KeptChange::Missing) => ChangedSide::ProbablyNotCluster,
             (side, _) => side,
-        };
+        },
+        LaterChange::MaybeSeen => ChangedSide::ProbablyNotCluster,
+        LaterChange::Unseen => ChangedSide::Both,
+    }
+}
+
+/// What has happened in the cluster since the folder's last version.
+enum LaterChange {
+    /// The cluster has the content of that version.
+    Nothing,
+    /// The cluster had the file, and has gone on to another content.
+    ReplacedFile,
+    /// The file contains the change, or it is a rollback to a content of the folder.
+    WithinFolder,
+    /// It came from the folder, and the file has a new edit of the same lines.
+    MaybeSeen,
+    /// Any other change, or a deletion.
+    Unseen,
+}
+
+fn later_change(
+    base: Option<&Version>,
+    exported: Option<&Version>,
+    history: &[Version],
+    checkout: &Checkout<'_>,
+    change: KeptChange,
+) -> LaterChange {
+    let content = |version: Option<&Version>| version?.fingerprint;
+    let stored = history.first().filter(|it| it.fingerprint.is_some());
+    if content(stored) == content(base) {
+        return LaterChange::Nothing;
+    }
+    if goes_back(base, since(base, history)) {
+        return LaterChange::ReplacedFile;
+    }
+    let Some(stored) = stored else {
+        return LaterChange::Unseen;
+    };
+    if change == KeptChange::Contained || is_rollback_within_folder(stored, exported, history) {
+        return LaterChange::WithinFolder;
     }
 
-    let earlier = &history[1..];
-    let was_in_folder = stored.writer == Writer::SetFile || checkout.receipt_of(stored, earlier).is_some();
-    let may_have_seen = was_in_folder && checkout.has_seen(stored, earlier) == Seen::Unknown;
-    if may_have_seen && change == KeptChange::Rewritten && !goes_back(exported, history) {
-        ChangedSide::ProbablyNotCluster
+    let is_new_edit_of_same_lines = change == KeptChange::Rewritten && !goes_back(exported, history);
+    if is_new_edit_of_same_lines && may_have_seen(stored, &history[1..], checkout) {
+        LaterChange::MaybeSeen
     } else {
-        ChangedSide::Both
+        LaterChange::Unseen
     }
+}
+
+/// Whether `stored` came from the folder, and nothing tells whether this checkout has seen it.
+fn may_have_seen(stored: &Version, earlier: &[Version], checkout: &Checkout<'_>) -> bool {
+    let was_in_folder = stored.writer == Writer::SetFile || checkout.receipt_of(stored, earlier).is_some();
+    was_in_folder && checkout.has_seen(stored, earlier) == Seen::Unknown
 }
 
 /// Decides as if nobody had changed the configuration since `base`.
@@ -77,32 +113,72 @@ fn replace_base(
     history: &[Version],
     checkout: &Checkout<'_>,
 ) -> ChangedSide {
+    // Any other base is the export, or a version that the checkout has seen.
     let Writer::Import { is_same_user } = base.writer else {
         return ChangedSide::NotCluster;
     };
-    let undoes_revert = undoes_revert(history);
-    let has_git = checkout.ancestry.is_some();
+    let earlier = before(base, history);
+    let import = ReplacedImport {
+        seen: checkout.has_seen(base, earlier),
+        is_of_old_commit: base.commit.is_some_and(|commit| !is_newest(commit, earlier)),
+        is_file_unedited: is_unedited(exported, history, checkout),
+        undoes_revert: undoes_revert(history),
+        goes_back_without_git: checkout.ancestry.is_none() && goes_back(exported, history),
+    };
+    if is_same_user {
+        import.replace_own()
+    } else {
+        import.replace_colleagues()
+    }
+}
+
+/// The facts about an earlier import, and about the file that would replace it.
+struct ReplacedImport {
+    seen: Seen,
+    /// The earlier import went back to an old commit.
+    is_of_old_commit: bool,
+    is_file_unedited: bool,
+    /// The cluster had the file, and has since returned to a content from before it.
+    undoes_revert: bool,
+    /// The file has an earlier content, and no commit tells whether that is a revert or an outdated copy.
+    goes_back_without_git: bool,
+}
+
+impl ReplacedImport {
+    /// A user may replace their own import, except with an unedited file that has certainly not seen it.
+    fn replace_own(&self) -> ChangedSide {
+        match self.seen {
+            Seen::Yes => ChangedSide::NotCluster,
+            Seen::No if self.is_file_unedited => ChangedSide::OtherCheckout,
+            Seen::No => ChangedSide::ProbablyNotCluster,
+            Seen::Unknown if self.undoes_revert => ChangedSide::ProbablyNotCluster,
+            // Each job of a pipeline without Git looks like this.
+            Seen::Unknown => ChangedSide::NotCluster,
+        }
+    }
+
+    /// The import of another user stays if the checkout has not seen it, or if the file seems to be outdated.
+    fn replace_colleagues(&self) -> ChangedSide {
+        match self.seen {
+            // The colleague has gone back to an old commit. The descendants of that commit do not know that.
+            Seen::Yes if self.is_of_old_commit && self.undoes_revert => ChangedSide::OtherCheckout,
+            Seen::Yes => ChangedSide::NotCluster,
+            Seen::No => ChangedSide::OtherCheckout,
+            Seen::Unknown if self.undoes_revert || self.goes_back_without_git => ChangedSide::OtherCheckout,
+            Seen::Unknown => ChangedSide::ProbablyNotCluster,
+        }
+    }
+}
+
+/// Whether the file is as this copy has last imported it, or else as it was exported.
+fn is_unedited(exported: Option<&Version>, history: &[Version], checkout: &Checkout<'_>) -> bool {
+    if let Some(last) = checkout.last_imported(history) {
+        return last.equals_file;
+    }
     // Git knows nothing about a file that a job has filled in.
     let is_committed = checkout.commit.is_some();
-    let is_unedited = match checkout.last_imported(history) {
-        Some(last) => last.equals_file,
-        None => is_committed && !checkout.is_rewritten && exported.is_some_and(|it| it.equals_file),
-    };
-    let earlier = before(base, history);
-    let is_of_old_commit = base.commit.is_some_and(|commit| !is_newest(commit, earlier));
-    match (checkout.has_seen(base, earlier), is_same_user) {
-        // A colleague has gone back to an old commit. The descendants of that commit do not know that.
-        (Seen::Yes, false) if is_of_old_commit && undoes_revert => ChangedSide::OtherCheckout,
-        (Seen::Yes, _) => ChangedSide::NotCluster,
-        (Seen::No, false) => ChangedSide::OtherCheckout,
-        (Seen::No, true) if is_unedited => ChangedSide::OtherCheckout,
-        (Seen::Unknown, false) if undoes_revert || !has_git && goes_back(exported, history) => {
-            ChangedSide::OtherCheckout
-        }
-        // Each job of a pipeline without Git looks like this.
-        (Seen::Unknown, true) if !undoes_revert => ChangedSide::NotCluster,
-        (Seen::No | Seen::Unknown, _) => ChangedSide::ProbablyNotCluster,
-    }
+    let equals_export = exported.is_some_and(|it| it.equals_file);
+    is_committed && !checkout.is_rewritten && equals_export
 }
 
 fn since<'v>(version: Option<&Version>, history: &'v [Version]) -> &'v [Version] {
@@ -113,8 +189,9 @@ fn before<'v>(version: &Version, history: &'v [Version]) -> &'v [Version] {
     &history[history.partition_point(|it| it.number >= version.number)..]
 }
 
-fn goes_back(exported: Option<&Version>, history: &[Version]) -> bool {
-    exported.into_iter().chain(history).any(|it| it.equals_file)
+/// Whether the file equals `start`, or a version of `history`.
+fn goes_back(start: Option<&Version>, history: &[Version]) -> bool {
+    start.into_iter().chain(history).any(|it| it.equals_file)
 }
 
 /// Whether the cluster had the file, and has since returned to a content from before it.

@@ -87,39 +87,93 @@ impl Version {
     }
 }
 
+/// Where a checkout stands in Git, relative to the commit that has published a version.
+#[derive(Clone, Copy)]
+enum Position {
+    /// The head is that commit, or descends from it.
+    Descendant,
+    Older,
+    /// Neither is known, although the log has each commit that could have the version.
+    Elsewhere,
+    /// Git does not track the file, or a shallow clone ends too early.
+    Unknown,
+}
+
+/// Where a version stands among the commits that were published.
+struct Origin {
+    /// The commit that has published the version, if that is known.
+    commit: Option<Commit>,
+    /// The published commits that cannot descend from it.
+    ids_before: Vec<u64>,
+}
+
+impl Origin {
+    fn of(version: &Version, receipt: Option<Receipt>, earlier: &[Version]) -> Self {
+        let commit = match version.commit {
+            Some(marked) if version.is_import() || is_newest(marked, earlier) => Some(marked),
+            _ => receipt.and_then(|it| it.commit),
+        };
+        Self {
+            commit,
+            ids_before: ids_before(commit, earlier),
+        }
+    }
+
+    fn is_ancestor_in(&self, ancestry: &Ancestry) -> bool {
+        self.commit.is_some_and(|it| ancestry.ids.contains(&it.id))
+    }
+
+    fn is_newer_than(&self, head: Commit) -> bool {
+        let is_later_by_clock = self.commit.is_some_and(|it| it.time_s > head.time_s);
+        is_later_by_clock || self.ids_before.contains(&head.id)
+    }
+
+    /// Whether a shallow clone goes back far enough. A cut at a commit from before the version hides nothing.
+    fn is_covered_by(&self, ancestry: &Ancestry) -> bool {
+        let is_before = |id: &u64| self.ids_before.contains(id);
+        let hides_nothing = |(child, parent): &(u64, u64)| is_before(child) || is_before(parent);
+        ancestry.cut_parents.iter().all(hides_nothing)
+    }
+}
+
 impl Checkout<'_> {
-    /// `earlier` has the versions before `version`, newest first. The strongest evidence comes first.
+    /// `earlier` has the versions before `version`, newest first.
+    ///
+    /// Invariant: `Yes` and `No` both need evidence. Evidence can conflict, and then the strongest decides, which is the first row.
     pub(super) fn has_seen(&self, version: &Version, earlier: &[Version]) -> Seen {
         let receipt = self.receipt_of(version, earlier);
-        let marked = version
-            .commit
-            .filter(|it| version.is_import() || is_newest(*it, earlier));
-        let origin = marked.or(receipt.and_then(|it| it.commit));
-        let ids_before = ids_before(origin, earlier);
+        let position = self.position(&Origin::of(version, receipt, earlier));
+        let was_in_this_copy = receipt.is_some_and(|it| it.is_of_this_copy);
+        let was_log_searched = version.committed_s.is_some();
 
-        if origin
-            .zip(self.ancestry)
-            .is_some_and(|(origin, ancestry)| ancestry.ids.contains(&origin.id))
-        {
-            return Seen::Yes;
+        match position {
+            Position::Descendant => Seen::Yes,
+            // This beats the receipt, because a folder that has imported the version can go back to an old commit.
+            Position::Older => Seen::No,
+            _ if was_in_this_copy => Seen::Yes,
+            _ if is_committed(version, earlier) => Seen::Yes,
+            _ if self.is_untouched_since_import_of(earlier) => Seen::No,
+            // No commit has the version. That is evidence only if Git has searched the whole log.
+            Position::Elsewhere if was_log_searched => Seen::No,
+            Position::Elsewhere | Position::Unknown => Seen::Unknown,
         }
-        let is_old = |head: Commit| ids_before.contains(&head.id) || origin.is_some_and(|it| head.time_s < it.time_s);
-        if self.commit.is_some_and(is_old) {
-            return Seen::No;
-        }
-        if receipt.is_some_and(|it| it.is_of_this_copy) || is_committed(version, earlier) {
-            return Seen::Yes;
-        }
+    }
 
-        let hides_nothing = |(child, parent): &(u64, u64)| ids_before.contains(child) || ids_before.contains(parent);
-        let has_whole_log = self.ancestry.is_some_and(|it| it.cut_parents.iter().all(hides_nothing));
+    fn position(&self, origin: &Origin) -> Position {
+        let is_older = self.commit.is_some_and(|head| origin.is_newer_than(head));
+        match self.ancestry {
+            Some(ancestry) if origin.is_ancestor_in(ancestry) => Position::Descendant,
+            _ if is_older => Position::Older,
+            Some(ancestry) if origin.is_covered_by(ancestry) => Position::Elsewhere,
+            _ => Position::Unknown,
+        }
+    }
+
+    /// Whether this copy has last imported one of `versions`, and still has the same commit and the same file.
+    fn is_untouched_since_import_of(&self, versions: &[Version]) -> bool {
         let has_same_commit = self.receipt.is_some_and(|it| it.commit == self.commit);
-        let is_untouched = has_same_commit && self.last_imported(earlier).is_some_and(|it| it.equals_file);
-        if is_untouched || has_whole_log && version.committed_s.is_some() {
-            Seen::No
-        } else {
-            Seen::Unknown
-        }
+        let has_same_file = self.last_imported(versions).is_some_and(|it| it.equals_file);
+        has_same_commit && has_same_file
     }
 
     pub(super) fn receipt_of(&self, version: &Version, earlier: &[Version]) -> Option<Receipt> {
