@@ -16,8 +16,8 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 /// Why certificates and keys cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
-    #[error("{path}: {source}")]
-    Read { path: PathBuf, source: io::Error },
+    #[error("{path}: {cause}")]
+    Read { path: PathBuf, cause: io::Error },
     #[error(transparent)]
     File(#[from] muster_certificates::Error),
     #[error("certificate {certificate} and key {key}: {source}")]
@@ -82,9 +82,9 @@ impl Files {
             Ok((path.clone(), file))
         };
         let read = |path| {
-            read(path).map_err(|source| LoadError::Read {
+            read(path).map_err(|cause| LoadError::Read {
                 path: path.clone(),
-                source,
+                cause,
             })
         };
         paths.iter().map(read).collect::<Result<_, _>>().map(Self)

@@ -4,7 +4,7 @@
 //! nothing to a stranger at the address of a member, and reads nothing from one. Sessions are not resumed: each
 //! connection proves the membership with the current files.
 
-use super::acceptor::{Stream, accept_with};
+use super::acceptor::{HANDSHAKE, Stream, accept_with};
 use super::cluster_key;
 use super::config::Protocol;
 use super::files::{Files, Flaws, LoadError};
@@ -14,13 +14,14 @@ use super::renewed::{Reloadable, Source, check};
 use muster_certificates::{Flaw, explain};
 use muster_runtime::Tasks;
 use muster_transport::Boxed;
-use muster_transport::grpc::{Connection, Handshake, connect_tcp};
+use muster_transport::grpc::{ACCESS_DENIED, Connection, Handshake, connect_tcp};
 use parking_lot::Mutex;
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_rustls::rustls::client::verify_server_name;
@@ -31,6 +32,8 @@ use tokio_rustls::rustls::{self, CertificateError};
 /// How long a connection waits for its handshake if its address was refused before. Without a pause, a stranger could keep
 /// the threads busy that replicate the log.
 const REFUSED_PAUSE: Duration = Duration::from_millis(250);
+/// How long a node waits for the first byte, and for sending its refusal, to tell a caller why it is refused.
+const TELL_WITHIN: Duration = Duration::from_millis(250);
 
 /// How a node proves that it is a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -213,9 +216,7 @@ impl Inner {
         if self.refusals.lock().contains(address) {
             tokio::time::sleep(REFUSED_PAUSE).await;
         }
-        let acceptor = self.ends.current().acceptor;
-        let accepted = accept_with(acceptor, Protocol::Grpc, self.plaintext_too, stream).await;
-        match accepted.and_then(|stream| self.check_name(stream)) {
+        match self.admit(stream).await {
             Ok(stream) => {
                 self.refusals.lock().remove(address);
                 Ok(Box::new(stream))
@@ -230,9 +231,23 @@ impl Inner {
         }
     }
 
+    /// Makes the handshake. A caller that is refused learns so, because it must not take this node for one that is down.
+    async fn admit(&self, mut stream: TcpStream) -> io::Result<Stream> {
+        if !self.plaintext_too && sends_plaintext(&stream).await {
+            deny(&mut stream).await;
+        }
+        let acceptor = self.ends.current().acceptor;
+        let mut stream = accept_with(acceptor, Protocol::Grpc, self.plaintext_too, stream).await?;
+        if let Err(error) = self.check_name(&stream) {
+            deny(&mut stream).await;
+            return Err(error);
+        }
+        Ok(stream)
+    }
+
     /// Refuses a caller whose certificate is of the right certificate authority, but not a member's.
-    fn check_name(&self, stream: Stream) -> io::Result<Stream> {
-        if let Stream::Right(tls) = &stream {
+    fn check_name(&self, stream: &Stream) -> io::Result<()> {
+        if let Stream::Right(tls) = stream {
             let certificate = tls.get_ref().1.peer_certificates().and_then(<[_]>::first);
             let certificate = certificate.ok_or(rustls::Error::NoCertificatesPresented);
             certificate
@@ -240,7 +255,7 @@ impl Inner {
                 .and_then(|certificate| verify_server_name(&certificate, &self.name))
                 .map_err(|error| io::Error::new(ErrorKind::InvalidData, error))?;
         }
-        Ok(stream)
+        Ok(())
     }
 
     fn log_refusal(&self, address: IpAddr, error: &io::Error) {
@@ -270,6 +285,17 @@ impl Inner {
             )),
         }
     }
+}
+
+async fn sends_plaintext(stream: &TcpStream) -> bool {
+    let mut first = [0];
+    let peeked = tokio::time::timeout(TELL_WITHIN, stream.peek(&mut first)).await;
+    matches!(peeked, Ok(Ok(1))) && first[0] != HANDSHAKE
+}
+
+/// Tells a caller that it is refused. The caller may have left already.
+async fn deny(stream: &mut (impl AsyncWriteExt + Unpin)) {
+    let _ = tokio::time::timeout(TELL_WITHIN, stream.write_all(&ACCESS_DENIED)).await;
 }
 
 /// Whether a handshake failed because the other end answered in another protocol, or closed the connection.

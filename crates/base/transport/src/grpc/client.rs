@@ -1,6 +1,6 @@
 //! The client side: one peer and the connections to it.
 
-use super::handshake::Handshake;
+use super::handshake::{Handshake, check_accepted};
 use super::limits::{
     BODY_BYTES_MAX, CONNECT_TIMEOUT, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT, RENEW_AFTER, WRONG_PEER_PAUSE,
     WRONG_PEER_WARN_EVERY,
@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
@@ -33,6 +34,8 @@ pub(super) struct Peer {
     runtime: Handle,
     handshake: Arc<dyn Handshake>,
     connections: Mutex<Connections>,
+    /// Whether a connection has broken, and [`check_accepted`] has not passed since.
+    may_refuse: Arc<AtomicBool>,
 }
 
 #[derive(Default)]
@@ -58,6 +61,7 @@ impl Peer {
             runtime,
             handshake,
             connections: Mutex::default(),
+            may_refuse: Arc::default(),
         }
     }
 
@@ -127,13 +131,15 @@ impl Peer {
 
     fn open(&self) -> Result<Channel, Error> {
         let (handshake, address) = (Arc::clone(&self.handshake), self.address.clone());
+        let may_refuse = Arc::clone(&self.may_refuse);
         let connector = tower::service_fn(move |_: Uri| {
-            let connecting = handshake.connect(address.clone());
+            let (handshake, address, may_refuse) = (handshake.clone(), address.clone(), may_refuse.clone());
             async move {
-                match tokio::time::timeout(CONNECT_TIMEOUT, connecting).await {
-                    Ok(connected) => connected.map(TokioIo::new),
-                    Err(_) => Err(io::Error::from(io::ErrorKind::TimedOut)),
+                if may_refuse.load(Ordering::Relaxed) {
+                    in_time(check_accepted(&*handshake, address.clone())).await?;
+                    may_refuse.store(false, Ordering::Relaxed);
                 }
+                in_time(handshake.connect(address)).await.map(TokioIo::new)
             }
         });
         let _in_runtime = self.runtime.enter();
@@ -190,10 +196,13 @@ impl Peer {
                 member: self.member,
                 text: reason,
             },
-            _ => Error::NoAnswer {
-                member: self.member,
-                reason,
-            },
+            _ => {
+                self.may_refuse.store(true, Ordering::Relaxed);
+                Error::NoAnswer {
+                    member: self.member,
+                    reason,
+                }
+            }
         }
     }
 
@@ -203,6 +212,11 @@ impl Peer {
             reason,
         }
     }
+}
+
+async fn in_time<T>(connecting: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    let connected = tokio::time::timeout(CONNECT_TIMEOUT, connecting).await;
+    connected.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
 }
 
 fn causes(status: &Status) -> impl Iterator<Item = &(dyn std::error::Error + 'static)> {

@@ -5,9 +5,15 @@ use crate::Boxed;
 use http::Uri;
 use hyper_util::client::legacy::connect::HttpConnector;
 use std::io;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tower::Service;
+
+/// What a node writes before it closes the connection of a caller that is no member, unless TLS has told the caller already. It is TLS's
+/// alert `access_denied`. No answer of HTTP/2 begins with its first byte.
+pub const ACCESS_DENIED: [u8; 7] = [0x15, 3, 3, 0, 2, 2, 49];
+/// The first bytes of a client of HTTP/2.
+const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// A connection between two members.
 pub type Connection = Box<dyn Stream>;
@@ -40,6 +46,28 @@ impl Handshake for Plaintext {
     fn connect(&self, address: String) -> Boxed<io::Result<Connection>> {
         Box::pin(async move { Ok(Box::new(connect_tcp(&address).await?) as Connection) })
     }
+}
+
+/// Asks the node at `address` whether it accepts this one, on a connection that carries no call.
+///
+/// In TLS 1.3, the caller's handshake ends before the other end has checked the caller. So a refusal only shows as a broken call.
+///
+/// # Errors
+/// Those of [`Handshake::connect`], and [`io::ErrorKind::PermissionDenied`] for a refusal.
+pub(super) async fn check_accepted(handshake: &dyn Handshake, address: String) -> io::Result<()> {
+    let mut connection = handshake.connect(address).await?;
+    // A refusal can be read also if the connection is closed already.
+    let _ = connection.write_all(PREFACE).await;
+    let why = match connection.read_u8().await {
+        Ok(first) if first == ACCESS_DENIED[0] => String::new(),
+        Err(alert) if alert.kind() == io::ErrorKind::InvalidData => format!(" ({alert})"),
+        // A proxy also closes the connection without a word while the member behind it is down.
+        Ok(_) | Err(_) => return Ok(()),
+    };
+    Err(io::Error::new(
+        io::ErrorKind::PermissionDenied,
+        format!("it does not accept this node as a member{why}: check the cluster key or the certificate of this node"),
+    ))
 }
 
 /// Opens a TCP connection to `address`, which is `host:port`. If the host has several addresses, it tries all of them.

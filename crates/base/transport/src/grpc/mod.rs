@@ -21,7 +21,7 @@ mod server;
 #[cfg(test)]
 mod tests;
 
-pub use handshake::{Connection, Handshake, Plaintext, Stream, connect_tcp};
+pub use handshake::{ACCESS_DENIED, Connection, Handshake, Plaintext, Stream, connect_tcp};
 pub use limits::{BODY_BYTES_MAX, CONNECT_TIMEOUT, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT};
 
 use crate::{Affiliation, Boxed, Error, Gate, Handler, Route, Transport, is_there};

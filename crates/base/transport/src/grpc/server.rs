@@ -132,7 +132,10 @@ impl Service {
             return Err(refuse(refusal::Reason::WrongCluster, text));
         }
         if request.to != self.local.0 {
-            let text = format!("this node is member {}, not {}", self.local, request.to);
+            let text = format!(
+                "it has the id {}, not {}: check its setting id, and the addresses in the setting members",
+                self.local, request.to
+            );
             return Err(refuse(refusal::Reason::WrongMember, text));
         }
         if let Some(connection) = connection {

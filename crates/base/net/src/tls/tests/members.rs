@@ -201,6 +201,60 @@ async fn certificates_make_a_member_if_authority_name_and_date_are_right() {
     }
 }
 
+/// Checks that a call of `caller` soon fails with an error that tells a refusal from a member that is down.
+async fn learns_of_its_refusal(caller: impl Handshake, member: impl Handshake) {
+    let (caller, member) = (node(1, caller).await, node(2, member).await);
+    let mut errors = Vec::new();
+    // The first calls only see their connection break.
+    for _ in 0..5 {
+        errors.push(caller.call(&member).await.unwrap_err());
+    }
+    assert!(matches!(errors.last(), Some(Error::Forbidden { .. })), "{errors:?}");
+}
+
+#[tokio::test]
+async fn a_node_learns_that_a_member_refuses_its_certificate_or_its_plaintext() {
+    let (authority, foreign) = (Authority::generate(), Authority::generate());
+    let member = || certified(&authority.member(NAME), &authority);
+    for wrong in [
+        foreign.member(NAME),
+        authority.member("shop.example"),
+        authority.expired_member(NAME),
+    ] {
+        learns_of_its_refusal(certified(&wrong, &authority), member()).await;
+    }
+    learns_of_its_refusal(Plaintext, member()).await;
+}
+
+#[tokio::test]
+async fn a_proxy_that_closes_each_connection_is_no_refusal() {
+    let proxy = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let peers = vec![(MemberId(2), proxy.local_addr().unwrap().to_string())];
+    let closing = async { while proxy.accept().await.is_ok() {} };
+    let calling = async {
+        for caller in [
+            node(1, Plaintext).await,
+            node(1, knowing(&[&new_cluster_key().unwrap()])).await,
+        ] {
+            caller.transport.set_peers(peers.clone());
+            for _ in 0..5 {
+                let called = caller
+                    .transport
+                    .call(MemberId(2), Route::RaftAppend, Bytes::new(), WITHIN)
+                    .await;
+                assert!(
+                    matches!(called, Err(Error::NoAnswer { .. } | Error::Unreachable { .. })),
+                    "{called:?}"
+                );
+            }
+        }
+    };
+    tokio::select! {
+        () = closing => panic!("the proxy has ended"),
+        () = calling => {}
+    }
+}
+
 /// A name server for one name.
 struct Name {
     /// The port on this machine that the name leads to.
