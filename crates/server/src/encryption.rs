@@ -79,9 +79,9 @@ pub(crate) async fn check(settings: &Settings) -> anyhow::Result<DataFolder> {
 
 /// Brings the files of a locked data folder under the first key.
 pub(crate) async fn convert(folder: &DataFolder, settings: &Settings) -> anyhow::Result<()> {
-    let (folder, raft, id) = (folder.clone(), settings.consensus().data_dir, settings.id);
+    let (folder, raft) = (folder.clone(), settings.consensus());
     let converting = blocking(move || {
-        Files::check_owner(&RealDisk, &raft, id)?;
+        Files::check_owner(folder.disk.clone(), &raft)?;
         folder
             .convert()
             .context("cannot rewrite the data folder, so keep all keys in storage.key_file")

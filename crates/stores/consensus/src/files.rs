@@ -155,17 +155,13 @@ impl Files {
         })
     }
 
-    /// Checks that `member` may change `folder` with this program, and returns its identity. Blocks.
+    /// Checks that this member may change its folder with this program, and returns its identity. Returns `None` if the
+    /// folder belongs to nobody. Blocks.
     ///
     /// # Errors
     /// The folder belongs to another member, needs a newer program, or cannot be read.
-    pub fn check_owner(disk: &dyn Disk, folder: &Path, member: u64) -> Result<Option<Identity>, StartError> {
-        let identity = Identity::load(disk, folder).map_err(identity_error(folder))?;
-        check_folder(disk, folder)?;
-        match identity.map(|own| own.member) {
-            Some(found) if found != member => Err(refused(IdentityError::OtherMember { found, asked: member })),
-            _ => Ok(identity),
-        }
+    pub fn check_owner(disk: Arc<dyn Disk>, config: &Config) -> Result<Option<Identity>, StartError> {
+        Opening::new(disk, config, None).check_owner()
     }
 
     /// Whether the log was set aside, and the other members have not sent their data yet. A state that this member still has
@@ -188,10 +184,41 @@ impl<'a> Opening<'a> {
         }
     }
 
+    fn check_owner(&self) -> Result<Option<Identity>, StartError> {
+        let identity = Identity::load(&*self.disk, self.folder).map_err(identity_error(self.folder))?;
+        check_folder(&*self.disk, self.folder)?;
+        match identity {
+            Some(other) if other.member != self.member && self.is_unused(other) => Ok(None),
+            Some(other) if other.member != self.member => Err(refused(IdentityError::OtherMember {
+                found: other.member,
+                asked: self.member,
+            })),
+            _ => Ok(identity),
+        }
+    }
+
+    /// Whether the member of `identity` has certainly neither voted nor stored an entry with this folder. Changes nothing.
+    fn is_unused(&self, identity: Identity) -> bool {
+        // A node that only waits to be added has recorded the cluster too.
+        let has_entered = identity.cluster.is_some() && !identity.incomplete;
+        if has_entered || identity.rejoining || identity.lost_log || identity.discards_log {
+            return false;
+        }
+        let trial = Opening {
+            disk: Arc::new(DryRunDisk::new(self.disk.clone())),
+            fatal: FatalError::default(),
+            ..*self
+        };
+        let Ok((log, snapshots)) = trial.open_replicated(Some(identity)) else {
+            return false;
+        };
+        log.state().is_pristine() && log.doubt().is_none() && snapshots.newest().is_none()
+    }
+
     fn open(self) -> Result<Files, StartError> {
         let (disk, folder) = (&*self.disk, self.folder);
         disk.create_folder(folder).map_err(io_error(folder))?;
-        let mut identity = Files::check_owner(disk, folder, self.member)?;
+        let mut identity = self.check_owner()?;
         if let Some(own) = identity.filter(|own| own.discards_log) {
             identity = Some(discard_log(disk, folder, own).map_err(io_error(folder))?);
         }

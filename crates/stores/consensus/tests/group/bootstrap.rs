@@ -161,6 +161,35 @@ async fn two_emptied_founders_of_three_do_not_start_a_second_group() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_folder_that_has_never_had_a_log_belongs_to_nobody() {
+    let mut cluster = Cluster::on_real_files(3);
+    cluster.start(2).await;
+    cluster.crash(2).await;
+    std::fs::rename(cluster.data_dir(2), cluster.data_dir(3)).unwrap();
+    cluster.start_all(3).await;
+    cluster.voters(3, &[1, 2, 3]).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_folder_that_has_lost_its_log_keeps_its_member() {
+    let mut cluster = Cluster::on_real_files(3);
+    cluster.start_all(3).await;
+    cluster.voters(2, &[1, 2, 3]).await;
+    cluster.crash_all().await;
+    std::fs::remove_dir_all(cluster.data_dir(2).join("log")).unwrap();
+    // Before and after its own start has given the folder a new, empty log.
+    for _ in 0..2 {
+        std::fs::rename(cluster.data_dir(2), cluster.data_dir(4)).unwrap();
+        let refused = cluster.start_at(member(4)).await.unwrap_err();
+        assert!(refused.to_string().contains("belongs to member 2"), "{refused}");
+        std::fs::rename(cluster.data_dir(4), cluster.data_dir(2)).unwrap();
+        cluster.start(2).await;
+        cluster.crash(2).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_folder_of_another_member_or_without_its_log_does_not_start() {
     let mut cluster = Cluster::on_real_files(1);
     cluster.start_all(1).await;
