@@ -10,15 +10,6 @@ const NONE: &str = "none";
 
 /// Returns the lines with their numbers, without empty ones and comments.
 fn lines(path: &Path) -> anyhow::Result<Vec<(usize, String)>> {
-    // Other errors show the path.
-    let has_key = path
-        .to_string_lossy()
-        .split_whitespace()
-        .any(|word| parse_cluster_key(word).is_some());
-    ensure!(
-        !has_key || path.exists(),
-        "name the file with the key, not the key itself"
-    );
     let text = muster_text::decode_keys(&muster_text::read_bytes(path, muster_text::SMALL_BYTES_MAX)?);
     let lines = (1..).zip(text.lines().map(|line| line.trim().to_owned()));
     Ok(lines
@@ -87,7 +78,6 @@ mod tests {
         assert_eq!(read(format!("none\n{a}\n")).unwrap(), (None, 1));
         assert_eq!(read_for_backups(file.path()).unwrap().fingerprint(), Some(first));
         assert!(read("# nothing\n".to_owned()).is_err());
-        assert!(!read_for_backups(Path::new(&a)).err().unwrap().to_string().contains(&a));
         let error = read(format!("{a}\n{b}0")).unwrap_err().to_string();
         assert!(error.ends_with("line 2") && !error.contains(&b), "{error}");
     }

@@ -32,6 +32,7 @@ mod node;
 mod reload;
 pub mod saved_configs;
 mod sealed;
+pub mod secret_paths;
 pub mod server_command;
 pub mod settings;
 mod shutdown;

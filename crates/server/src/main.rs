@@ -12,7 +12,7 @@ use muster_server::commands_page::commands_page;
 use muster_server::dev::{self, DevFlags};
 use muster_server::server_command::{self, ServerFlags};
 use muster_server::snapshot_command::{self, SnapshotCommand};
-use muster_server::{doctor, help};
+use muster_server::{doctor, help, secret_paths};
 use std::future::Future;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -140,7 +140,11 @@ fn run() -> ExitCode {
 
 fn parse_line() -> Result<Line, clap::Error> {
     let arguments = muster_cli::move_options(std::env::args_os());
-    Line::from_arg_matches(&help::grouped(ignoring_case(Line::command())).try_get_matches_from(arguments)?)
+    let mut command = help::grouped(secret_paths::accepting_pem(ignoring_case(Line::command())));
+    let given = command.try_get_matches_from_mut(arguments)?;
+    secret_paths::check_flags(&command, &given)
+        .map_err(|error| clap::Error::raw(clap::error::ErrorKind::InvalidValue, format!("{error}\n")))?;
+    Line::from_arg_matches(&given)
 }
 
 /// Lets every option with a fixed set of values take them in any letter case.

@@ -142,12 +142,12 @@ impl ServerFlags {
 /// A setting is wrong, the node cannot start, or a required part has failed.
 pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
     let layers = flags.layers(std::env::vars_os())?;
-    let settings = layers.load()?;
     if flags.print_config {
         use std::io::Write;
-        muster_cli::Stdout.write_all(print_effective(&settings, &layers).as_bytes())?;
+        muster_cli::Stdout.write_all(print_effective(&layers.load()?, &layers).as_bytes())?;
         return Ok(());
     }
+    let settings = layers.load_to_run()?;
     muster_egress::restrict(settings.egress.allowlist()?);
     // Later, a package upgrade may have replaced the file, and the system then reports another path.
     let program = std::env::current_exe();
@@ -163,7 +163,7 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
     crate::metrics::HIDDEN_FROM_MEMBERS.set(settings.is_hidden_from_members().into());
     let reload = Reload::new(settings.clone(), log_levels)?;
     let (settings_file, end_with_stdin) = (flags.config.clone(), flags.end_with_stdin);
-    let load: Load = Arc::new(move || flags.layers(std::env::vars_os())?.load());
+    let load: Load = Arc::new(move || flags.layers(std::env::vars_os())?.load_to_run());
     let watching = next_start::watch(settings.clone(), settings_file, load.clone());
     let ended = tokio::select! {
         ended = run_until_stopped(settings, end_with_stdin) => ended,

@@ -100,6 +100,10 @@ impl Settings {
             "id",
             "must be the id of one of the `members`",
         );
+        if let Some(other) = self.member_at_own_address() {
+            let why = format!("is the id of another node: `members` has the address of `listen` under the id {other}");
+            wrong.refuse_if(true, "id", &why);
+        }
         wrong.refuse_if(
             // A node that knows no other one would start a cluster of its own.
             self.join && self.members.members().len() < 2,
@@ -164,6 +168,18 @@ impl Settings {
         };
         // Both ports are 65535 if there is no room for them. That is reported above.
         wrong.refuse_if(collide(grpc, peers) && grpc.port() != u16::MAX, given, other);
+    }
+
+    /// Returns the other member whose addresses this node listens on, as after copying the settings without changing `id`.
+    fn member_at_own_address(&self) -> Option<MemberId> {
+        // A host name in the own entry may lead here too.
+        let own = self.members.find(MemberId(self.id))?;
+        own.client_address.parse::<SocketAddr>().ok()?;
+        let mut others = self.members.members().iter().filter(|member| member.id != own.id);
+        let here = others.find(|member| {
+            member.client_address.parse() == Ok(self.listen) && member.peer_address.parse() == Ok(self.peer_listen())
+        });
+        here.map(|member| member.id)
     }
 
     fn check_clients(&self, wrong: &mut Problems) {
@@ -520,5 +536,20 @@ mod tests {
             ..Settings::default()
         };
         assert_eq!(settings.warnings().len(), 1);
+    }
+
+    #[test]
+    fn a_node_at_the_address_of_another_member_has_a_copied_id() {
+        for (id, listen, expected) in [
+            (2, "127.0.0.3:8848", &["id"][..]),
+            (3, "127.0.0.3:8848", &[]),
+            (2, "0.0.0.0:8848", &[]),
+        ] {
+            let keys = refused(|settings| {
+                (settings.id, settings.listen) = (id, listen.parse().unwrap());
+                settings.members = "1@127.0.0.1:8848,2@127.0.0.2:8848,3@127.0.0.3:8848".parse().unwrap();
+            });
+            assert_eq!(keys, expected, "{id} at {listen}");
+        }
     }
 }

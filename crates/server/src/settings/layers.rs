@@ -2,7 +2,9 @@
 
 use super::check::Problem;
 use super::spelling::{self, Resolve};
+use super::suggestion;
 use super::tree::Settings;
+use crate::secret_paths;
 use figment::error::Kind;
 use figment::providers::{Format, Serialized, Toml};
 use figment::value::{Dict, Map, Value};
@@ -195,6 +197,32 @@ impl Layers {
         }
     }
 
+    /// As [`Layers::load`], for a node that will open the files that the settings name.
+    ///
+    /// # Errors
+    /// Also if a setting may have got a secret instead of the path of its file.
+    pub fn load_to_run(&self) -> Result<Settings, LoadError> {
+        let settings = self.load()?;
+        let mut tree = serde_json::to_value(&settings).expect("settings hold texts, numbers and lists");
+        let problems = secret_paths::hide("", &mut tree).into_iter().map(|key| Problem {
+            // The keys of an issuer have no source of their own.
+            source: self.source_of(if key.starts_with("access.issuers.") {
+                "access.issuers"
+            } else {
+                &key
+            }),
+            key,
+            value: None,
+            why: secret_paths::NO_FILE.to_owned(),
+        });
+        let problems: Vec<_> = problems.collect();
+        if problems.is_empty() {
+            Ok(settings)
+        } else {
+            Err(LoadError::Settings(problems))
+        }
+    }
+
     /// Loads each setting alone, because deserialization stops at the first error. Returns the settings without the
     /// wrong values, and a problem for each of those. A value that is only spelled in another way is not wrong.
     fn load_each(&self) -> (Settings, Vec<Problem>) {
@@ -208,10 +236,7 @@ impl Layers {
             let source = self.figment.get_metadata(value.tag());
             let source = source.map_or_else(String::new, |metadata| metadata.name.to_string());
             if self.defaults.find_value(&key).is_err() {
-                let why = match similar(&key, &known) {
-                    Some(known) => format!("unknown setting, did you mean {known}?"),
-                    None => "unknown setting".to_owned(),
-                };
+                let why = suggestion::for_unknown(&key, &known);
                 // Without the value, which may be a secret under a mistyped key.
                 let value = None;
                 problems.push(Problem {
@@ -278,18 +303,6 @@ fn leaves(figment: &Figment) -> Vec<(String, Value)> {
     found
 }
 
-/// Returns the known key that is most similar to `key`, if there is a similar one. The section may be wrong or missing.
-fn similar<'a>(key: &str, known: &'a [String]) -> Option<&'a String> {
-    let name = |key: &str| key.rsplit('.').next().unwrap_or_default().to_owned();
-    let rated = known.iter().filter_map(|candidate| {
-        let by_name = strsim::normalized_damerau_levenshtein(&name(key), &name(candidate));
-        let by_key = strsim::normalized_damerau_levenshtein(key, candidate);
-        (by_name >= 0.7).then_some((by_name + by_key, candidate))
-    });
-    let best = rated.max_by(|(one, _), (other, _)| one.total_cmp(other));
-    best.map(|(_, candidate)| candidate)
-}
-
 /// Why a value is wrong, without the names of Rust types.
 fn explain(error: &figment::Error) -> String {
     match &error.kind {
@@ -305,8 +318,14 @@ fn explain(error: &figment::Error) -> String {
     }
 }
 
-/// The value as it is written in a file. `None` if it may contain a login.
+/// The value as it is written in a file. `None` if it may be a secret or contain a login.
 fn show(key: &str, value: &Value) -> Option<String> {
+    let is_path = value
+        .as_str()
+        .is_some_and(|text| !secret_paths::may_be_secret(Path::new(text)));
+    if secret_paths::takes_secret_file(key) && !is_path && !matches!(value, Value::Empty(..)) {
+        return None;
+    }
     let text = match value {
         Value::Empty(..) => "(unset)".to_owned(),
         other => serde_json::to_string(other).unwrap_or_else(|error| error.to_string()),

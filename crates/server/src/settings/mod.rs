@@ -23,6 +23,7 @@ mod print;
 mod section;
 mod sites;
 mod spelling;
+mod suggestion;
 mod tls;
 mod tree;
 

@@ -102,7 +102,8 @@ pub fn changed_keys(old: &Settings, new: &Settings) -> Vec<String> {
 
 /// Prints the settings as a TOML file, each with its source.
 pub fn print_effective(settings: &Settings, layers: &Layers) -> String {
-    let tree = tree(settings);
+    let mut tree = tree(settings);
+    crate::secret_paths::hide("", &mut tree);
     let mut page = String::new();
     for (name, _, fields) in sections() {
         if !name.is_empty() {

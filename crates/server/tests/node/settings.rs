@@ -65,3 +65,61 @@ fn the_settings_in_the_comments_of_the_sample_file_are_valid() {
     let page = String::from_utf8(shown.stdout).unwrap();
     assert!(page.contains("cluster_key = \"/etc/muster/cluster.key\""), "{page}");
 }
+
+#[test]
+fn a_secret_instead_of_the_path_of_its_file_is_never_printed() {
+    let data = tempfile::tempdir().unwrap();
+    let server = format!(
+        "server --listen 127.0.0.1:0 --end-with-stdin --data-dir {}",
+        data.path().display()
+    );
+    let hex = "5e".repeat(32);
+    for (arguments, named) in [
+        (
+            format!("{server} --cluster-key SECRET"),
+            "peer.cluster_key (flag --cluster-key): names no file",
+        ),
+        (format!("{server} --tls-key SECRET"), "tls.certificate = (unset)"),
+        (format!("{server} --tls-certificate SECRET"), "must be set together"),
+        (
+            format!("{server} --set storage.key_file=SECRET"),
+            "storage.key_file (flag --set): names no file",
+        ),
+        (
+            format!("{server} --set webhook.url_file=SECRET"),
+            "webhook.url_file (flag --set): names no file",
+        ),
+        (
+            format!("{server} --set access.first_admin_password_file=SECRET"),
+            "password_file (flag --set): names no file",
+        ),
+        (
+            format!("{server} --cluster-key SECRET --print-config"),
+            "cluster_key = \"(names no file",
+        ),
+        ("doctor --data-dir data --key SECRET".to_owned(), "--key names no file"),
+        ("snapshot restore old --key SECRET".to_owned(), "--key names no file"),
+        (
+            "user first-admin --bootstrap-token SECRET".to_owned(),
+            "--bootstrap-token names no file",
+        ),
+        (
+            "client create orders --secret-file SECRET".to_owned(),
+            "--secret-file names no file",
+        ),
+        (
+            "service list --client-certificate c.crt --client-key SECRET".to_owned(),
+            "--client-key names no file",
+        ),
+    ] {
+        for secret in [&hex, "-----BEGIN-Hush/9x"] {
+            let arguments = arguments.replace("SECRET", secret);
+            let ended = said(&arguments.split(' ').collect::<Vec<_>>());
+            let output = String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap();
+            assert!(
+                output.contains(named) && !output.contains(secret),
+                "{arguments}: {output}"
+            );
+        }
+    }
+}
