@@ -6,7 +6,7 @@ use crate::addresses::AddressBook;
 use crate::settings::Settings;
 use anyhow::Context;
 use muster_auth::Auth;
-use muster_consensus::{Consensus, Files, Level, Role, StateMachine};
+use muster_consensus::{Consensus, Files, Level, Role, StateMachine, Status};
 use muster_ephemeral::{Ephemeral, Loading};
 use muster_membership::{ConnectionsReport, Contact, Membership, Report, StorageReport};
 use muster_model::{Member, MemberId};
@@ -65,6 +65,7 @@ pub struct Core {
     /// What this node tells the other members about its data folder.
     pub(crate) storage: watch::Sender<Option<StorageReport>>,
     connections: Option<Arc<dyn ConnectionList>>,
+    is_forced_open: bool,
     clock: Clock,
     tasks: Tasks,
 }
@@ -77,7 +78,6 @@ impl Loaded<'_> {
     /// Ends the standing `Starting`, tells the other members whether this node is ready, and starts pushing to clients.
     pub fn open(self) {
         self.0.naming.standing().note_started();
-        self.0.membership.set_ready(!self.0.naming.standing().awaits_majority());
         self.0.push.open();
     }
 }
@@ -157,6 +157,7 @@ impl Core {
             rights: Arc::new(AccessRights(auth.clone())),
         };
         let naming = Naming::start(changes, components, &tasks);
+        note_settings(settings, &consensus.status(), &naming);
         follow_health(&consensus, &naming, &peer_tasks);
         let storage = watch::Sender::default();
         report_state(&membership, &naming, storage.subscribe(), connections.clone());
@@ -179,6 +180,7 @@ impl Core {
             configs,
             storage,
             connections,
+            is_forced_open: settings.force_open,
             clock,
             tasks,
         })
@@ -221,8 +223,8 @@ impl Core {
                         .await;
                     break;
                 }
-                Err(error) if self.may_serve_from_disk(now >= give_up) => {
-                    tracing::warn!(%error, "no leader, using the persistent instances on disk");
+                Err(error) if self.ends_wait_for_leader(now >= give_up) => {
+                    tracing::warn!(%error, "no leader, so this node has only the persistent data on its disk");
                     if !self.membership.view().quorum {
                         self.naming.standing().note_started_alone();
                     }
@@ -238,10 +240,12 @@ impl Core {
         Loaded(self)
     }
 
-    fn may_serve_from_disk(&self, has_waited: bool) -> bool {
+    /// Whether the node goes on with the data on its disk. `muster_standing::LoneStart` decides whether clients get that data.
+    fn ends_wait_for_leader(&self, has_waited: bool) -> bool {
         let status = self.consensus.status();
-        // A node that belongs to no group has no data.
-        let has_data = status.initialized && !status.levels.needs_upgrade;
+        // A node that belongs to no group has no data. Nor has a founder that no leader has reached.
+        let has_log = status.initialized && (status.has_had_leader() || self.is_forced_open);
+        let has_data = has_log && !status.levels.needs_upgrade;
         // A leader that such a node reaches has lost its quorum, or will tell the node that it is behind.
         let is_cut_off = self.membership.view().contact(self.clock.now()) == Contact::CutOff;
         has_data && (is_cut_off || has_waited && status.leader.is_none())
@@ -349,6 +353,18 @@ async fn start_raft(
     let consensus = peer_tasks.within(starting).await?;
     persistent.attach(consensus.clone());
     Ok((persistent, machine, consensus))
+}
+
+/// Tells the standing what only the settings show. `status` is that of the start.
+fn note_settings(settings: &Settings, status: &Status, naming: &Naming) {
+    if settings.force_open {
+        naming.standing().note_forced_open();
+    }
+    let mut others = settings.configured_members();
+    others.retain(|member| member.id != settings.member_id());
+    if status.initialized && status.members.len() == 1 && !others.is_empty() {
+        naming.standing().note_unused_members(others);
+    }
 }
 
 fn peers_of(members: &[Member]) -> Vec<(MemberId, String)> {

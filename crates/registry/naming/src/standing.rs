@@ -5,12 +5,12 @@ use crate::read_model::ReadModel;
 use crate::switches::SwitchCache;
 use muster_consensus::Status;
 use muster_ephemeral::Loading;
-use muster_membership::Contact;
-use muster_model::ServiceSnapshot;
-use muster_standing::{Cache, Conduct, Defect, Facts, Progress, Standing, Warning};
+use muster_membership::{Contact, Refusal};
+use muster_model::{Member, ServiceSnapshot};
+use muster_standing::{Cache, Conduct, Defect, Facts, LoneStart, Mistake, Progress, Standing, Verdict, Warning};
 use parking_lot::Mutex;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 /// Committed entries that may wait to be applied without a warning: one second of writes at full load.
@@ -26,8 +26,19 @@ pub struct StandingTracker {
     has_started: AtomicBool,
     is_stopping: AtomicBool,
     has_left_majority: AtomicBool,
+    is_forced_open: AtomicBool,
+    /// The other members in the settings, if this node has started as a cluster of one.
+    unused_members: OnceLock<Vec<Member>>,
     cache: Cache,
-    published: Mutex<Option<Standing>>,
+    published: Mutex<Published>,
+}
+
+/// What [`StandingTracker::publish`] has last passed on.
+#[derive(Default)]
+struct Published {
+    standing: Option<Standing>,
+    is_open: bool,
+    start_problems: Vec<String>,
 }
 
 impl StandingTracker {
@@ -40,7 +51,9 @@ impl StandingTracker {
             has_started: AtomicBool::new(false),
             is_stopping: AtomicBool::new(false),
             has_left_majority: AtomicBool::new(false),
-            published: Mutex::new(None),
+            is_forced_open: AtomicBool::new(false),
+            unused_members: OnceLock::new(),
+            published: Mutex::default(),
         }
     }
 
@@ -56,14 +69,38 @@ impl StandingTracker {
         self.model.isolation.note_started_alone(self.now());
     }
 
-    /// Notes that a majority may have gone on after the last stop of this node. See [`Facts::awaits_majority`].
+    /// Notes that a majority may have gone on after the last stop of this node. See [`LoneStart`].
     pub fn note_left_majority(&self) {
         self.has_left_majority.store(true, Ordering::Release);
     }
 
-    /// See [`Facts::awaits_majority`].
-    pub fn awaits_majority(&self) -> bool {
-        self.has_left_majority.load(Ordering::Acquire) && self.model.isolation.is_alone_since_start()
+    /// Notes that the operator has set `force_open`.
+    pub fn note_forced_open(&self) {
+        self.is_forced_open.store(true, Ordering::Release);
+    }
+
+    /// Notes that this node has started as a cluster of one, although its settings name `others`.
+    pub fn note_unused_members(&self, others: Vec<Member>) {
+        self.unused_members.get_or_init(|| others);
+    }
+
+    /// Whether this node has found no majority since its start, and must not be ready without one.
+    pub fn is_held_back(&self) -> bool {
+        self.verdict() != Verdict::Serve
+    }
+
+    fn verdict(&self) -> Verdict {
+        if !self.model.isolation.is_alone_since_start() {
+            return Verdict::Serve;
+        }
+        let membership = &self.components.membership;
+        let start = LoneStart {
+            is_forced: self.is_forced_open.load(Ordering::Acquire),
+            has_left_majority: self.has_left_majority.load(Ordering::Acquire),
+            majority: membership.view().majority(),
+            refusals: membership.refusals(),
+        };
+        start.verdict()
     }
 
     /// Whether `list` may be empty only because this node has started without a majority.
@@ -82,7 +119,7 @@ impl StandingTracker {
         self.publish();
     }
 
-    /// Passes a new standing to the parts that do not ask for it: `push`, the metrics and the log. Also runs twice a second.
+    /// Passes a new standing to the parts that do not ask for it: `push`, the members, the metrics and the log. Also runs twice a second.
     pub fn publish(&self) {
         // The lock is held to the end, so that an older standing never replaces a newer one.
         let mut published = self.published.lock();
@@ -92,8 +129,19 @@ impl StandingTracker {
                 self.components.push.changed(&service);
             }
         }
-        let standing = self.current();
-        if published.replace(standing) == Some(standing) {
+        let facts = self.facts();
+        let is_open = facts.has_started && !self.is_held_back();
+        // The shutdown itself tells the members that this node is not ready.
+        if !facts.is_stopping && std::mem::replace(&mut published.is_open, is_open) != is_open {
+            self.components.membership.set_ready(is_open);
+        }
+        let problems = facts.start_problems();
+        for problem in problems.iter().filter(|it| !published.start_problems.contains(it)) {
+            tracing::warn!("{problem}");
+        }
+        published.start_problems = problems;
+        let standing = Standing::of(&facts);
+        if published.standing.replace(standing) == Some(standing) {
             return;
         }
         self.cache.clear();
@@ -141,15 +189,52 @@ impl StandingTracker {
 
     pub fn facts(&self) -> Facts {
         let status = self.components.consensus.status();
-        Facts {
+        let contact = self.components.membership.view().contact(self.now());
+        let mistake = self.mistake(&status, contact).map(Warning::Mistake);
+        let mut facts = Facts {
             has_started: self.has_started.load(Ordering::Acquire),
             is_stopping: self.is_stopping.load(Ordering::Acquire),
-            awaits_majority: self.awaits_majority(),
-            contact: self.components.membership.view().contact(self.now()),
+            awaits_majority: false,
+            contact,
             progress: self.progress(&status),
             defects: self.defects(&status),
-            warnings: warnings(&status),
+            warnings: mistake.into_iter().chain(warnings(&status)).collect(),
+        };
+        match self.verdict() {
+            Verdict::Serve => {}
+            Verdict::AwaitMajority => facts.awaits_majority = true,
+            // The leader has confirmed it, so `--force-open` would not help.
+            Verdict::Refuse(_) if facts.defects.contains(&Defect::Removed) => {}
+            Verdict::Refuse(exclusion) => facts.defects.push(Defect::Excluded(exclusion)),
         }
+        facts
+    }
+
+    fn mistake(&self, status: &Status, contact: Contact) -> Option<Mistake> {
+        // If another cluster counts this node as its member, Raft's fault has the right advice.
+        let is_alone = status.members.len() == 1 && !status.health.is_behind;
+        if let Some(others) = self.unused_members.get().filter(|_| is_alone) {
+            return Some(Mistake::ClusterOfOne { others: others.clone() });
+        }
+        // Every new node is in the states below for a moment.
+        if contact != Contact::CutOff || status.has_had_leader() {
+            return None;
+        }
+        let membership = &self.components.membership;
+        let view = membership.view();
+        let local = view
+            .members
+            .iter()
+            .find(|seen| seen.member.id == view.local)?
+            .member
+            .clone();
+        if status.initialized {
+            return Some(Mistake::NeverReached { local });
+        }
+        let refusals = membership.refusals().into_iter();
+        let cluster = refusals.filter_map(|(member, refusal)| (refusal == Refusal::NotAMember).then_some(member));
+        let cluster: Vec<_> = cluster.collect();
+        (!cluster.is_empty()).then_some(Mistake::NotAdded { local, cluster })
     }
 
     fn progress(&self, status: &Status) -> Progress {

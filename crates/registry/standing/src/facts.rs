@@ -1,7 +1,12 @@
 //! What a node knows about itself, and the sentences that tell it to operators.
 
+use crate::lone_start::Exclusion;
+use crate::mistake::Mistake;
 use muster_membership::Contact;
 use std::fmt;
+
+const REJOINING: &str = "this node was stopped while a majority ran, and has not reached it again: it serves the data on its disk. \
+    Start the other members or repair the connection to them; if they cannot come back, start this node once with --force-open";
 
 /// What the [`Standing`](crate::Standing) of a node follows from.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -9,7 +14,7 @@ pub struct Facts {
     /// Whether the node has loaded its data and opened its APIs.
     pub has_started: bool,
     pub is_stopping: bool,
-    /// The node was stopped while a majority went on, as in a rolling restart, and has caught up with no majority since it started.
+    /// See [`Verdict::AwaitMajority`](crate::Verdict::AwaitMajority).
     pub awaits_majority: bool,
     /// The answer of the failure detector of `membership`.
     pub contact: Contact,
@@ -46,6 +51,7 @@ pub enum Defect {
     },
     PersistentNotLoaded,
     Removed,
+    Excluded(Exclusion),
     Disputed,
     RaftStopped {
         error: String,
@@ -61,6 +67,7 @@ pub enum Defect {
 pub enum Warning {
     /// A partial failure, in Raft's words.
     Fault(String),
+    Mistake(Mistake),
     NoLeader,
     LogInDoubt,
     Unapplied {
@@ -90,14 +97,21 @@ impl Facts {
             Progress::Behind => Some("this node is behind: other members have gone on without it"),
             Progress::Returning => Some("this node has caught up, and waits for up to 15 s to see whether that lasts"),
         };
-        let rejoining = (self.has_started && self.awaits_majority).then_some(
-            "this node was stopped while a majority ran, and has not reached it again: it serves the data on its disk. \
-             Start the other members or repair the connection to them; if they cannot come back, start this node once with --force-open",
-        );
+        let rejoining = (self.has_started && self.awaits_majority).then_some(REJOINING);
         let own = progress.into_iter().chain(rejoining).map(str::to_owned);
         let defects = self.defects.iter().map(ToString::to_string);
         let warnings = self.warnings.iter().map(ToString::to_string);
         defects.chain(own).chain(warnings).collect()
+    }
+
+    /// The [problems](Self::problems) of the start that wait for an operator. No other part logs them.
+    pub fn start_problems(&self) -> Vec<String> {
+        let mut problems = Vec::from_iter(self.awaits_majority.then(|| REJOINING.to_owned()));
+        let exclusions = self.defects.iter().filter(|it| matches!(it, Defect::Excluded(_)));
+        problems.extend(exclusions.map(ToString::to_string));
+        let mistakes = self.warnings.iter().filter(|it| matches!(it, Warning::Mistake(_)));
+        problems.extend(mistakes.map(ToString::to_string));
+        problems
     }
 
     /// What a probe is told: that the node stops or starts, and then the [problems](Self::problems).
@@ -131,6 +145,7 @@ impl fmt::Display for Defect {
                 f.write_str("persistent instances are not loaded: this node gets them from the others")
             }
             Self::Removed => f.write_str("this node is not a member of the cluster any more"),
+            Self::Excluded(exclusion) => exclusion.fmt(f),
             Self::Disputed => f.write_str("other members hold different data, and no majority agrees yet"),
             Self::RaftStopped { error } => write!(f, "raft has stopped: {error}"),
             Self::Overridden { status } => write!(f, "overriddenServerStatus is {status}"),
@@ -142,6 +157,7 @@ impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Fault(text) => f.write_str(text),
+            Self::Mistake(mistake) => mistake.fmt(f),
             Self::NoLeader => f.write_str("no raft leader: persistent writes are refused"),
             Self::LogInDoubt => {
                 f.write_str("the end of the raft log is in doubt: start all nodes, and read this node's log")

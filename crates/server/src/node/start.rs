@@ -177,7 +177,8 @@ impl Node {
         };
         let core = Core::start(settings, world).await?;
         let last_stop = LastStop::in_folder(&settings.data_dir);
-        if last_stop.may_have_left_majority() && !settings.force_open {
+        // A node that has never been in a cluster has left none.
+        if last_stop.may_have_left_majority() && !is_first_start && core.consensus.status().has_had_leader() {
             core.naming.standing().note_left_majority();
         }
         core.auth
@@ -314,14 +315,11 @@ impl Node {
         tasks.spawn_until_shutdown("bootstrap token", TaskKind::Contained, offering);
     }
 
-    /// Waits while the node serves without being ready.
+    /// Waits while the node must not be ready without a majority.
     async fn rejoin(&self) {
         let standing = self.core.naming.standing();
-        if standing.awaits_majority() {
-            while standing.awaits_majority() {
-                tokio::time::sleep(LOOK_EVERY).await;
-            }
-            self.core.membership.set_ready(true);
+        while standing.is_held_back() {
+            tokio::time::sleep(LOOK_EVERY).await;
         }
         self.last_stop.note_ready().await;
     }

@@ -157,7 +157,8 @@ impl fmt::Display for Fault {
             ),
             LinkFault::NoCalls => write!(
                 f,
-                "calls from member {member} do not arrive at {address}: check that no firewall blocks this port"
+                "calls from member {member} do not arrive at {address}: check that no firewall blocks this port, and that \
+                 the setting members has the right address of this node"
             ),
             LinkFault::SmallPacketsOnly => write!(
                 f,

@@ -116,6 +116,11 @@ impl Status {
         }
     }
 
+    /// Whether the log has an entry of a leader, or may have lost one. The founders write entry 0 themselves.
+    pub fn has_had_leader(&self) -> bool {
+        self.last_log_index > 0 || self.in_doubt
+    }
+
     /// Returns `true` if `other` differs in more than indexes and times.
     pub(crate) fn differs_in_kind(&self, other: &Self) -> bool {
         let addresses = |status: &Self| {

@@ -1,12 +1,15 @@
 //! The rules that decide which members are alive. Pure: the time is an argument.
 
 use crate::ping::Ping;
-use crate::report::MemberInfo;
+use crate::report::{MemberInfo, Refusal};
 use crate::view::{MemberView, View};
 use muster_model::{Member, MemberId};
 use muster_runtime::CLOCK_ERROR_MS_MAX;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
+
+/// How long a refusal counts after the last refused ping. It outlasts pings that time out, and a restart of the member.
+const REFUSAL_KEPT: Duration = Duration::from_secs(10);
 
 /// What this node knows about one other member.
 #[derive(Default)]
@@ -26,6 +29,8 @@ struct PeerHealth {
     /// The members that call it, as its last ping says.
     heard: Vec<u64>,
     known: MemberInfo,
+    /// Its last refusal since it has answered a ping.
+    refused: Option<(Refusal, Instant)>,
 }
 
 impl PeerHealth {
@@ -137,6 +142,7 @@ impl FailureDetector {
         self.record(from, ping, Some(skew_ms), now, |peer| {
             peer.answered = Some(now);
             peer.known.ping_error = None;
+            peer.refused = None;
         });
     }
 
@@ -145,6 +151,20 @@ impl FailureDetector {
         if let Some(peer) = self.peers.get_mut(&member) {
             peer.known.ping_error = Some(error);
         }
+    }
+
+    pub(crate) fn record_refusal(&mut self, member: MemberId, refusal: Refusal, now: Instant) {
+        if let Some(peer) = self.peers.get_mut(&member) {
+            peer.refused = Some((refusal, now));
+        }
+    }
+
+    pub(crate) fn refusals(&self, now: Instant) -> Vec<(Member, Refusal)> {
+        let refusal_of = |member: &Member| {
+            let (refusal, at) = self.peers.get(&member.id)?.refused.as_ref()?;
+            (now < *at + REFUSAL_KEPT).then(|| (member.clone(), refusal.clone()))
+        };
+        self.peers().filter_map(refusal_of).collect()
     }
 
     /// What this node knows about each other member, for operators.

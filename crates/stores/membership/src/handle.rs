@@ -4,7 +4,7 @@ use crate::config::Config;
 use crate::failure_detector::FailureDetector;
 use crate::metrics::PINGS_FAILED;
 use crate::pinger::Pinger;
-use crate::report::{MemberInfo, Reporter};
+use crate::report::{MemberInfo, Refusal, Reporter};
 use crate::view::View;
 use muster_model::{Member, MemberId};
 use muster_runtime::{HybridClock, Tasks};
@@ -116,6 +116,14 @@ impl Membership {
         match &self.source {
             Source::Pings(pinger) => pinger.detector.lock().known(),
             Source::Fixed(_) => BTreeMap::new(),
+        }
+    }
+
+    /// Returns the members that have refused the pings of this node in the last seconds.
+    pub fn refusals(&self) -> Vec<(Member, Refusal)> {
+        match &self.source {
+            Source::Pings(pinger) => pinger.detector.lock().refusals(pinger.hybrid.clock().now()),
+            Source::Fixed(_) => Vec::new(),
         }
     }
 

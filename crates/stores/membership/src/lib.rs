@@ -40,5 +40,5 @@ mod view;
 
 pub use config::Config;
 pub use handle::Membership;
-pub use report::{BackupReport, ConnectionsReport, MemberInfo, Report, Reporter, StorageReport};
+pub use report::{BackupReport, ConnectionsReport, MemberInfo, Refusal, Report, Reporter, StorageReport};
 pub use view::{Contact, MemberView, Responsibility, View};

@@ -4,11 +4,11 @@ use crate::config::Config;
 use crate::failure_detector::FailureDetector;
 use crate::metrics;
 use crate::ping::{PING, Ping};
-use crate::report::Reporter;
+use crate::report::{Refusal, Reporter};
 use crate::view::{MemberView, View};
 use muster_model::{Member, MemberId};
 use muster_runtime::{CLOCK_ERROR_MS_MAX, HybridClock, TaskKind, Tasks};
-use muster_transport::{HandlerError, Transport};
+use muster_transport::{Affiliation, Error, HandlerError, RpcError, Transport};
 use parking_lot::Mutex;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::future::ready;
@@ -74,6 +74,7 @@ impl Pinger {
     async fn ping(&self, peer: MemberId) {
         let sent = self.hybrid.clock().now();
         let (own, within) = (self.own_ping(), self.config.ping_timeout());
+        let affiliation = self.transport.gate().affiliation();
         match PING.call(&*self.transport, peer, &own, within).await {
             Ok(ping) => {
                 let now = self.hybrid.clock().now();
@@ -82,6 +83,10 @@ impl Pinger {
                 self.publish_view();
             }
             Err(error) => {
+                if let Some(refusal) = refusal_of(&error, affiliation) {
+                    let now = self.hybrid.clock().now();
+                    self.detector.lock().record_refusal(peer, refusal, now);
+                }
                 let error = error.to_string();
                 metrics::PINGS_FAILED.inc();
                 tracing::debug!(member = %peer, error, "ping failed");
@@ -93,6 +98,10 @@ impl Pinger {
     fn answer(self: &Arc<Self>, from: MemberId, ping: &Ping) -> Result<Ping, HandlerError> {
         // Checked before the clock observes the ping: only members may move the clock.
         if !self.detector.lock().peers().any(|member| member.id == from) {
+            // The caller may stop serving for this answer. A node that is not ready may have an old list, and cannot take the clients.
+            if !self.detector.lock().is_ready() {
+                return Err(HandlerError::NotReady);
+            }
             return Err(HandlerError::Failed(format!("{from} is not a member here")));
         }
         // This ping can be late by any time, even if its sender has stopped waiting. So it does not show how far the clock of the
@@ -215,6 +224,18 @@ impl Pinger {
         self.detector.lock().set_ready(ready);
         self.publish_view();
         self.ping_now.notify_one();
+    }
+}
+
+/// Returns the refusal that the `error` of a ping shows. `own` is the affiliation with which the ping was sent.
+fn refusal_of(error: &RpcError, own: Affiliation) -> Option<Refusal> {
+    match error {
+        RpcError::Transport(Error::WrongPeer(reason) | Error::Forbidden { reason, .. }) => {
+            Some(Refusal::Mismatch { reason: reason.clone() })
+        }
+        // The gate fails the pings of a node that has not been admitted yet. Beyond it, a valid ping fails only in `Pinger::answer`.
+        RpcError::Transport(Error::Failed { .. }) if own != Affiliation::Pending => Some(Refusal::NotAMember),
+        _ => None,
     }
 }
 

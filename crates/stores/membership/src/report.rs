@@ -14,3 +14,13 @@ pub struct MemberInfo {
     /// Why the last ping to the member failed; `None` if it was answered.
     pub ping_error: Option<String>,
 }
+
+/// How a member has turned down the pings of this node. Only the answers to this node's own calls count, so a stranger that connects
+/// causes no refusal.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Refusal {
+    /// The settings keep the two nodes apart: key, certificate, cluster, id or egress allowlist. Either node can have the wrong ones.
+    Mismatch { reason: String },
+    /// The member belongs to the same cluster and is ready, but does not have this node on its list of members.
+    NotAMember,
+}

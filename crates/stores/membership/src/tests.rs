@@ -1,11 +1,11 @@
 //! Several nodes on the in-memory network, in paused time.
 
 use crate::ping::{PING, Ping};
-use crate::{Config, Membership, Responsibility};
+use crate::{Config, Membership, Refusal, Responsibility};
 use muster_model::{ClientId, Host, InstanceKey, Member, MemberId, Stamp};
 use muster_runtime::{Clock, HybridClock, Shutdown, Tasks};
 use muster_transport::memory::{MemoryTransport, Network};
-use muster_transport::{Error, Route, Transport};
+use muster_transport::{Affiliation, Error, Route, Transport};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -310,4 +310,43 @@ async fn a_dead_member_that_keeps_calling_gets_two_pings_in_a_round_at_most() {
     }
     let pings = *pings.lock();
     assert!((4..=8).contains(&pings), "{pings}");
+}
+
+fn refusers(node: &Node) -> Vec<u64> {
+    let refusals = node.membership.refusals();
+    refusals.iter().map(|(member, _)| member.id.0).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_refusal_outlasts_lost_pings_and_ends_with_an_answer_or_a_long_silence() {
+    let network = Network::new();
+    let nodes = cluster(&network, 3);
+    let join = |node: &Node, id| node.transport.gate().set(Affiliation::Named { id, is_strict: true });
+    for (node, id) in nodes.iter().zip([7, 8, 8]) {
+        join(node, id);
+    }
+    after(2).await;
+    assert_eq!((refusers(&nodes[0]), refusers(&nodes[1])), (vec![2, 3], vec![1]));
+    network.isolate(MemberId(3));
+    join(&nodes[1], 7);
+    after(4).await;
+    assert_eq!(refusers(&nodes[0]), [3]);
+    after(10).await;
+    assert_eq!(nodes[0].membership.refusals(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_ready_member_says_that_an_admitted_node_is_not_a_member() {
+    let network = Network::new();
+    let (alone, outsider) = (node(&network, 1, 1), node(&network, 2, 2));
+    after(2).await;
+    assert_eq!(outsider.membership.refusals(), []);
+    outsider.transport.gate().set(Affiliation::Pending);
+    alone.membership.set_ready(true);
+    after(2).await;
+    assert_eq!(outsider.membership.refusals(), []);
+    outsider.transport.gate().set(Affiliation::Unnamed);
+    after(2).await;
+    assert_eq!(outsider.membership.refusals(), [(member(1), Refusal::NotAMember)]);
+    assert_eq!(alone.membership.refusals(), [], "a caller causes no refusal");
 }

@@ -1,6 +1,6 @@
 //! Mistakes with folders, ids and addresses: founders still get one cluster, and `muster doctor` gives no advice that loses data.
 
-use crate::operators::muster;
+use crate::operators::{change_cluster, muster};
 use anyhow::ensure;
 use muster_testkit::{Cluster, PATIENCE, Signal, Spec, cluster, eventually};
 use std::path::PathBuf;
@@ -32,6 +32,31 @@ async fn doctor_says(cluster: &Cluster, words: &str) -> anyhow::Result<()> {
         Ok(())
     })
     .await
+}
+
+/// Waits until the probe of a node has this `status`, and the probe and the log say `words`. Returns the answer of the probe.
+async fn probe_and_log_say(cluster: &Cluster, id: u64, status: u16, words: &str) -> anyhow::Result<String> {
+    eventually(PATIENCE, words, || async {
+        let probe = cluster.http().get(&cluster.address(id), "/health/ready", &[]).await?;
+        ensure!(probe.status == status && probe.body.contains(words), "{probe:?}");
+        ensure!(cluster.node(id).log().contains(words), "the log does not say it");
+        Ok(probe.body)
+    })
+    .await
+}
+
+pub(crate) async fn not_ready_because(cluster: &Cluster, id: u64, words: &str) -> anyhow::Result<String> {
+    probe_and_log_say(cluster, id, 503, words).await
+}
+
+/// Returns three nodes that do not run, and have empty folders.
+async fn unfounded() -> anyhow::Result<Cluster> {
+    let mut cluster = cluster(3).await?;
+    cluster.kill_all().await?;
+    for id in cluster.ids() {
+        cluster.empty(id)?;
+    }
+    Ok(cluster)
 }
 
 /// Gives a stopped node another folder. Returns the one that it had.
@@ -80,11 +105,7 @@ async fn a_member_at_the_address_of_another_one_is_not_taken_for_a_stranger() ->
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn founders_get_one_cluster_if_one_of_them_is_replaced_while_another_one_hangs() -> anyhow::Result<()> {
-    let mut cluster = cluster(3).await?;
-    cluster.kill_all().await?;
-    for id in cluster.ids() {
-        cluster.empty(id)?;
-    }
+    let mut cluster = unfounded().await?;
     // Each pause lets the running founders ask each other several times.
     let pause = || tokio::time::sleep(Duration::from_secs(2));
     cluster.start(1)?;
@@ -98,5 +119,84 @@ async fn founders_get_one_cluster_if_one_of_them_is_replaced_while_another_one_h
     pause().await;
     cluster.node_mut(1).signal(Signal::Continue)?;
     cluster.start_all().await?;
+    cluster.voters(PATIENCE).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_nodes_say_how_to_go_on_if_one_has_first_run_alone() -> anyhow::Result<()> {
+    let mut cluster = unfounded().await?;
+    cluster.start_alone(1)?;
+    cluster.ready(1).await?;
+    cluster.stop(1).await?;
+    for id in cluster.ids() {
+        cluster.start(id)?;
+    }
+    let said = probe_and_log_say(&cluster, 1, 200, "is the only member of its cluster").await?;
+    let entries = [2, 3].map(|id| (id, format!("{id}@{}", cluster.address(id))));
+    for (id, entry) in &entries {
+        let command = format!("`muster cluster add {entry}`");
+        ensure!(said.contains(&command), "{said}");
+        not_ready_because(&cluster, *id, &command).await?;
+    }
+    for (_, entry) in &entries {
+        change_cluster(&cluster.address(1), ["add", entry]).await?;
+    }
+    cluster.voters(PATIENCE).await?;
+    let probe = cluster.http().get(&cluster.address(1), "/health/ready", &[]).await?;
+    ensure!(!probe.body.contains("only member"), "{probe:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_founder_with_a_mistyped_address_names_it_and_joins_after_the_correction() -> anyhow::Result<()> {
+    let mut cluster = unfounded().await?;
+    // No process runs as node 4.
+    cluster.prepare(4)?;
+    let typo = format!("3@{}", cluster.address(4));
+    cluster.forget(4);
+    let members = format!("--members=1@{},2@{},{typo}", cluster.address(1), cluster.address(2));
+    let key = format!("--cluster-key={}", cluster.folder().join("cluster.key").display());
+    for id in cluster.ids() {
+        cluster.node_mut(id).start(&[members.clone(), key.clone()])?;
+    }
+    not_ready_because(&cluster, 3, &format!("its entry {typo}")).await?;
+    // A node that has data would serve it after this line of the log.
+    let has_waited = || async {
+        ensure!(cluster.node(3).log().contains("the ephemeral store is ready"));
+        Ok(())
+    };
+    eventually(PATIENCE, "node 3 has waited for a majority", has_waited).await?;
+    let said = not_ready_because(&cluster, 3, "no leader has ever reached this node").await?;
+    ensure!(
+        said.contains("the node is starting") && !said.contains("--force-open"),
+        "{said}"
+    );
+
+    cluster.kill_all().await?;
+    cluster.start_all().await?;
+    cluster.voters(PATIENCE).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_copied_id_is_named_and_its_folder_works_after_the_correction() -> anyhow::Result<()> {
+    let mut cluster = unfounded().await?;
+    cluster.node_mut(3).id = 2;
+    cluster.start(3)?;
+    ensure!(!cluster.node_mut(3).ended(PATIENCE).await?.success());
+    ensure!(cluster.node(3).log().contains("under the id 3"));
+
+    // With host names, the settings do not show the mistake.
+    let entries = [1, 2, 3].map(|id| format!("{id}@localhost:{}", cluster.node(id).place.port));
+    let flags = [format!("--members={}", entries.join(","))];
+    for id in cluster.ids() {
+        cluster.node_mut(id).start(&flags)?;
+    }
+    for id in cluster.ids() {
+        not_ready_because(&cluster, id, "it has the id 2, not 3").await?;
+    }
+    cluster.kill(3).await?;
+    cluster.node_mut(3).id = 3;
+    cluster.node_mut(3).start(&flags)?;
+    cluster.ready(3).await?;
     cluster.voters(PATIENCE).await
 }

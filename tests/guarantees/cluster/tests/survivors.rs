@@ -1,5 +1,7 @@
-//! One node of three stops or starts while the others are down.
+//! One node of three stops or starts while the others are down, or refuse it.
 
+use crate::mistakes::not_ready_because;
+use crate::operators::change_cluster;
 use anyhow::ensure;
 use muster_testkit::{Cluster, PATIENCE, Spec, cluster, cluster_prepared, eventually};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -80,6 +82,70 @@ async fn a_node_that_finds_nobody_after_a_rolling_stop_serves_but_is_ready_only_
     serves(&cluster).await;
     cluster.restart(2).await.unwrap();
     cluster.ready(1).await.unwrap();
+}
+
+/// Gives a node another cluster key for its next start, and these flags too.
+fn give_wrong_key(cluster: &mut Cluster, id: u64, more: &[&str]) {
+    let key = cluster.folder().join("wrong.key");
+    std::fs::write(&key, "77".repeat(32)).unwrap();
+    let mut flags = vec![format!("--cluster-key={}", key.display())];
+    flags.extend(more.iter().map(|&flag| flag.to_owned()));
+    cluster.node_mut(id).flags = Some(flags);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_a_majority_refuses_serves_nobody_after_a_crash_unless_it_is_forced() {
+    let mut cluster = with_data().await;
+    cluster.kill(1).await.unwrap();
+    give_wrong_key(&mut cluster, 1, &[]);
+    cluster.start(1).unwrap();
+    let reasons = not_ready_because(&cluster, 1, "shut out by a majority").await.unwrap();
+    assert!(reasons.contains("the same cluster key"), "{reasons}");
+    let read = cluster.http().get(&cluster.address(1), CONFIGS, &KEY).await;
+    assert_eq!(read.unwrap().status, 503);
+    let instance = Spec::ephemeral("orders", "10.2.0.1", 2);
+    assert!(cluster.v1(1).register(&instance).await.unwrap().ok().is_err());
+
+    cluster.kill(1).await.unwrap();
+    give_wrong_key(&mut cluster, 1, &["--force-open"]);
+    cluster.restart(1).await.unwrap();
+    serves(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_last_node_beside_a_member_with_a_wrong_key_is_ready_also_after_its_restart() {
+    let mut cluster = with_data().await;
+    cluster.kill(2).await.unwrap();
+    cluster.kill(3).await.unwrap();
+    give_wrong_key(&mut cluster, 2, &[]);
+    cluster.restart(2).await.unwrap();
+    cluster.ready(1).await.unwrap();
+    serves(&cluster).await;
+    cluster.kill(1).await.unwrap();
+    cluster.restart(1).await.unwrap();
+    serves(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_removed_node_serves_nobody_also_while_the_cluster_has_no_leader() {
+    let mut cluster = with_data().await;
+    cluster.kill(1).await.unwrap();
+    let remove = || async {
+        change_cluster(&cluster.address(2), ["remove", "1"]).await?;
+        let status = cluster.status(2).await?;
+        ensure!(
+            status["members"].as_array().is_some_and(|all| all.len() == 2),
+            "{status}"
+        );
+        Ok(())
+    };
+    eventually(PATIENCE, "node 1 is removed", remove).await.unwrap();
+    cluster.kill(3).await.unwrap();
+    cluster.start(1).unwrap();
+    not_ready_because(&cluster, 1, "member 2 says that this node is not a member")
+        .await
+        .unwrap();
+    cluster.ready(2).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -200,8 +200,9 @@ fn log_waiting(next: Next, others: &[MemberId], answers: &Answers) {
         ),
         (false, _) => tracing::warn!(
             founders = ?silent,
-            "waiting for these founders; start them. In a new cluster you can also remove a founder from the list on \
-             all members, and add it later. Never do that in an existing cluster: it may hold the only copy of the data"
+            "waiting for these founders; start them, or correct their entries in the setting members. In a new cluster you can also \
+             remove a founder from the list on all members, and add it later. Never do that in an existing cluster: it may \
+             hold the only copy of the data"
         ),
     }
 }

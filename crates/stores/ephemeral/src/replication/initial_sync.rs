@@ -248,7 +248,7 @@ fn become_ready(node: &Node, progress: &Progress) {
         tracing::warn!(
             heard = progress.heard(),
             members = progress.members,
-            "serving clients although only a minority of the members was reached"
+            "the ephemeral store has loaded, although only a minority of the members was reached"
         );
     }
     node.set_stage(Stage::Ready);
