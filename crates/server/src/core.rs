@@ -6,7 +6,7 @@ use crate::addresses::AddressBook;
 use crate::settings::Settings;
 use anyhow::Context;
 use muster_auth::Auth;
-use muster_consensus::{Consensus, Files, Level, Role, StateMachine, Status};
+use muster_consensus::{Consensus, Files, Level, Role, StateMachine};
 use muster_ephemeral::{Ephemeral, Loading};
 use muster_membership::{ConnectionsReport, Contact, Membership, Report, StorageReport};
 use muster_model::{Member, MemberId};
@@ -157,7 +157,9 @@ impl Core {
             rights: Arc::new(AccessRights(auth.clone())),
         };
         let naming = Naming::start(changes, components, &tasks);
-        note_settings(settings, &consensus.status(), &naming);
+        if settings.force_open {
+            naming.standing().note_forced_open();
+        }
         follow_health(&consensus, &naming, &peer_tasks);
         let storage = watch::Sender::default();
         report_state(&membership, &naming, storage.subscribe(), connections.clone());
@@ -353,18 +355,6 @@ async fn start_raft(
     let consensus = peer_tasks.within(starting).await?;
     persistent.attach(consensus.clone());
     Ok((persistent, machine, consensus))
-}
-
-/// Tells the standing what only the settings show. `status` is that of the start.
-fn note_settings(settings: &Settings, status: &Status, naming: &Naming) {
-    if settings.force_open {
-        naming.standing().note_forced_open();
-    }
-    let mut others = settings.configured_members();
-    others.retain(|member| member.id != settings.member_id());
-    if status.initialized && status.members.len() == 1 && !others.is_empty() {
-        naming.standing().note_unused_members(others);
-    }
 }
 
 fn peers_of(members: &[Member]) -> Vec<(MemberId, String)> {

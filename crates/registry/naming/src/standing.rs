@@ -6,11 +6,11 @@ use crate::switches::SwitchCache;
 use muster_consensus::Status;
 use muster_ephemeral::Loading;
 use muster_membership::{Contact, Refusal};
-use muster_model::{Member, ServiceSnapshot};
+use muster_model::ServiceSnapshot;
 use muster_standing::{Cache, Conduct, Defect, Facts, LoneStart, Mistake, Progress, Standing, Verdict, Warning};
 use parking_lot::Mutex;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 /// Committed entries that may wait to be applied without a warning: one second of writes at full load.
@@ -27,8 +27,6 @@ pub struct StandingTracker {
     is_stopping: AtomicBool,
     has_left_majority: AtomicBool,
     is_forced_open: AtomicBool,
-    /// The other members in the settings, if this node has started as a cluster of one.
-    unused_members: OnceLock<Vec<Member>>,
     cache: Cache,
     published: Mutex<Published>,
 }
@@ -52,7 +50,6 @@ impl StandingTracker {
             is_stopping: AtomicBool::new(false),
             has_left_majority: AtomicBool::new(false),
             is_forced_open: AtomicBool::new(false),
-            unused_members: OnceLock::new(),
             published: Mutex::default(),
         }
     }
@@ -77,11 +74,6 @@ impl StandingTracker {
     /// Notes that the operator has set `force_open`.
     pub fn note_forced_open(&self) {
         self.is_forced_open.store(true, Ordering::Release);
-    }
-
-    /// Notes that this node has started as a cluster of one, although its settings name `others`.
-    pub fn note_unused_members(&self, others: Vec<Member>) {
-        self.unused_members.get_or_init(|| others);
     }
 
     /// Whether this node has found no majority since its start, and must not be ready without one.
@@ -211,11 +203,6 @@ impl StandingTracker {
     }
 
     fn mistake(&self, status: &Status, contact: Contact) -> Option<Mistake> {
-        // If another cluster counts this node as its member, Raft's fault has the right advice.
-        let is_alone = status.members.len() == 1 && !status.health.is_behind;
-        if let Some(others) = self.unused_members.get().filter(|_| is_alone) {
-            return Some(Mistake::ClusterOfOne { others: others.clone() });
-        }
         // Every new node is in the states below for a moment.
         if contact != Contact::CutOff || status.has_had_leader() {
             return None;

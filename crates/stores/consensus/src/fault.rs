@@ -1,6 +1,6 @@
 //! The partial failures that a member can name.
 
-use muster_model::MemberId;
+use muster_model::{Member, MemberId};
 use std::fmt;
 
 /// What this member knows about its partial failures.
@@ -26,6 +26,10 @@ pub enum Fault {
     /// This member has founded a group of its own, and `member` calls it as a member of another one.
     SecondCluster {
         member: MemberId,
+    },
+    /// This member is a cluster of one, although its settings name these other founders.
+    ClusterOfOne {
+        others: Vec<Member>,
     },
     /// Another process answers as this member at `address`.
     Duplicate {
@@ -76,6 +80,7 @@ impl Fault {
             Fault::SlowDisk => "slow_disk",
             Fault::Starved => "cpu_starved",
             Fault::SecondCluster { .. } => "second_cluster",
+            Fault::ClusterOfOne { .. } => "cluster_of_one",
             Fault::Duplicate { .. } => "duplicate",
             Fault::RefusedDuplicate { .. } => "refused_duplicate",
             Fault::Refused { .. } => "refused",
@@ -116,6 +121,16 @@ impl fmt::Display for Fault {
                      is meant to be alone, leave it running, and correct the address in the other cluster. If it is meant to be a member \
                      there, start it with that member's data folder and the setting members. Only if that folder is lost, start it with a \
                      new, empty folder, and keep the present one"
+                );
+            }
+            Fault::ClusterOfOne { others } => {
+                let add = |it: &Member| format!("`muster cluster add {}@{}`", it.id, it.client_address);
+                return write!(
+                    f,
+                    "this node is the only member of its cluster, although the setting members names others: its data folder was used \
+                     without them, and only an empty folder founds a cluster. Start the other nodes, and run {} at this node, which keeps \
+                     its data. If this node is meant to be alone, remove them from the setting",
+                    others.iter().map(add).collect::<Vec<_>>().join(" and ")
                 );
             }
             Fault::Duplicate { address } => {

@@ -7,6 +7,7 @@ use crate::disk_space::DiskSpace;
 use crate::doubt::VoteGuard;
 use crate::error::ProposeError;
 use crate::fatal::FatalError;
+use crate::fault::Fault;
 use crate::health::{Monitor, SyncTimer};
 use crate::leadership::election::ElectionPacer;
 use crate::leadership::tracker::LeaderTracker;
@@ -178,7 +179,24 @@ impl Node {
                 status.members.clear();
             }
         }
+        status.health.faults.extend(self.cluster_of_one(&status));
         status
+    }
+
+    /// Returns the fault of a member that has first run alone, and has got the list of founders later.
+    pub(crate) fn cluster_of_one(&self, status: &Status) -> Option<Fault> {
+        let is_alone = status.initialized && matches!(&status.members[..], [only] if only.member.id == self.local());
+        // If another cluster counts this node as its member, that fault has the right advice.
+        if !is_alone
+            || self.config.founders.len() == 1
+            || status.health.is_behind
+            || self.monitor.lock().foreign.has_grown
+        {
+            return None;
+        }
+        let mut others = self.config.founders.clone();
+        others.retain(|founder| founder.id != self.local());
+        Some(Fault::ClusterOfOne { others })
     }
 
     /// Whether this member has founded its group alone, and knows of no change since. Then a `caller` that passes the gate is from a

@@ -138,6 +138,8 @@ async fn all_nodes_say_how_to_go_on_if_one_has_first_run_alone() -> anyhow::Resu
         ensure!(said.contains(&command), "{said}");
         not_ready_because(&cluster, *id, &command).await?;
     }
+    let (is_healthy, found) = muster(&cluster, &["doctor"]).await;
+    ensure!(!is_healthy && found.contains("is the only member"), "{found}");
     for (_, entry) in &entries {
         change_cluster(&cluster.address(1), ["add", entry]).await?;
     }

@@ -59,7 +59,7 @@ pub(crate) async fn run(node: Arc<Node>) {
             () = node.ending.begun() => return,
         }
         let group = node.group();
-        let (probes, hand_over, health) = {
+        let (probes, hand_over, mut health) = {
             let mut monitor = node.monitor.lock();
             monitor.foreign.look(node.transport.gate(), &group.status, group.now);
             let probes = monitor.begin_round(&group);
@@ -82,6 +82,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         if node.folder.syncs.needs_check() {
             under_way.push(Box::pin(node.check_disk(group.now + PROBE_WITHIN)));
         }
+        health.faults.extend(node.cluster_of_one(&group.status));
         if health != published {
             publish(&published, &health);
             published = health;
