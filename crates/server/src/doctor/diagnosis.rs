@@ -133,7 +133,12 @@ fn lost_majority(nodes: &[Node]) -> Option<String> {
 
 /// Returns the words of a member that knows why a running majority elects no leader.
 fn missing_writes(nodes: &[Node]) -> Option<String> {
-    let mut faults = reports(nodes).into_iter().flat_map(|told| &told.status.faults);
+    let reports = reports(nodes);
+    // Then that member is cut off, together with retired machines. Its advice would make a second leader.
+    if reports.iter().any(|told| told.status.leader.is_some()) {
+        return None;
+    }
+    let mut faults = reports.into_iter().flat_map(|told| &told.status.faults);
     let missing = faults.find(|fault| fault.cause == "missing_writes")?;
     Some(missing.text.clone())
 }
@@ -161,10 +166,10 @@ fn common_end(reports: &[&NodeReport], nodes: &[Node]) -> Option<u64> {
     ends.find(|end| links.iter().all(|link| link.contains(end)))
 }
 
-/// Whether another sentence names `fault`: that about a full disk, or that about a member which is down.
+/// Whether another sentence names `fault`: that about a full disk or missing writes, or that about a member which is down.
 fn is_named_elsewhere(fault: &Fault, nodes: &[Node]) -> bool {
     match fault.cause.as_str() {
-        "disk_full" => true,
+        "disk_full" | "missing_writes" => true,
         "refused" => false,
         _ => peer_of(fault, nodes).is_some_and(|peer| !peer.is_alive && peer.told.is_err()),
     }

@@ -220,7 +220,7 @@ fn write_missing(f: &mut fmt::Formatter<'_>, absent: &[MemberId]) -> fmt::Result
         )?,
         names => write!(
             f,
-            "They may be at {}: start that node with its data folder, or repair the connection to it. Only if its data is gone for good",
+            "They may be at {}: start that node with its data folder, or repair the connection to it. Only if its data is gone for good, no other node has a leader, and retired machines are off",
             names.join(" or ")
         )?,
     }

@@ -274,7 +274,7 @@ pub mod request {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct CheckMembership {
-    /// The marker of the caller's data folder. Since 0.7.0.
+    /// The marker of the caller's data folder. If another folder has replaced it, any member answers `taken`. Since 0.7.0.
     #[prost(fixed64, tag = "90")]
     pub marker: u64,
 }

@@ -105,7 +105,7 @@ impl Consensus {
             let log = log.clone();
             blocking(move || log.begin_doubt()).await.map_err(&io_error)?;
         }
-        let votes = Arc::new(VoteGuard::new(log.clone(), identity.marker));
+        let votes = Arc::new(VoteGuard::new(log.clone(), config.local.id.0, identity.marker));
         let guard = StateGuard::open(machine.clone(), disk.clone(), config.data_dir.clone(), fatal.clone()).await;
         let mut applier = Applier::new(machine, snapshots.clone(), guard.clone()).map_err(&io_error)?;
         applier.levels = Some(levels.clone());

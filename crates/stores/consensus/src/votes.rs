@@ -12,6 +12,7 @@
 //! | lacks an entry that it knows to be committed | elect a leader without it | refuses shorter logs, its own too, and earlier leaders. The entry is stored, so a restart changes nothing |
 //! | has an earlier folder than the one that was added last | vote in the place of that folder | refuses calls for another folder's marker |
 //! | may have lost the end of its log | elect a leader without that end | asks the other voters first: see [`required`] |
+//! | hears of a leader with its own id | take that leadership for its own | adopts only the term: see [`VoteGuard::adoptable`] |
 //! | has an old vote, or has led before its start | write two entries with one id | corrects its vote at the start: see [`corrected`] |
 //!
 //! A committed entry is in the log of each candidate that Raft lets win, so these rules cost no election while the disks keep their data. If
@@ -21,7 +22,7 @@
 
 use crate::fault::Fault;
 use crate::state::divergence::contradicts;
-use crate::types::{LogId, Metrics, Vote};
+use crate::types::{self, LogId, Metrics, Vote};
 use crate::wire::{self, LogEnd, LogIdMessage};
 use muster_model::MemberId;
 use muster_storage::{Doubt, Position, RaftLog};
@@ -108,16 +109,13 @@ pub(crate) struct Missing {
     pub(crate) absent: Vec<u64>,
 }
 
-/// Decides by the `ends` of all members that answer, including this one.
+/// Decides by the `ends` of all members that answer with a log, including this one.
 pub(crate) fn missing(ends: &BTreeMap<u64, LogEnd>) -> Option<Missing> {
     let best = ends.values().max_by_key(|end| position(end.last))?;
     let beyond_best = |end: &LogEnd| position(end.required).filter(|entry| Some(*entry) > position(best.last));
     let entry = ends.values().filter_map(beyond_best).max()?;
 
-    // A member with an empty folder has no vote until a leader admits it.
-    let has_vote = |end: &&LogEnd| end.last.is_some() || end.required.is_some();
-    let answering = best.voters.iter().filter_map(|id| ends.get(id));
-    let answering: Vec<&LogEnd> = answering.filter(has_vote).collect();
+    let answering: Vec<&LogEnd> = best.voters.iter().filter_map(|id| ends.get(id)).collect();
     let supporting = answering.iter().filter(|end| beyond_best(end).is_none()).count();
     let majority = best.voters.len() / 2 + 1;
     if answering.len() < majority || supporting >= majority {
@@ -150,6 +148,7 @@ pub(crate) enum Refusal {
 /// Checks the requests that this member sends as a candidate, and those that it gets from candidates and leaders.
 pub(crate) struct VoteGuard {
     log: Arc<RaftLog>,
+    local: u64,
     /// See [`Identity::marker`](muster_storage::Identity::marker).
     marker: u64,
     /// Counts only during a doubt.
@@ -164,10 +163,11 @@ pub(crate) struct VoteGuard {
 }
 
 impl VoteGuard {
-    pub(crate) fn new(log: Arc<RaftLog>, marker: u64) -> Self {
+    pub(crate) fn new(log: Arc<RaftLog>, local: u64, marker: u64) -> Self {
         Self {
             committed: Mutex::new(log.lacked_commit()),
             log,
+            local,
             marker,
             required: Mutex::new(Required::Unknown),
             is_asked: AtomicBool::new(false),
@@ -228,6 +228,18 @@ impl VoteGuard {
             return Err(Refusal::EarlierLeader);
         }
         Ok(())
+    }
+
+    /// Returns the vote in an answer, as openraft may adopt it. A committed vote for this member would make it the leader. Unless this
+    /// member has saved that vote, another folder with its id has won the election.
+    pub(crate) fn adoptable(&self, answered: Vote) -> Vote {
+        let (term, leader) = leader_of(&answered);
+        let saved = self.log.state().vote;
+        let saved = saved.map(|own| (own.term, own.leader, own.committed));
+        if leader == self.local && saved < Some((term, leader, answered.committed)) {
+            return types::vote(term, leader, false);
+        }
+        answered
     }
 
     /// Checks whether this member may support a candidate, which can be this member. The log of the candidate ends at `last`.

@@ -19,6 +19,7 @@ const FAILURES_SHOWN: usize = 20;
 const EACH: &str = "each";
 /// With this world, the seed chooses one of those with partial faults.
 const PARTIAL: &str = "partial";
+const REPAIRS: &str = "repairs";
 
 /// Runs simulated clusters, each from its seed
 #[derive(Parser)]
@@ -194,12 +195,12 @@ fn play(
     }
 }
 
-/// Runs seeds 1 to `seeds`, each in its own world and with partial faults. Returns the first violation found.
+/// Runs seeds 1 to `seeds`, each in its own world, with partial faults, and with repairs. Returns the first violation found.
 ///
 /// # Errors
 /// Fails if the program cannot be run.
 pub(crate) fn first_violation(program: &Path, seeds: u64) -> anyhow::Result<Option<String>> {
-    let runs = |seed| [None, Some(PARTIAL.to_owned())].map(|world| Run { seed, world });
+    let runs = |seed| [None, Some(PARTIAL.to_owned()), Some(REPAIRS.to_owned())].map(|world| Run { seed, world });
     let waiting = (1..=seeds).flat_map(runs).collect();
     let mut first = None;
     play(program, waiting, |ended| {

@@ -322,6 +322,21 @@ fn clusters_that_got_their_ids_by_an_upgrade_stay_apart() {
     );
 }
 
+// Repairs.
+
+#[test]
+fn no_history_of_repairs_gives_two_leaders() {
+    run(7, "repairs", FULL);
+}
+
+#[test]
+#[ignore = "slow: further seeds"]
+fn no_history_of_repairs_loses_a_write_in_silence_or_leaves_a_member_out() {
+    for seed in 1..=12 {
+        run(seed, "repairs", FULL);
+    }
+}
+
 // Sites.
 
 #[test]

@@ -112,6 +112,24 @@ fn a_member_that_has_no_majority_because_of_the_clocks_does_not_blame_the_networ
 }
 
 #[test]
+fn missing_writes_are_the_only_finding_unless_a_member_has_a_leader() {
+    let waiting = || {
+        node(2, |told| {
+            told.status.leader = None;
+            told.status.faults = vec![Fault {
+                cause: "missing_writes".into(),
+                peer: None,
+                text: "give the writes up".into(),
+            }];
+        })
+    };
+    let without_leader = node(1, |told| told.status.leader = None);
+    assert_eq!(problems(&[without_leader, waiting()], 0), ["give the writes up"]);
+    let found = problems(&[node(1, |_| {}), waiting()], 0);
+    assert!(found.iter().all(|it| !it.contains("give the writes up")), "{found:?}");
+}
+
+#[test]
 fn a_member_that_is_down_is_named_once() {
     let down = Node {
         is_alive: false,

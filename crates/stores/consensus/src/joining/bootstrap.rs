@@ -28,7 +28,7 @@ use crate::joining::founding::{
 use crate::level::Level;
 use crate::node::Node;
 use crate::protocol::raft_server::RaftServer;
-use crate::raft::current;
+use crate::raft::{current, is_voter};
 use crate::requests::dispatch::Retry;
 use crate::start_mode::StartMode;
 use crate::status::{RaftMember, Status};
@@ -422,7 +422,7 @@ async fn update_identity(
         record_cluster(node, identity, cluster)?;
     }
     if !catches_up {
-        note_complete(node, identity, status);
+        note_complete(node, identity);
     }
     Ok(())
 }
@@ -438,9 +438,14 @@ async fn correct_own_record(node: &Node, identity: &Identity, status: &Status) {
 }
 
 /// Ends the marks of a member that gets its data, once it votes. It must have caught up.
-fn note_complete(node: &Node, identity: &mut Identity, status: &Status) {
-    let is_voter = own_record(node, status).is_some_and(|recorded| recorded.voter);
-    if !is_voter || !identity.gets_data() {
+fn note_complete(node: &Node, identity: &mut Identity) {
+    if !identity.gets_data() {
+        return;
+    }
+    let metrics = current(&node.raft);
+    // A leader that is cut off can write a promotion that the next leader removes.
+    let is_committed = *metrics.membership_config.log_id() <= metrics.last_applied;
+    if !is_committed || !is_voter(metrics.membership_config.membership(), node.local().0) {
         return;
     }
     identity.rejoining = false;
@@ -460,12 +465,9 @@ fn correction(node: &Node, identity: &Identity, status: &Status) -> Option<Opera
     if node.transport.gate().affiliation() == Affiliation::Withdrawn {
         return None;
     }
-    if identity.rejoining {
-        return Some(Operation::AddMember(node.as_message()));
-    }
-    // The record can be old: an operator may have removed this member while it was down. A move adds nobody.
-    let has_moved = own_record(node, status)?.member != node.config.local;
-    has_moved.then(|| Operation::MoveMember(node.as_message()))
+    let has_moved = own_record(node, status).is_some_and(|recorded| recorded.member != node.config.local);
+    // An operator may have removed this member while it was down. A move makes a learner a voter, but adds nobody.
+    (has_moved || identity.rejoining).then(|| Operation::MoveMember(node.as_message()))
 }
 
 async fn ask_to_record(node: &Node, status: &Status, operation: Operation) {

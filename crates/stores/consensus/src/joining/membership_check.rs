@@ -8,6 +8,7 @@ use crate::raft::current;
 use crate::status::Status;
 use crate::wire::{CheckMembership, Operation, Outcome};
 use muster_model::MemberId;
+use muster_transport::Affiliation;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -38,6 +39,15 @@ impl Node {
                     }
                     return;
                 }
+                Outcome::Taken(address) => {
+                    tracing::error!(
+                        address,
+                        "the cluster has replaced the data folder of this node with another one"
+                    );
+                    self.participation.is_removed.store(true, Ordering::Release);
+                    // A member that still has this address in its settings would take this node for its successor.
+                    return self.transport.gate().set(Affiliation::Withdrawn);
+                }
                 Outcome::Member(_) => {
                     self.participation.is_removed.store(false, Ordering::Release);
                     // The leader may send its entries to another process.
@@ -48,22 +58,39 @@ impl Node {
         }
     }
 
-    /// Asks `other` whether this member belongs to the group. Only a leader answers.
+    /// Asks `other` whether this member belongs to the group.
     pub(crate) async fn ask_for_membership(&self, other: MemberId, deadline: Instant) -> Outcome {
         let marker = self.folder.marker;
         let check = Operation::CheckMembership(CheckMembership { marker });
         self.ask_member(other, check, deadline).await
     }
 
-    /// As the leader: returns whether `member` belongs to the group with the data folder that has `marker`.
-    pub(crate) async fn is_member(&self, member: MemberId, marker: u64, deadline: Instant) -> Outcome {
+    /// Returns the address of `member`, if the group has it with another folder than the one with `marker`.
+    pub(crate) fn successor_of(&self, member: MemberId, marker: u64) -> Option<String> {
+        let membership = current(&self.raft).membership_config;
+        let recorded = membership.membership().get_node(&member.0)?;
+        (!recorded.has_folder(marker)).then(|| recorded.peer_address.clone())
+    }
+
+    /// Tells `member` that its folder is replaced, after making sure that the own membership is not the old one. Any member does that,
+    /// because the leader can be the successor, which a process with the same id never calls.
+    pub(crate) async fn confirm_successor(&self, member: MemberId, marker: u64, deadline: Instant) -> Outcome {
+        if self.read_barrier(deadline).await.is_err() {
+            return Outcome::NotDone(());
+        }
+        self.successor_of(member, marker)
+            .map_or(Outcome::NotDone(()), Outcome::Taken)
+    }
+
+    /// As the leader: returns whether `member` belongs to the group.
+    pub(crate) async fn is_member(&self, member: MemberId, deadline: Instant) -> Outcome {
         if !matches!(self.read_index(deadline).await, Outcome::Index(_)) {
             return Outcome::NotDone(());
         }
         let metrics = current(&self.raft);
         match metrics.membership_config.membership().get_node(&member.0) {
-            Some(recorded) if recorded.has_folder(marker) => Outcome::Member(member.0),
-            Some(_) | None => Outcome::NotAMember(()),
+            Some(_) => Outcome::Member(member.0),
+            None => Outcome::NotAMember(()),
         }
     }
 }

@@ -138,9 +138,9 @@ impl Connection {
         if let Some(level) = Level::reported(message.known_level) {
             self.network.levels.report(self.to, level);
         }
-        let response = message.into_result(request).map_err(unreachable)?;
-        if let Err(AppendError::HigherVote(vote)) = &response {
-            self.check(vote)?;
+        let mut response = message.into_result(request).map_err(unreachable)?;
+        if let Err(AppendError::HigherVote(vote)) = &mut response {
+            *vote = self.adoptable(*vote)?;
         }
         Ok(response)
     }
@@ -186,15 +186,16 @@ impl Connection {
             Either::Left((Err(error), relayed)) => self.until_stop(relayed).await?.ok_or(error)?,
             Either::Right((None, direct)) => direct.await?,
         };
-        let response = VoteResponse::try_from(message).map_err(unreachable)?;
-        self.check(&response.vote)?;
+        let mut response = VoteResponse::try_from(message).map_err(unreachable)?;
+        response.vote = self.adoptable(response.vote)?;
         self.network.relays.record(self.to, request, &response);
         Ok(response)
     }
 
-    /// Checks the vote of a response. This member would adopt its term.
-    fn check(&self, vote: &Vote) -> Result<(), RPCError<Types>> {
-        self.network.terms.check(vote.leader_id.term).map_err(unreachable)
+    /// Checks the vote of a response. openraft adopts it if it is higher than that of this member.
+    fn adoptable(&self, vote: Vote) -> Result<Vote, RPCError<Types>> {
+        self.network.terms.check(vote.leader_id.term).map_err(unreachable)?;
+        Ok(self.network.votes.adoptable(vote))
     }
 }
 
@@ -338,9 +339,7 @@ impl Connection {
                 self.verify_snapshot().await;
             }
             if let Some(vote) = answer?.vote {
-                let vote: Vote = vote.into();
-                self.check(&vote)?;
-                return Ok(SnapshotResponse::new(vote));
+                return Ok(SnapshotResponse::new(self.adoptable(vote.into())?));
             }
             if is_last {
                 let text = format!("member {} did not confirm the snapshot", self.to);

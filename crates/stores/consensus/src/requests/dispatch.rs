@@ -133,6 +133,9 @@ impl Node {
             Operation::RelayVote(relay) => self.relay_vote(from, relay, deadline).await,
             Operation::Claim(claim) => self.answer_claim(from, claim).await,
             Operation::GiveUpWrites(up_to) => self.stop_requiring(wire::position(&up_to.into())),
+            Operation::CheckMembership(check) if self.successor_of(from, check.marker).is_some() => {
+                self.confirm_successor(from, check.marker, deadline).await
+            }
             Operation::CompareState(_) if self.is_foreign(from) => Outcome::NotDone(()),
             Operation::CompareState(theirs) => self.compare_state(theirs, deadline).await,
             Operation::Readmit(readmit) if !leads && !readmit.forwarded => {
@@ -147,7 +150,7 @@ impl Node {
             Operation::TransferLeader(to) if to.id == 0 => self.hand_over(Cause::Command(None), deadline).await,
             Operation::TransferLeader(to) => self.hand_over(Cause::Command(Some(to.id)), deadline).await,
             Operation::Readmit(readmit) => self.readmit(readmit, deadline).await,
-            Operation::CheckMembership(check) => self.is_member(from, check.marker, deadline).await,
+            Operation::CheckMembership(_) => self.is_member(from, deadline).await,
         };
         Response::new([outcome])
     }

@@ -63,8 +63,7 @@ async fn find_missing_writes(node: &Node) {
     let mut later = BTreeSet::new();
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
-        let waits_for_admission = node.log.state().is_pristine() && node.votes.lacked_commit().is_none();
-        if node.leader.leader().is_some() || waits_for_admission {
+        if node.leader.leader().is_some() || node.log.state().is_pristine() {
             led_at = node.clock.now();
             later.clear();
         }
@@ -94,7 +93,8 @@ async fn ask_for_ends(node: &Node, later: &mut BTreeSet<u64>) -> (BTreeMap<u64, 
     let mut ends = BTreeMap::new();
     for (id, answer) in answers {
         let peer = recorded.membership().get_node(&id);
-        if peer.is_none_or(|peer| peer.has_folder(answer.marker)) {
+        // The folder that has the entries may only be unmounted. So a node on an empty or replaced folder counts as absent.
+        if !answer.is_empty && peer.is_none_or(|peer| peer.has_folder(answer.marker)) {
             ends.extend(answer.log_end.map(|end| (id, end)));
         }
     }

@@ -72,11 +72,6 @@ fn writes_are_missing_only_if_their_lack_keeps_a_running_majority_from_an_electi
     assert_eq!(found(&[lagging(), (3, end(7, None))]), Some((vec![2], vec![1])));
     assert_eq!(found(&[lagging(), (3, end(9, None))]), None, "member 3 has the entry");
     assert_eq!(found(&[lagging()]), None, "no majority runs");
-    assert_eq!(
-        found(&[lagging(), (3, LogEnd::default())]),
-        None,
-        "member 3 has no vote"
-    );
     let all = |first| [(1, first), lagging(), (3, end(4, None))];
     assert_eq!(found(&all(end(4, None))), None, "members 1 and 3 are a majority");
     assert_eq!(found(&all(end(4, Some(8)))), Some((vec![1, 2], vec![])));
@@ -96,7 +91,7 @@ fn a_starting_member_never_keeps_a_leadership_or_a_vote_below_its_state() {
 
 fn guard_with_empty_log(disk: &FaultyDisk) -> VoteGuard {
     let log = RaftLog::open(LogConfig::new("/log".into()), Arc::new(disk.mount()), Box::new(drop));
-    VoteGuard::new(Arc::new(log.unwrap()), MARKER)
+    VoteGuard::new(Arc::new(log.unwrap()), 3, MARKER)
 }
 
 #[test]
@@ -111,6 +106,20 @@ fn a_stored_commit_refuses_shorter_logs_and_earlier_leaders_after_a_power_failur
     assert_eq!(guard.check_leader(&vote(1, 3, true)), Err(Refusal::EarlierLeader));
     assert_eq!(guard.check_leader(&vote(2, 1, true)), Ok(()));
     assert!(!guard.may_campaign_early(3));
+}
+
+#[test]
+fn a_member_adopts_no_leadership_that_it_has_not_won() {
+    let guard = guard_with_empty_log(&FaultyDisk::new(1));
+    let saved = muster_storage::Vote {
+        term: 4,
+        leader: 3,
+        committed: true,
+    };
+    guard.log.save_vote(saved, Box::new(drop)).unwrap();
+    assert_eq!(guard.adoptable(vote(4, 3, true)), vote(4, 3, true));
+    assert_eq!(guard.adoptable(vote(5, 3, true)), vote(5, 3, false));
+    assert_eq!(guard.adoptable(vote(5, 2, true)), vote(5, 2, true));
 }
 
 #[test]

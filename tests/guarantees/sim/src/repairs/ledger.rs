@@ -4,7 +4,6 @@ use super::fleet::{Fleet, Machine};
 use crate::hosts::{Host, Server};
 use anyhow::{Result, ensure};
 use futures_util::future::join_all;
-use muster_consensus::Fault;
 use muster_persistent::Transaction;
 use muster_storage::Position;
 use std::cell::{Cell, RefCell};
@@ -40,8 +39,8 @@ pub(super) struct Ledger {
     pub(super) has_restored: Cell<bool>,
     /// The cluster has committed two different entries at one index, with an excuse.
     pub(super) has_forked: Cell<bool>,
-    /// A process has told the operator that writes are lost or missing.
-    is_loss_reported: Cell<bool>,
+    /// A process has told the operator that writes are lost, or the operator has given them up.
+    pub(super) is_loss_reported: Cell<bool>,
 }
 
 impl Ledger {
@@ -89,7 +88,7 @@ impl Ledger {
                     compared: 0,
                     commits: VecDeque::new(),
                 });
-                self.note_status(&machine, seen);
+                self.note_status(&machine, seen)?;
                 if !self.has_forked.get()
                     && let Some(index) = self.first_difference(machine.host, seen)
                 {
@@ -100,20 +99,26 @@ impl Ledger {
         }
     }
 
-    fn note_status(&self, machine: &Machine, seen: &mut Seen) {
+    fn note_status(&self, machine: &Machine, seen: &mut Seen) -> Result<()> {
         let status = seen.process.core.consensus.status();
-        let is_about_writes = |fault: &Fault| fault.cause().ends_with("_writes");
-        if status.diverged_states > 0 || status.disputed || status.health.faults.iter().any(is_about_writes) {
+        let has_lost_writes = status.health.faults.iter().any(|fault| fault.cause() == "lost_writes");
+        if has_lost_writes || status.diverged_states > 0 || status.disputed {
+            ensure!(
+                self.has_restored.get(),
+                "host {} reports a loss: {status:?}",
+                machine.host
+            );
             self.is_loss_reported.set(true);
         }
         if status.fatal.is_some() {
-            return;
+            return Ok(());
         }
         seen.commits.push_back(status.committed_index);
         if seen.commits.len() > LOOKS_TO_STORE {
             let stored = seen.commits.pop_front().unwrap_or_default();
             machine.known_index.set(machine.known_index.get().max(stored));
         }
+        Ok(())
     }
 
     /// Records what a process has applied. Returns the lowest index at which another one is known to have applied something else.

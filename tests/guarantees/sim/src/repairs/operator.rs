@@ -188,7 +188,7 @@ impl<'a> Operator<'a> {
             Step::BootRetired => return self.boot_retired(),
             Step::Copy | Step::Restore if self.habit != Habit::Restores => return None,
             Step::Copy => copy_disk(&machine),
-            Step::Restore => self.restore(&machine)?,
+            Step::Restore => self.restore(&machine).await?,
             Step::Crash => self.crash(&machine),
             Step::Restart => {
                 self.crash(&machine);
@@ -277,15 +277,22 @@ impl<'a> Operator<'a> {
         new
     }
 
-    fn restore(&self, machine: &Machine) -> Option<()> {
+    async fn restore(&self, machine: &Machine) -> Option<()> {
         let old = machine.old_copy.borrow().as_ref()?.copy();
+        // The worst case: its only partner lags, and may restart. The members that have the last writes are away.
+        let partner = self.pick(&self.fleet.current()).filter(|_| !self.one_in(3));
+        if let Some(partner) = &partner {
+            self.fleet.links().lagging = Some(partner.host);
+            sleep(Duration::from_millis(self.below(6_000))).await;
+            let mut links = self.fleet.links();
+            links.lagging = None;
+            links.zones.extend([(machine.host, 1), (partner.host, 1)]);
+        }
         self.ledger.has_restored.set(true);
         machine.change_disk(old);
-        if self.one_in(2) {
-            // The worst case: the members that have the last writes are away.
-            let other = self.pick(&self.fleet.current())?.host;
-            let partner = self.fleet.links().lagging.take().unwrap_or(other);
-            self.fleet.links().zones.extend([(machine.host, 1), (partner, 1)]);
+        if let Some(partner) = partner.filter(|_| self.one_in(2)) {
+            self.crash(&partner);
+            partner.switch_on();
         }
         Some(())
     }
@@ -414,6 +421,30 @@ impl<'a> Operator<'a> {
         Ok(leader)
     }
 
+    /// Checks that a cluster without a leader shows why, and gives up missing writes if it asks for that.
+    async fn explain_or_give_up(&self) -> Result<()> {
+        let running = self.fleet.current().into_iter().filter_map(|it| it.process());
+        let mut has_lost_data = false;
+        for process in running.collect::<Vec<_>>() {
+            let consensus = &process.core.consensus;
+            has_lost_data |= !consensus.status().initialized || !self.ledger.belongs(&process);
+            let deadline = self.fleet.clock.now() + COMMAND_WITHIN;
+            // Without an old copy, the writes can only be at a retired machine, which the operator must bring back.
+            if self.ledger.has_restored.get() && consensus.give_up_writes(deadline).await.is_ok() {
+                self.ledger.is_loss_reported.set(true);
+                self.ledger.has_forked.set(true);
+                self.taken.borrow_mut().push("GiveUp".to_owned());
+                sleep(Duration::from_secs(REPAIR_SECONDS)).await;
+                return Ok(());
+            }
+        }
+        ensure!(
+            has_lost_data || self.ledger.has_restored.get(),
+            "there is no leader, although each machine says that it has its data"
+        );
+        Ok(())
+    }
+
     async fn finish(&self) -> Result<()> {
         // A trap or a command may still be under way.
         sleep(Duration::from_secs(5)).await;
@@ -437,6 +468,9 @@ impl<'a> Operator<'a> {
         let last = within(RECOVERY_SECONDS, async || self.whole_cluster().await.map(drop)).await;
         if !self.has_risked_majority.get() && !self.ledger.has_restored.get() {
             last.context("the cluster has not survived a power failure")?;
+        }
+        if self.leader().await.is_err() {
+            self.explain_or_give_up().await?;
         }
         let Ok(leader) = self.leader().await else {
             return Ok(());

@@ -1,10 +1,11 @@
 //! `muster cluster`: prepares machines, shows the members, changes them, and sets switches.
 
 pub(crate) mod balance;
+mod give_up;
 pub(crate) mod init;
 mod switches;
 
-use crate::output::{Output, Table, ask_or_warn, or_dash, yes_or_no};
+use crate::output::{Output, Table, or_dash, yes_or_no};
 use anyhow::{bail, ensure};
 use clap::Subcommand;
 use muster_model::{Member, MemberId};
@@ -86,15 +87,7 @@ pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut O
             let level = client.finish_upgrade().await?;
             output.done(&format!("the cluster has feature level {level}"))
         }
-        ClusterCommand::GiveUpWrites => {
-            let faults = client.cluster_status().await?.faults;
-            let Some(missing) = faults.iter().find(|fault| fault.cause == "missing_writes") else {
-                bail!("nothing was changed, because no election waits for missing writes");
-            };
-            ask_or_warn(&missing.text)?;
-            client.give_up_writes().await?;
-            output.done("gave up the missing writes; the members elect a leader within some seconds")
-        }
+        ClusterCommand::GiveUpWrites => give_up::run(client, output).await,
         ClusterCommand::TransferLeader { to } => {
             let leader = client.transfer_leader(to.map(MemberId)).await?;
             let said = format!("member {leader} is the leader");

@@ -1,0 +1,36 @@
+//! `muster cluster give-up-writes`: lets the running members elect a leader that lacks acknowledged writes.
+
+use crate::output::{Output, ask_or_warn};
+use anyhow::bail;
+use muster_sdk::Client;
+use std::time::Duration;
+
+/// Some members restart first, and load their data.
+const LEADER_WITHIN: Duration = Duration::from_secs(60);
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+
+pub(super) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<()> {
+    let faults = client.cluster_status().await?.faults;
+    let Some(missing) = faults.iter().find(|fault| fault.cause == "missing_writes") else {
+        bail!("nothing was changed, because no election waits for missing writes");
+    };
+    ask_or_warn(&missing.text)?;
+    client.give_up_writes().await?;
+    let Ok(leader) = tokio::time::timeout(LEADER_WITHIN, next_leader(client)).await else {
+        bail!(
+            "the missing writes are given up, but there is still no leader: run `muster doctor`, and see \"A majority of the nodes is \
+             lost\" in the runbook"
+        );
+    };
+    output.done(&format!("gave up the missing writes; member {leader} is the leader"))
+}
+
+async fn next_leader(client: &Client) -> u64 {
+    loop {
+        // A node that restarts does not answer.
+        if let Some(leader) = client.cluster_status().await.ok().and_then(|status| status.leader) {
+            return leader;
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
