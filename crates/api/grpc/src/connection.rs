@@ -1,20 +1,18 @@
 //! One client connection: a TCP connection with its streams.
 
-use crate::departure::Departure;
 use crate::frame::{self, Code, Status};
-use crate::lifecycle::{Action, EndReason, Lifecycle, SetupOutcome, StreamEnd, StreamId};
 use crate::message_reader::Budget;
 use crate::outbox::{Outbox, QueueError};
-use crate::setup::Setup;
 use crate::unread_responses::UnreadResponses;
 use bytes::Bytes;
 use muster_auth::LastToken;
 use muster_config::Client;
 use muster_model::{Caller, ConnectionId, Principal};
 use muster_naming::{Ending, Naming};
-use muster_net::connections::{ASK_AGAIN_AFTER, ConnectionInfo};
+use muster_net::connections::ConnectionInfo;
 use muster_net::silence;
 use muster_runtime::{Clock, Locality, Quota};
+use muster_sessions::{Action, CutOff, EndReason, Marking, Session, Setup, SetupOutcome, StreamEnd, StreamId};
 use muster_standing::Clients;
 use muster_wire::grpc::{
     Ack, CLIENT_DETECTION_MEMBERS, CLIENT_DETECTION_REQUEST, CONNECT_RESET_REQUEST, SETUP_ACK, SETUP_ACK_REQUEST,
@@ -62,7 +60,6 @@ pub(crate) struct Connection {
     probe_interval_s: AtomicU8,
     since_ms: u64,
     pub(crate) clock: Clock,
-    pub(crate) opened: Instant,
     /// A lock, because push, the handlers and the connection's own task use it.
     state: Mutex<ConnectionState>,
     /// Set in a stub, which records the requests of the server and acknowledges them.
@@ -90,7 +87,7 @@ pub(crate) struct Limits {
 }
 
 struct ConnectionState {
-    lifecycle: Lifecycle,
+    session: Session,
     outboxes: Vec<(StreamId, Arc<Outbox>)>,
     /// The server's requests that wait for a response.
     requests: HashMap<u64, oneshot::Sender<Result<(), AskError>>>,
@@ -182,10 +179,9 @@ impl Connection {
             last_login: Mutex::default(),
             probe_interval_s: AtomicU8::new(0),
             since_ms,
-            opened,
             clock,
             state: Mutex::new(ConnectionState {
-                lifecycle: Lifecycle::new(opened),
+                session: Session::new(opened),
                 outboxes: Vec::new(),
                 requests: HashMap::new(),
                 unacked: BTreeSet::new(),
@@ -306,17 +302,17 @@ impl Connection {
 
     /// Whether a stream was set up for naming.
     pub(crate) fn is_naming(&self) -> bool {
-        self.state.lock().lifecycle.is_naming()
+        self.state.lock().session.is_naming()
     }
 
     /// Describes the client that reads configurations over this connection.
     pub(crate) fn config_client(&self) -> Client {
         let state = self.state.lock();
-        let mut setups = state.lifecycle.setups().map(|(_, setup)| setup);
+        let mut setups = state.session.setups().map(|(_, setup)| setup);
         let setup = setups.find(|setup| setup.request.module() == "config");
         let mut client = setup
-            .or_else(|| state.setup())
-            .map(Setup::config_client)
+            .or_else(|| state.session.setup())
+            .map(config_client_of)
             .unwrap_or_default();
         if client.address.is_empty() {
             client.address = self.peer.ip().to_canonical().to_string();
@@ -326,17 +322,17 @@ impl Connection {
 
     fn with_setup<T: Default>(&self, read: impl FnOnce(&Setup) -> T) -> T {
         let state = self.state.lock();
-        state.setup().map(read).unwrap_or_default()
+        state.session.setup().map(read).unwrap_or_default()
     }
 
     /// Returns the connection as shown in listings, or `None` while it is not registered.
     pub(crate) fn info(&self) -> Option<ConnectionInfo> {
         let state = self.state.lock();
-        let setup = state.setup()?;
+        let setup = state.session.setup()?;
         let active_ms = state
-            .lifecycle
+            .session
             .last_active()
-            .saturating_duration_since(self.opened)
+            .saturating_duration_since(state.session.opened())
             .as_millis();
         let labels = setup.request.labels.iter();
         Some(ConnectionInfo {
@@ -356,17 +352,17 @@ impl Connection {
 
     /// Whether the requests of the client may be handled.
     pub(crate) fn is_registered(&self) -> bool {
-        self.state.lock().lifecycle.is_registered()
+        self.state.lock().session.is_registered()
     }
 
-    /// See [`Lifecycle::serves_http`].
+    /// See [`Session::serves_http`].
     pub(crate) fn serves_http(&self) {
-        self.state.lock().lifecycle.serves_http(self.clock.now());
+        self.state.lock().session.serves_http(self.clock.now());
     }
 
     /// Records that the registered client has sent a request or a response, so it is alive.
     pub(crate) fn active(&self, naming: &Naming) {
-        let was_suspected = self.state.lock().lifecycle.heard(self.clock.now());
+        let was_suspected = self.state.lock().session.heard(self.clock.now());
         if was_suspected {
             naming.connection_lives(self.id);
         }
@@ -425,7 +421,7 @@ impl Connection {
         if state.closing.is_some() {
             return Err(CLOSING);
         }
-        let id = state.lifecycle.open_stream(self.clock.now()).ok_or(Status::new(
+        let id = state.session.open_stream(self.clock.now()).ok_or(Status::new(
             Code::ResourceExhausted,
             "this connection has too many streams",
         ))?;
@@ -440,7 +436,7 @@ impl Connection {
         let has_table = setup.request.has_ability_table;
         let now = self.clock.now();
         let mut state = self.state.lock();
-        let outcome = state.lifecycle.set_up(stream, setup, now);
+        let outcome = state.session.set_up(stream, setup, now);
         if matches!(outcome, SetupOutcome::Registered | SetupOutcome::NoNaming) && has_table {
             let ack = frame::payload(SETUP_ACK_REQUEST, SETUP_ACK.as_bytes());
             if let Some(outbox) = state.outbox(stream) {
@@ -455,7 +451,7 @@ impl Connection {
     pub(crate) fn stream_ended(&self, stream: StreamId) -> StreamEnd {
         let mut state = self.state.lock();
         state.outboxes.retain(|(id, _)| *id != stream);
-        state.lifecycle.close_stream(stream, self.clock.now())
+        state.session.close_stream(stream, self.clock.now())
     }
 
     /// Handles a client's response to a push or to a request of the server.
@@ -509,76 +505,66 @@ impl Connection {
 
     /// Asks the client to connect to another node, unless it was asked before. `server` is that node's main address, if one can be named.
     pub(crate) fn dismiss(&self, server: Option<SocketAddr>) {
-        let action = self.state.lock().lifecycle.dismiss(self.clock.now());
+        let action = self.state.lock().session.dismiss(self.clock.now());
         if action == Action::Redirect {
             self.redirect(server);
         }
     }
 
-    /// Asks the client to move, if it is known to follow and to register its instances at the next node. Returns whether it was asked.
+    /// Asks the client to move, if [`Session::invite`] allows it. Returns whether it was asked.
     pub(crate) fn ask_to_move(&self, server: Option<SocketAddr>, limits_requests: bool) -> bool {
-        let is_safe = self.moves().is_safe(limits_requests);
-        let now = self.clock.now();
-        is_safe && self.invite(server, |asked| now < asked + ASK_AGAIN_AFTER)
-    }
-
-    /// Asks the client to move, although it may stay. See [`Departure::invite`]. Returns whether it was asked.
-    pub(crate) fn invite(&self, server: Option<SocketAddr>, is_recent: impl FnOnce(Instant) -> bool) -> bool {
-        let is_asked = self.with_departure(|departure, moves, now| departure.invite(moves, is_recent, now));
+        let is_asked = self.state.lock().session.invite(limits_requests, self.clock.now());
         if is_asked {
             self.redirect(server);
         }
         is_asked
     }
 
-    pub(crate) fn moves(&self) -> Moves {
-        self.state.lock().lifecycle.moves()
+    /// Asks the client to try another node, if its round is due. `checked` is the time of the check of all connections.
+    pub(crate) fn ask_to_try_others(&self, cut_off: &CutOff, checked: Instant) {
+        let is_asked = {
+            let session = &mut self.state.lock().session;
+            let round = cut_off.due_round(session, self.id, self.peer.ip(), checked);
+            round.is_some_and(|round| session.invite_in(round, self.clock.now()))
+        };
+        if is_asked {
+            // This node does not know which members run. Clients have their own lists of servers.
+            self.redirect(None);
+        }
     }
 
-    /// As [`Departure::fails_check`].
+    fn moves(&self) -> Moves {
+        self.state.lock().session.moves()
+    }
+
+    /// As [`Session::fails_check`].
     pub(crate) fn fails_check(&self, is_node_ready: bool) -> bool {
-        self.with_departure(|departure, moves, now| departure.fails_check(moves, is_node_ready, now))
+        self.state.lock().session.fails_check(is_node_ready, self.clock.now())
     }
 
-    /// As [`Departure::fails_request`].
+    /// As [`Session::fails_request`].
     pub(crate) fn fails_request(&self) -> bool {
-        self.is_requested_to_move() && self.with_departure(Departure::fails_request)
+        self.is_requested_to_move() && self.state.lock().session.fails_request(self.clock.now())
     }
 
-    /// As [`Departure::may_forget`].
+    /// As [`Session::may_forget`].
     pub(crate) fn may_forget(&self) -> bool {
-        self.is_requested_to_move() && self.with_departure(|departure, moves, now| departure.may_forget(moves, now))
+        self.is_requested_to_move() && self.state.lock().session.may_forget(self.clock.now())
     }
 
     /// Saves nearly all requests the work of finding the library and the time.
     fn is_requested_to_move(&self) -> bool {
-        self.state.lock().lifecycle.departure.is_requested()
+        self.state.lock().session.is_requested_to_move()
     }
 
-    fn with_departure<T>(&self, rule: impl FnOnce(&mut Departure, Moves, Instant) -> T) -> T {
-        let now = self.clock.now();
-        let lifecycle = &mut self.state.lock().lifecycle;
-        let moves = lifecycle.moves();
-        rule(&mut lifecycle.departure, moves, now)
-    }
-
-    /// As [`Lifecycle::refused`].
+    /// As [`Session::refused`].
     pub(crate) fn refused(&self) {
-        self.state.lock().lifecycle.refused(self.clock.now());
+        self.state.lock().session.refused(self.clock.now());
     }
 
-    /// Returns what the end of the connection means for its instances. A client that moves closes its connection before it registers at
-    /// the next node.
+    /// As [`Session::ending`].
     pub(crate) fn ending(&self, reason: EndReason, move_timeout: Duration) -> Ending {
-        let now = self.clock.now();
-        let is_sent_away = self.state.lock().lifecycle.departure.is_sent_away(now, move_timeout);
-        match reason.ending() {
-            Ending::Closed if is_sent_away => Ending::Evicted,
-            Ending::Closed if now.saturating_duration_since(self.opened) <= move_timeout => {
-                Ending::ClosedEarly(move_timeout)
-            }
-            ending => ending,
-        }
+        self.state.lock().session.ending(reason, self.clock.now(), move_timeout)
     }
 
     fn redirect(&self, server: Option<SocketAddr>) {
@@ -600,9 +586,9 @@ impl Connection {
             if self.limits.unread_responses.unread_for(now) >= BLOCKED_MAX || state.outboxes.iter().any(is_blocked) {
                 return Some(EndReason::Blocked);
             }
-            let overdue = state.lifecycle.overdue_setup(now);
+            let overdue = state.session.overdue_setup(now);
             let overdue = overdue.and_then(|stream| state.outbox(stream).cloned());
-            (state.lifecycle.check_at(clients, now, move_timeout), overdue)
+            (state.session.check_at(clients, now, move_timeout), overdue)
         };
         if let Some(outbox) = overdue {
             outbox.end(Status::new(
@@ -623,7 +609,7 @@ impl Connection {
     /// Probes the client because another connection publishes the same instances: another replica, or the same client, which has
     /// connected again after this connection broke.
     pub(crate) fn suspect(&self, naming: &Naming) {
-        let action = self.state.lock().lifecycle.suspect(self.clock.now());
+        let action = self.state.lock().session.suspect(self.clock.now());
         match action {
             Some(Action::Probe) => self.probe(),
             Some(_) => {}
@@ -650,25 +636,21 @@ impl Connection {
 
     /// Notes whether the machine of the client is silent. Probes the client if that is new.
     pub(crate) fn look(&self, is_silent: bool) {
-        let action = self.state.lock().lifecycle.look(is_silent);
+        let action = self.state.lock().session.look(is_silent);
         if action == Action::Probe {
             self.probe();
         }
     }
 
-    /// As [`Lifecycle::is_unanswered`].
+    /// As [`Session::is_unanswered`].
     pub(crate) fn is_unanswered(&self) -> bool {
-        self.state.lock().lifecycle.is_unanswered()
+        self.state.lock().session.is_unanswered()
     }
 
-    /// As [`Lifecycle::is_machine_silent`].
-    pub(crate) fn is_machine_silent(&self) -> bool {
-        self.state.lock().lifecycle.is_machine_silent()
-    }
-
-    /// As [`Lifecycle::answering_changed`].
-    pub(crate) fn answering_changed(&self, may_mark: bool) -> Option<bool> {
-        self.state.lock().lifecycle.answering_changed(may_mark)
+    /// As [`Session::answering_changed`].
+    pub(crate) fn answering_changed(&self, marking: Marking) -> Option<bool> {
+        let session = &mut self.state.lock().session;
+        session.answering_changed(marking.includes(session))
     }
 
     fn probe(&self) {
@@ -680,7 +662,7 @@ impl Connection {
         let now = self.clock.now();
         let mut state = self.state.lock();
         let (_, message) = state.next_request(name, members);
-        for (stream, _) in state.lifecycle.setups() {
+        for (stream, _) in state.session.setups() {
             if let Some(outbox) = state.outbox(stream) {
                 // If the queue is full, the client does not respond, which is handled like silence.
                 let _ = outbox.put(message.clone(), now);
@@ -737,18 +719,23 @@ impl Connection {
     }
 }
 
+/// Describes a client for the rules of gray versions. SDKs put `app_` before the names of the labels that their users set.
+fn config_client_of(setup: &Setup) -> Client {
+    let labels = setup.request.labels.iter();
+    let own = labels.filter_map(|(name, value)| Some((name.strip_prefix("app_")?.to_owned(), value.to_string())));
+    Client {
+        address: setup.client_ip.to_string(),
+        app: setup.request.app().to_owned(),
+        agent: setup.request.client_version.clone(),
+        tag: String::new(),
+        labels: own.collect(),
+    }
+}
+
 impl ConnectionState {
     fn outbox(&self, stream: StreamId) -> Option<&Arc<Outbox>> {
         let found = self.outboxes.iter().find(|(id, _)| *id == stream);
         found.map(|(_, outbox)| outbox)
-    }
-
-    /// Returns the setup of a naming stream, or else of any stream.
-    fn setup(&self) -> Option<&Setup> {
-        let naming = self.lifecycle.setups().find(|(_, setup)| setup.is_naming());
-        naming
-            .or_else(|| self.lifecycle.setups().next())
-            .map(|(_, setup)| setup)
     }
 
     /// Encodes the next request of the server. Returns its id, too. Tokens of pushes are microseconds since the epoch, so they
@@ -766,10 +753,7 @@ impl ConnectionState {
     fn queue_request(&mut self, module: &str, name: &str, members: &[u8], now: Instant) -> Result<u64, QueueError> {
         let (id, message) = self.next_request(name, members);
         // The Rust SDK listens to configurations over its stream for naming.
-        let has_stream = self
-            .lifecycle
-            .setups()
-            .any(|(_, setup)| setup.request.module() == module);
+        let has_stream = self.session.setups().any(|(_, setup)| setup.request.module() == module);
         let module = if has_stream { module } else { "naming" };
         self.queue(module, &message.into(), None, "", now)?;
         Ok(id)
@@ -790,7 +774,7 @@ impl ConnectionState {
         now: Instant,
     ) -> Result<u32, QueueError> {
         let of_module = || {
-            let setups = self.lifecycle.setups();
+            let setups = self.session.setups();
             setups.filter(|(_, setup)| setup.request.module() == module)
         };
         let uses = |setup: &Setup| namespace.is_empty() || setup.may_be_of(namespace);

@@ -2,7 +2,6 @@
 
 use crate::connection::Connection;
 use crate::frame::SplitPayload;
-use crate::lifecycle::EndReason;
 use crate::outbox::QueueError;
 use crate::registry::{Backend, ConnectionRegistry};
 use bytes::Bytes;
@@ -11,6 +10,7 @@ use muster_model::{ConnectionId, Login};
 use muster_naming::Naming;
 use muster_net::connections::{ConnectionInfo, ConnectionList};
 use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriptionKey, Target};
+use muster_sessions::EndReason;
 use muster_wire::Library;
 use muster_wire::grpc::{delta_payload, notify_payload, short_notify_payload};
 use std::hash::{DefaultHasher, Hash, Hasher};

@@ -3,8 +3,7 @@
 //! ```text
 //! server ──► http2 (one task per connection) ──► unary ──► messages         requests and their responses
 //!   │                                      └───► stream                     setups and acks in; pushes and requests out
-//!   └── every second ──► registry ──► connection ──► lifecycle (pure rules)  who is alive, and who must be disconnected
-//!                                                └──► departure (pure rules)  how a client is sent to another node
+//!   └── every second ──► registry ──► connection ──► muster-sessions         who is alive, and who must move
 //! push ──► Connections (a Sink) ──► registry ──► connection ──► outbox ──► stream
 //! ```
 //!
@@ -30,8 +29,6 @@ mod coarse_timer;
 mod config;
 mod config_listeners;
 mod connection;
-mod cut_off;
-mod departure;
 mod frame;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
@@ -39,7 +36,6 @@ mod fuzzy_watch;
 mod handle;
 mod http2;
 mod http_bridge;
-mod lifecycle;
 mod message_reader;
 mod messages;
 mod metrics;
@@ -51,8 +47,6 @@ mod requests;
 mod response;
 mod sender;
 mod server;
-mod setup;
-mod silence_guard;
 mod socket;
 mod stream;
 mod unary;

@@ -2,6 +2,7 @@
 
 use muster_net::metrics::RequestMetrics;
 use muster_runtime::{Full, metric};
+use muster_sessions::EndReason;
 use prometheus::{
     HistogramVec, IntCounter, IntCounterVec, IntGauge, register_histogram_vec, register_int_counter,
     register_int_counter_vec, register_int_gauge,
@@ -23,7 +24,7 @@ metric!(pub(crate) GRPC_CONNECTIONS: IntGauge = register_int_gauge!(
     "muster_grpc_connections",
     "Open gRPC connections."
 ));
-metric!(pub(crate) GRPC_ENDED: IntCounterVec = register_int_counter_vec!(
+metric!(GRPC_ENDED: IntCounterVec = register_int_counter_vec!(
     "muster_grpc_connections_ended_total",
     "gRPC connections that ended, by reason (closed, silent, reset, blocked, refused).",
     &["reason"]
@@ -63,6 +64,11 @@ pub(crate) fn register() {
     for limit in [Full::Total, Full::Source] {
         GRPC_REFUSED.with_label_values(&[limit.label()]);
     }
+}
+
+/// Counts a connection that has ended.
+pub(crate) fn count_ended(reason: EndReason) {
+    GRPC_ENDED.with_label_values(&[reason.label()]).inc();
 }
 
 /// Returns the metrics of one type of request.

@@ -2,7 +2,7 @@
 //!
 //! A missing ack does not show that a client is gone: after `CancelListenConfig`, Go's client ignores the notifications of that
 //! configuration, and does not tell the server. So a notification is repeated at growing intervals, and then given up. The
-//! [`lifecycle`](crate::lifecycle) ends the connection of a client that answers nothing.
+//! [`Session`](muster_sessions::Session) ends the connection of a client that answers nothing.
 
 use crate::connection::Connection;
 use crate::outbox::QueueError;

@@ -3,25 +3,22 @@
 use crate::Config;
 use crate::config_listeners::ConfigListeners;
 use crate::connection::{Connection, Limits};
-use crate::cut_off::CutOff;
 use crate::fuzzy_watch::FuzzyWatches;
-use crate::lifecycle::{EndReason, SetupOutcome, StreamEnd, StreamId};
 use crate::message_reader::Budget;
-use crate::metrics::{GRPC_CONNECTIONS, GRPC_REFUSED, GRPC_UNANSWERED};
+use crate::metrics::{GRPC_CONNECTIONS, GRPC_REFUSED, GRPC_UNANSWERED, count_ended};
 use crate::outbox::queued_bytes;
 use crate::pending_setups::PendingSetups;
-use crate::setup::Setup;
-use crate::silence_guard::{SilenceGuard, are_many, was_late};
 use crate::unread_responses::UnreadResponses;
 use muster_auth::Auth;
 use muster_membership::Contact;
 use muster_model::ConnectionId;
-use muster_naming::{Ending, Naming};
+use muster_naming::Naming;
 use muster_net::fair_queue::FairQueue;
 use muster_net::request_rate::RequestRate;
 use muster_net::silence;
 use muster_push::Push;
 use muster_runtime::{Clock, Full, Pauses, Permit, Quota, Tasks};
+use muster_sessions::{CutOff, EndReason, Grace, Setup, SetupOutcome, SilenceGuard, StreamEnd, StreamId, are_many};
 use muster_standing::{Clients, Conduct, Standing};
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
@@ -69,8 +66,7 @@ pub(crate) struct ConnectionRegistry {
     backend: OnceLock<Backend>,
     pub(crate) fuzzy_watches: FuzzyWatches,
     pub(crate) config_listeners: ConfigListeners,
-    /// Since when the periodic check finds a node unready that was ready before.
-    unready_since: Mutex<Option<Instant>>,
+    grace: Mutex<Grace>,
     cut_off: CutOff,
     /// Written when a connection begins or ends, read for every push.
     connections: RwLock<HashMap<ConnectionId, Arc<Connection>>>,
@@ -101,7 +97,7 @@ impl ConnectionRegistry {
             config,
             backend: OnceLock::new(),
             config_listeners: ConfigListeners::new(tasks.clone()),
-            unready_since: Mutex::new(None),
+            grace: Mutex::default(),
             connections: RwLock::new(HashMap::new()),
             pending_setups: PendingSetups::default(),
             last_id: AtomicU64::new(0),
@@ -252,13 +248,8 @@ impl ConnectionRegistry {
         if self.is_leaving.load(Ordering::Relaxed) {
             return Clients::Drained;
         }
-        let clients = self.conduct().grpc_clients;
-        let mut since = self.unready_since.lock();
-        *since = clients.must_move().then(|| since.unwrap_or(now));
-        match *since {
-            Some(since) if now < since + Clients::GRACE => Clients::Kept,
-            _ => clients,
-        }
+        let wanted = self.conduct().grpc_clients;
+        self.grace.lock().clients(wanted, now)
     }
 
     /// Waits for connections whose instances were published again over other connections. Never ends before the backend is
@@ -284,7 +275,9 @@ impl ConnectionRegistry {
     pub(crate) async fn check_all(&self, close_timeout: Duration) {
         let now = self.clock.now();
         let clients = self.clients(now);
-        self.cut_off.set(clients == Clients::Invited);
+        if self.cut_off.set(clients == Clients::Invited) {
+            tracing::warn!("this node reaches no majority: it asks its clients to try other nodes");
+        }
         for (checked, connection) in self.all().into_iter().enumerate() {
             if checked % CHECKS_PER_TURN == CHECKS_PER_TURN - 1 {
                 tokio::task::yield_now().await;
@@ -294,7 +287,7 @@ impl ConnectionRegistry {
                 tracing::info!(client_id = %connection.name, reason = reason.label(), "closing a connection");
                 connection.close(reason, close_timeout);
             } else if clients == Clients::Invited {
-                self.cut_off.ask(&connection, now);
+                connection.ask_to_try_others(&self.cut_off, now);
             }
         }
     }
@@ -323,23 +316,19 @@ impl ConnectionRegistry {
         let now = self.clock.now();
         self.silence_guard.lock().count(&unanswered, connections.len(), now);
         for some in connections.chunks(CHECKS_PER_TURN) {
+            let (conduct, has_quorum) = (self.conduct(), backend.naming.has_quorum());
             let now = self.clock.now();
-            let was_late = was_late(&self.pauses, now);
-            let expires = self.conduct().expires && backend.naming.has_quorum();
-            let may_mark = expires && !self.are_silent_together(now);
+            let marking = self
+                .silence_guard
+                .lock()
+                .marking(conduct, has_quorum, &self.pauses, now);
             for connection in some {
-                // The kernels answer each other, however late this node is.
-                let may_mark = may_mark && (!was_late || connection.is_machine_silent());
-                if let Some(answers) = connection.answering_changed(may_mark) {
+                if let Some(answers) = connection.answering_changed(marking) {
                     set_answering(backend, connection, answers).await;
                 }
             }
             tokio::task::yield_now().await;
         }
-    }
-
-    fn are_silent_together(&self, now: Instant) -> bool {
-        self.silence_guard.lock().are_silent_together(now)
     }
 
     /// Returns the addresses of the clients whose machines do not answer, and for how long. `None` if that says nothing about the
@@ -429,11 +418,13 @@ impl Drop for ConnectionGuard {
             GRPC_CONNECTIONS.set(connections.len() as i64);
         }
         let reason = self.connection.ended().unwrap_or(self.reason);
-        reason.count();
-        let ending = match self.connection.ending(reason, self.registry.config.move_timeout) {
-            Ending::Silent if self.registry.are_silent_together(self.registry.clock.now()) => Ending::SilentTogether,
-            ending => ending,
-        };
+        count_ended(reason);
+        let alone = self.connection.ending(reason, self.registry.config.move_timeout);
+        let ending = self
+            .registry
+            .silence_guard
+            .lock()
+            .ending(alone, self.registry.clock.now());
         if let Some(backend) = self.registry.backend.get() {
             backend.naming.connection_ended(id, ending);
         }

@@ -2,7 +2,6 @@
 
 use crate::Config;
 use crate::handle::Connections;
-use crate::lifecycle::EndReason;
 use crate::registry::{ConnectionRegistry, REFUSAL_DELAY};
 use crate::{http2, messages, metrics};
 use futures_util::future::BoxFuture;
@@ -10,16 +9,11 @@ use muster_net::listener::listen;
 use muster_net::main_port::{ConnectHttp, ServeGrpc};
 use muster_net::proxies::Arrivals;
 use muster_runtime::{Clock, Shutdown, TaskKind, Tasks};
+use muster_sessions::{CHECK_EVERY, EndReason, LOOK_EVERY};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
-
-/// Time between two checks of all connections.
-const CHECK_EVERY: Duration = Duration::from_secs(1);
-
-/// Time between two checks for clients whose machines are gone.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// Time that a connection has to end when the check closes it.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -124,7 +118,7 @@ fn admit(
                 drop((socket, permit));
             });
         }
-        return EndReason::Refused.count();
+        return metrics::count_ended(EndReason::Refused);
     };
     // Boxed, because a task's future is copied when it is spawned.
     let serving = Box::pin(http2::serve(registry.clone(), socket, http, guard));

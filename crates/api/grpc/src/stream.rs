@@ -2,11 +2,10 @@
 
 use crate::connection::{AckTarget, Connection};
 use crate::frame::{self, Code, Message, Status};
-use crate::lifecycle::{EndReason, SetupOutcome, StreamId};
 use crate::message_reader::{MessageReader, ReadError};
 use crate::outbox::Outbox;
 use crate::registry::ConnectionRegistry;
-use crate::setup::Setup;
+use muster_sessions::{EndReason, Setup, SetupOutcome, StreamId};
 use muster_wire::grpc::{Ack, ConnectionSetup, Payload};
 use prost::Message as _;
 use std::future::poll_fn;

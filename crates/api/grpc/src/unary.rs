@@ -2,7 +2,6 @@
 
 use crate::call::{Call, ResponsePayload};
 use crate::connection::Connection;
-use crate::departure::HOLD_MAX;
 use crate::frame::{self, Code, Status};
 use crate::message_reader::{MessageReader, ReadError};
 use crate::messages::{Handler, RequestType};
@@ -17,6 +16,7 @@ use muster_net::catch_panic::{Panicked, catch_panic};
 use muster_net::link;
 use muster_net::metrics::Outcome;
 use muster_net::timeout::timeout;
+use muster_sessions::HOLD_MAX;
 use muster_telemetry::TraceContext;
 use muster_wire::grpc::{
     BATCH_INSTANCE_RESPONSE, ERROR_RESPONSE, HEALTH_CHECK_RESPONSE, INSTANCE_RESPONSE, Payload, QUERY_SERVICE_RESPONSE,

@@ -2,9 +2,9 @@
 
 use super::client::{JAVA_SETUP, Stream};
 use super::rig::{Rig, StillTime};
-use crate::lifecycle::EndReason;
 use muster_naming::Ending;
 use muster_net::connections::ConnectionList;
+use muster_sessions::EndReason;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::time::Duration;

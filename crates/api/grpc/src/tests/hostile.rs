@@ -2,7 +2,6 @@
 
 use super::client::{Client, JAVA_SETUP, Socket, payload};
 use super::rig::{MESSAGE_BYTES_MAX, Rig, StillTime};
-use crate::lifecycle::STREAMS_MAX;
 use crate::stream;
 use crate::unary::HEADERS_MAX;
 use crate::unread_responses::Unread;
@@ -12,6 +11,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use muster_model::Networks;
 use muster_net::connections::ConnectionList;
 use muster_runtime::SourceShare;
+use muster_sessions::STREAMS_MAX;
 use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;

@@ -3,12 +3,12 @@
 use super::client::Stream;
 use super::rig::Rig;
 use crate::connection::{AckTarget, Connection, Limits};
-use crate::setup::Setup;
 use bytes::Bytes;
 use muster_model::{ConnectionId, Kind, Principal, ServiceSnapshot};
 use muster_naming::testing::{instance, service};
 use muster_net::connections::{ConnectionInfo, ConnectionList};
 use muster_push::{Delivery, SendOutcome, Sink, SubscriptionInfo, SubscriptionKey, Target};
+use muster_sessions::Setup;
 use muster_wire::grpc::Ack;
 use serde_json::Value;
 use std::sync::Arc;

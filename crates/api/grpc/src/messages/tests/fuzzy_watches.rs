@@ -1,7 +1,7 @@
 use super::*;
-use crate::lifecycle::StreamId;
 use muster_model::Kind;
 use muster_naming::testing::{instance, service_in};
+use muster_sessions::StreamId;
 use muster_wire::grpc::FuzzyPattern;
 use serde_json::json;
 use std::collections::HashSet;

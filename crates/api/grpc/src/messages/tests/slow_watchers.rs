@@ -4,7 +4,7 @@ use super::fuzzy_watches::{ok, register, watch};
 use super::*;
 use crate::connection::Limits;
 use crate::outbox::Outbox;
-use crate::setup::Setup;
+use muster_sessions::Setup;
 use muster_wire::grpc::{Ack, ConnectionSetup, Payload};
 use prost::Message;
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! The rules of a connection's lifecycle: when it is registered, when its client is probed, when it ends.
+//! The rules for one connection: when it is registered, when its client is probed, when it ends.
 //!
 //! ```text
 //! a stream opens ──setup within 10 s──► registered ──20 s silent──► probed ──5 s silent──► ended
@@ -9,26 +9,33 @@
 //! They are not marked if this node or the network is a more likely cause: see [`silence_guard`](crate::silence_guard).
 //!
 //! A client that is asked to use another node opens its next connection before it closes this one. If this one is closed under it, it
-//! changes the server twice, and can lose a registration. So it gets [`Config::move_timeout`](crate::Config::move_timeout).
+//! changes the server twice, and can lose a registration. So it gets the move timeout.
 //! [`departure`](crate::departure) has the rules for asking it.
 //!
 //! Pure: the time is an argument, and the result says what to do. The server checks every connection once a second, so a
 //! silent client is gone after 27 s at the latest, unless the node itself pauses or is overloaded.
 
 use crate::departure::{Departure, Step};
-use crate::metrics::GRPC_ENDED;
 use crate::setup::Setup;
-use muster_naming::Ending;
+use muster_ephemeral::Ending;
 use muster_net::client_stream::HEAD_WAIT;
+use muster_net::connections::ASK_AGAIN_AFTER;
+use muster_net::cut_off::Round;
 use muster_standing::Clients;
 use muster_wire::Moves;
 use std::time::{Duration, Instant};
 
+/// Time between two checks of all connections.
+pub const CHECK_EVERY: Duration = Duration::from_secs(1);
+
+/// Time between two checks for clients whose machines are gone.
+pub const LOOK_EVERY: Duration = Duration::from_millis(500);
+
 /// Silence after which a client is probed, as in Nacos. Most clients send something every 5 s, Hyperf every 10 s.
-pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(20);
+const SILENCE_MAX: Duration = Duration::from_secs(20);
 
 /// Silence after which a client that is known to answer is probed for the first time.
-pub(crate) const QUIET_MAX: Duration = Duration::from_secs(7);
+const QUIET_MAX: Duration = Duration::from_secs(7);
 
 /// Checks after the first probe until the client counts as not answering. Checks are counted and not seconds, so that a node that
 /// was suspended does not take its own pause for the silence of its clients.
@@ -39,32 +46,32 @@ const UNANSWERED_CHECKS_MAX: u8 = 3;
 const SILENT_LOOKS_MAX: u8 = 3;
 
 /// Time that a probed client has to respond, as in Nacos.
-pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A probe is overdue only after this many checks. They take [`PROBE_TIMEOUT`], and longer if the node was paused. So a pause does not
 /// count against a client whose answer still waits to be read.
 const PROBE_CHECKS: u8 = 5;
 
 /// Time from the opening of a stream to its setup, which clients send first.
-pub(crate) const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
+const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time that a connection may exist without ever being registered. Clients set up a stream within a second.
-pub(crate) const UNREGISTERED_MAX: Duration = Duration::from_secs(30);
+const UNREGISTERED_MAX: Duration = Duration::from_secs(30);
 
 /// Time that a connection may exist after its last registered stream has ended. A client that continues opens the next
 /// stream at once.
-pub(crate) const STREAMLESS_MAX: Duration = Duration::from_secs(2);
+const STREAMLESS_MAX: Duration = Duration::from_secs(2);
 
 /// Limit on the streams of one connection. Python 2.0.0 opens one for each client object of a process, all others open one.
-pub(crate) const STREAMS_MAX: usize = 32;
+pub const STREAMS_MAX: usize = 32;
 
 /// Identifies a stream of a connection. Ids increase in the order of opening.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(crate) struct StreamId(pub(crate) u32);
+pub struct StreamId(pub u32);
 
 /// Why a connection ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum EndReason {
+pub enum EndReason {
     /// The client or the network closed it.
     Closed,
     /// The client did not respond to a probe.
@@ -78,7 +85,7 @@ pub(crate) enum EndReason {
 }
 
 impl EndReason {
-    pub(crate) fn label(self) -> &'static str {
+    pub fn label(self) -> &'static str {
         match self {
             EndReason::Closed => "closed",
             EndReason::Silent => "silent",
@@ -88,14 +95,9 @@ impl EndReason {
         }
     }
 
-    /// Adds an ended connection to the metrics.
-    pub(crate) fn count(self) {
-        GRPC_ENDED.with_label_values(&[self.label()]).inc();
-    }
-
     /// Returns what the end means for the instances that the connection published. Instances of clients that this node
     /// closes stay listed until the clients have connected to another node.
-    pub(crate) fn ending(self) -> Ending {
+    fn ending(self) -> Ending {
         match self {
             EndReason::Closed => Ending::Closed,
             EndReason::Silent => Ending::Silent,
@@ -106,7 +108,7 @@ impl EndReason {
 
 /// What to do with a connection now.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Action {
+pub enum Action {
     Nothing,
     /// Probe the client: ask it for an answer.
     Probe,
@@ -117,7 +119,7 @@ pub(crate) enum Action {
 
 /// Result of setting up a stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum SetupOutcome {
+pub enum SetupOutcome {
     Registered,
     /// Registered, but this stream is not for naming and all earlier naming streams have ended. The naming state of the
     /// connection must be removed.
@@ -130,7 +132,7 @@ pub(crate) enum SetupOutcome {
 
 /// What remains of a connection after the end of a stream.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum StreamEnd {
+pub enum StreamEnd {
     /// Nothing has to be done: the stream was not set up, or others of its kind remain.
     Same,
     /// Streams of other modules remain, but none for naming. The naming state of the connection must be removed.
@@ -162,7 +164,8 @@ impl Probe {
 }
 
 /// The state of one connection.
-pub(crate) struct Lifecycle {
+pub struct Session {
+    opened: Instant,
     streams: Vec<StreamState>,
     last_stream: u32,
     last_active: Instant,
@@ -176,7 +179,7 @@ pub(crate) struct Lifecycle {
     is_marked: bool,
     /// The connection was superseded, and the client has sent nothing since.
     is_suspected: bool,
-    pub(crate) departure: Departure,
+    departure: Departure,
     /// `naming` may have instances or subscriptions of the connection.
     has_naming_state: bool,
     is_http: bool,
@@ -184,9 +187,10 @@ pub(crate) struct Lifecycle {
     streamless_since: Option<Instant>,
 }
 
-impl Lifecycle {
-    pub(crate) fn new(now: Instant) -> Self {
+impl Session {
+    pub fn new(now: Instant) -> Self {
         Self {
+            opened: now,
             streams: Vec::new(),
             last_stream: 0,
             last_active: now,
@@ -203,7 +207,7 @@ impl Lifecycle {
     }
 
     /// Opens a stream, or returns `None` if there are too many.
-    pub(crate) fn open_stream(&mut self, now: Instant) -> Option<StreamId> {
+    pub fn open_stream(&mut self, now: Instant) -> Option<StreamId> {
         if self.streams.len() >= STREAMS_MAX {
             return None;
         }
@@ -219,7 +223,7 @@ impl Lifecycle {
         Some(id)
     }
 
-    pub(crate) fn set_up(&mut self, id: StreamId, setup: Setup, now: Instant) -> SetupOutcome {
+    pub fn set_up(&mut self, id: StreamId, setup: Setup, now: Instant) -> SetupOutcome {
         let Some(stream) = self.streams.iter_mut().find(|stream| stream.id == id) else {
             return SetupOutcome::NoStream;
         };
@@ -235,7 +239,7 @@ impl Lifecycle {
         }
     }
 
-    pub(crate) fn close_stream(&mut self, id: StreamId, now: Instant) -> StreamEnd {
+    pub fn close_stream(&mut self, id: StreamId, now: Instant) -> StreamEnd {
         let Some(index) = self.streams.iter().position(|stream| stream.id == id) else {
             return StreamEnd::Same;
         };
@@ -261,7 +265,7 @@ impl Lifecycle {
     }
 
     /// Records a request or a response that is not gRPC. An HTTP client never registers, and may be idle as long as at the HTTP server.
-    pub(crate) fn serves_http(&mut self, now: Instant) {
+    pub fn serves_http(&mut self, now: Instant) {
         if !self.is_registered() {
             self.is_http = true;
             self.active(now);
@@ -269,15 +273,15 @@ impl Lifecycle {
     }
 
     /// Records that the client is alive.
-    pub(crate) fn active(&mut self, now: Instant) {
+    pub fn active(&mut self, now: Instant) {
         self.last_active = self.last_active.max(now);
         self.probed = None;
         self.unanswered_checks = 0;
         self.silent_looks = 0;
     }
 
-    /// As [`Lifecycle::active`]. Returns whether this ends a [suspicion](Lifecycle::suspect).
-    pub(crate) fn heard(&mut self, now: Instant) -> bool {
+    /// As [`Session::active`]. Returns whether this ends a [suspicion](Session::suspect).
+    pub fn heard(&mut self, now: Instant) -> bool {
         self.active(now);
         std::mem::take(&mut self.is_suspected)
     }
@@ -288,7 +292,7 @@ impl Lifecycle {
     }
 
     /// Notes whether the machine of the client acknowledges packets. Returns what to do.
-    pub(crate) fn look(&mut self, is_silent: bool) -> Action {
+    pub fn look(&mut self, is_silent: bool) -> Action {
         self.silent_looks = if is_silent {
             self.silent_looks.saturating_add(1)
         } else {
@@ -302,7 +306,7 @@ impl Lifecycle {
 
     /// Returns whether the client answers, if that has changed since the last call. While `may_mark` is not set, no client ceases
     /// to answer.
-    pub(crate) fn answering_changed(&mut self, may_mark: bool) -> Option<bool> {
+    pub fn answering_changed(&mut self, may_mark: bool) -> Option<bool> {
         let is_silent = self.unanswered_checks > UNANSWERED_CHECKS_MAX || self.is_machine_silent();
         if is_silent == self.is_marked || is_silent && !may_mark {
             return None;
@@ -312,7 +316,7 @@ impl Lifecycle {
     }
 
     /// Whether the client was probed because it was silent, and has not answered for a second.
-    pub(crate) fn is_unanswered(&self) -> bool {
+    pub fn is_unanswered(&self) -> bool {
         self.unanswered_checks > 1
     }
 
@@ -321,26 +325,36 @@ impl Lifecycle {
         self.silent_looks >= SILENT_LOOKS_MAX
     }
 
-    pub(crate) fn last_active(&self) -> Instant {
+    pub fn opened(&self) -> Instant {
+        self.opened
+    }
+
+    pub fn last_active(&self) -> Instant {
         self.last_active
     }
 
-    pub(crate) fn is_registered(&self) -> bool {
+    pub fn is_registered(&self) -> bool {
         self.setups().next().is_some()
     }
 
-    pub(crate) fn is_naming(&self) -> bool {
+    pub fn is_naming(&self) -> bool {
         self.setups().any(|(_, setup)| setup.is_naming())
     }
 
     /// Returns the registered streams with their setups.
-    pub(crate) fn setups(&self) -> impl Iterator<Item = (StreamId, &Setup)> {
+    pub fn setups(&self) -> impl Iterator<Item = (StreamId, &Setup)> {
         let streams = self.streams.iter();
         streams.filter_map(|stream| stream.setup.as_ref().map(|setup| (stream.id, setup)))
     }
 
+    /// Returns the setup of a naming stream, or else of any stream.
+    pub fn setup(&self) -> Option<&Setup> {
+        let naming = self.setups().find(|(_, setup)| setup.is_naming());
+        naming.or_else(|| self.setups().next()).map(|(_, setup)| setup)
+    }
+
     /// Returns a stream whose setup did not come in time.
-    pub(crate) fn overdue_setup(&self, now: Instant) -> Option<StreamId> {
+    pub fn overdue_setup(&self, now: Instant) -> Option<StreamId> {
         let is_overdue = |stream: &&StreamState| {
             stream.setup.is_none() && now.saturating_duration_since(stream.opened) >= SETUP_TIMEOUT
         };
@@ -349,7 +363,7 @@ impl Lifecycle {
 
     /// Suspects the client of being dead. Returns what to do, or `None` if the client counts as alive: it cannot be asked, and its
     /// machine answers.
-    pub(crate) fn suspect(&mut self, now: Instant) -> Option<Action> {
+    pub fn suspect(&mut self, now: Instant) -> Option<Action> {
         self.is_suspected = self.answers_probes() || self.is_marked || !self.is_registered();
         if !self.answers_probes() || self.probed.is_some() {
             return self.is_suspected.then_some(Action::Nothing);
@@ -359,13 +373,13 @@ impl Lifecycle {
     }
 
     /// Returns how the client follows a request to move.
-    pub(crate) fn moves(&self) -> Moves {
+    pub fn moves(&self) -> Moves {
         let setup = self.setups().next();
         setup.map_or(Moves::Unknown, |(_, setup)| setup.library().moves)
     }
 
     /// Notes that the client must use another node. Returns what to do.
-    pub(crate) fn dismiss(&mut self, now: Instant) -> Action {
+    pub fn dismiss(&mut self, now: Instant) -> Action {
         let moves = self.moves();
         match self.is_registered() && self.departure.dismiss(moves, now) {
             true => Action::Redirect,
@@ -373,8 +387,52 @@ impl Lifecycle {
         }
     }
 
+    /// Invites the client to move, if it is known to follow and to register its instances at the next node. Returns whether to send the
+    /// request to move.
+    pub fn invite(&mut self, limits_requests: bool, now: Instant) -> bool {
+        let moves = self.moves();
+        moves.is_safe(limits_requests) && self.departure.invite(moves, |asked| now < asked + ASK_AGAIN_AFTER, now)
+    }
+
+    /// Invites the client once in a round of [`CutOff`](crate::CutOff). Returns whether to send the request to move.
+    pub fn invite_in(&mut self, round: Round, now: Instant) -> bool {
+        self.departure.invite(self.moves(), |asked| asked >= round.began, now)
+    }
+
+    /// Returns whether a health check must fail, so that the client moves.
+    pub fn fails_check(&mut self, is_node_ready: bool, now: Instant) -> bool {
+        self.departure.fails_check(self.moves(), is_node_ready, now)
+    }
+
+    /// Whether a request to move is unanswered. If not, [`Session::fails_request`] and [`Session::may_forget`] are false.
+    pub fn is_requested_to_move(&self) -> bool {
+        self.departure.is_requested()
+    }
+
+    /// Returns whether a request must be refused as unregistered. The client then moves, and repeats the request.
+    pub fn fails_request(&mut self, now: Instant) -> bool {
+        self.departure.fails_request(self.moves(), now)
+    }
+
+    /// Whether the client may close the connection at any moment, and forget what was acknowledged just before.
+    pub fn may_forget(&self, now: Instant) -> bool {
+        self.departure.may_forget(self.moves(), now)
+    }
+
+    /// Returns what the end of the connection means for its instances. A client that moves closes its connection before it registers at
+    /// the next node.
+    pub fn ending(&self, reason: EndReason, now: Instant, move_timeout: Duration) -> Ending {
+        let is_sent_away = self.departure.is_sent_away(now, move_timeout);
+        let is_early = now.saturating_duration_since(self.opened) <= move_timeout;
+        match reason.ending() {
+            Ending::Closed if is_sent_away => Ending::Evicted,
+            Ending::Closed if is_early => Ending::ClosedEarly(move_timeout),
+            ending => ending,
+        }
+    }
+
     /// Records that a request was refused because the node is not ready. The client is alive, and begins to move.
-    pub(crate) fn refused(&mut self, now: Instant) {
+    pub fn refused(&mut self, now: Instant) {
         if self.is_registered() {
             self.active(now);
             self.departure.refused(now);
@@ -382,7 +440,7 @@ impl Lifecycle {
     }
 
     /// Returns what to do. While the node is not ready, the client is asked to use another node.
-    pub(crate) fn check_at(&mut self, clients: Clients, now: Instant, move_timeout: Duration) -> Action {
+    pub fn check_at(&mut self, clients: Clients, now: Instant, move_timeout: Duration) -> Action {
         // Without a stream, the client cannot be asked.
         let clients = if self.is_registered() { clients } else { Clients::Kept };
         let moves = self.moves();

@@ -1,51 +1,37 @@
 //! What a client says about itself when it sets up a stream.
 
-use muster_config::Client;
 use muster_wire::Library;
 use muster_wire::grpc::ConnectionSetup;
 
 /// The setup of a stream.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Setup {
-    pub(crate) request: ConnectionSetup,
+pub struct Setup {
+    pub request: ConnectionSetup,
     /// The client's address according to the client. It is shown in listings, and selects gray versions of configurations.
-    pub(crate) client_ip: Box<str>,
+    pub client_ip: Box<str>,
 }
 
 /// Characters kept of an address. The longest addresses have 45.
 const CLIENT_IP_CHARS_MAX: usize = 64;
 
 impl Setup {
-    pub(crate) fn new(request: ConnectionSetup, client_ip: &str) -> Self {
+    pub fn new(request: ConnectionSetup, client_ip: &str) -> Self {
         Self {
             request,
             client_ip: client_ip.chars().take(CLIENT_IP_CHARS_MAX).collect(),
         }
     }
 
-    pub(crate) fn is_naming(&self) -> bool {
+    pub fn is_naming(&self) -> bool {
         self.request.is_naming()
     }
 
-    pub(crate) fn library(&self) -> &'static Library {
+    pub fn library(&self) -> &'static Library {
         Library::of(&self.request.client_version)
     }
 
-    /// Describes the client for the rules of gray versions. SDKs put `app_` before the names of the labels that their users set.
-    pub(crate) fn config_client(&self) -> Client {
-        let labels = self.request.labels.iter();
-        let own = labels.filter_map(|(name, value)| Some((name.strip_prefix("app_")?.to_owned(), value.to_string())));
-        Client {
-            address: self.client_ip.to_string(),
-            app: self.request.app().to_owned(),
-            agent: self.request.client_version.clone(),
-            tag: String::new(),
-            labels: own.collect(),
-        }
-    }
-
     /// Whether the client may use services of `namespace`. Clients name their namespace or leave it out.
-    pub(crate) fn may_be_of(&self, namespace: &str) -> bool {
+    pub fn may_be_of(&self, namespace: &str) -> bool {
         self.request.tenant.is_empty() || self.request.tenant == namespace
     }
 }

@@ -29,7 +29,7 @@ const IDLE_CHECK_WITHIN: Duration = Duration::from_secs(6);
 
 /// The longest time from a request to an answer that is held back. Java gives a call 3 s with all its attempts, and a call must not fail
 /// because the move is slow or impossible.
-pub(crate) const HOLD_MAX: Duration = Duration::from_secs(2);
+pub const HOLD_MAX: Duration = Duration::from_secs(2);
 
 /// What the standing of the node means for a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

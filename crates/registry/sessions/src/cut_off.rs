@@ -2,10 +2,13 @@
 //!
 //! The connection is served as before, and so is the next one if the client comes back. Its instances get a lease for the time between.
 
-use crate::connection::Connection;
-use muster_net::cut_off::{Pace, Rounds};
+use crate::session::Session;
+use muster_model::ConnectionId;
+use muster_net::cut_off::{Pace, Round, Rounds};
 use muster_runtime::SourceShare;
 use muster_wire::Moves;
+use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -24,7 +27,7 @@ const PYTHON_PACE: Pace = Pace {
 };
 
 /// The gRPC clients of a node that may be cut off.
-pub(crate) struct CutOff {
+pub struct CutOff {
     is_cut_off: AtomicBool,
     rounds: Rounds,
     python_rounds: Rounds,
@@ -32,7 +35,7 @@ pub(crate) struct CutOff {
 }
 
 impl CutOff {
-    pub(crate) fn new(share: &SourceShare) -> Self {
+    pub fn new(share: &SourceShare) -> Self {
         Self {
             is_cut_off: AtomicBool::new(false),
             rounds: Rounds::new(Pace::QUICK, share),
@@ -41,40 +44,33 @@ impl CutOff {
         }
     }
 
-    /// Notes whether the node is cut off.
-    pub(crate) fn set(&self, is_cut_off: bool) {
-        match (self.is_cut_off.swap(is_cut_off, Ordering::Relaxed), is_cut_off) {
-            (false, true) => tracing::warn!("this node reaches no majority: it asks its clients to try other nodes"),
-            (true, false) => {
-                self.rounds.clear();
-                self.python_rounds.clear();
-            }
-            _ => {}
+    /// Notes whether the node is cut off. Returns whether it has just become so.
+    pub fn set(&self, is_cut_off: bool) -> bool {
+        let was_cut_off = self.is_cut_off.swap(is_cut_off, Ordering::Relaxed);
+        if was_cut_off && !is_cut_off {
+            self.rounds.clear();
+            self.python_rounds.clear();
         }
+        is_cut_off && !was_cut_off
     }
 
-    /// Asks the client once in each of its rounds. Call it every second while the node is cut off.
-    pub(crate) fn ask(&self, connection: &Connection, now: Instant) {
-        let rounds = match connection.moves() {
+    /// Returns the round of the client at `peer`, if it is time for [`Session::invite_in`]. Call it in every check while the node is cut off.
+    pub fn due_round(&self, session: &Session, id: ConnectionId, peer: IpAddr, now: Instant) -> Option<Round> {
+        let rounds = match session.moves() {
             Moves::AfterFailedIdleCheck => &self.python_rounds,
             moves if moves.is_safe(self.limits_requests) => &self.rounds,
             // The client could lose its registrations for good, and the other nodes may be down.
-            _ => return,
+            _ => return None,
         };
-        if now < connection.opened + SETTLING {
-            return;
+        if now < session.opened() + SETTLING {
+            return None;
         }
-        let Some(info) = connection.info() else { return };
-        let description = (info.client_ip, info.version, info.labels);
-        let Some(round) = rounds.visit(connection.peer.ip(), description, now) else {
-            return;
-        };
-        let began = round.began;
-        let has_come_back = connection.opened >= began;
-        let is_due = now >= began + Duration::from_secs(connection.id.0 % SPREAD_S);
-        if is_due && !has_come_back {
-            // This node does not know which members run. Clients have their own lists of servers.
-            connection.invite(None, |asked| asked >= began);
-        }
+        let setup = session.setup()?;
+        let labels: BTreeMap<_, _> = setup.request.labels.iter().map(|label| (&label.0, &label.1)).collect();
+        let description = (&setup.client_ip, &setup.request.client_version, labels);
+        let round = rounds.visit(peer, description, now)?;
+        let has_come_back = session.opened() >= round.began;
+        let is_due = now >= round.began + Duration::from_secs(id.0 % SPREAD_S);
+        (is_due && !has_come_back).then_some(round)
     }
 }

@@ -1,6 +1,9 @@
 //! Decides whether the silence of clients says something about them, or about this node and its network.
 
+use crate::session::Session;
+use muster_ephemeral::Ending;
 use muster_runtime::Pauses;
+use muster_standing::Conduct;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
@@ -18,33 +21,72 @@ const TOGETHER_PERCENT: usize = 30;
 /// Whether so many of `all` clients are silent that the cause is probably not theirs. `silent` has their addresses.
 ///
 /// A machine that dies silences all its clients. So those of a single machine do not count while others answer.
-pub(crate) fn are_many(silent: &[IpAddr], all: usize) -> bool {
+pub fn are_many(silent: &[IpAddr], all: usize) -> bool {
     let is_one_machine = silent.len() < all && silent.iter().all(|address| *address == silent[0]);
     !is_one_machine && silent.len() >= TOGETHER && silent.len() * 100 >= all * TOGETHER_PERCENT
 }
 
 /// Whether this node was late itself, and clients still have time to answer. Short pauses do not add up, or a busy node would
 /// never mark a hung client.
-pub(crate) fn was_late(pauses: &Pauses, now: Instant) -> bool {
+fn was_late(pauses: &Pauses, now: Instant) -> bool {
     pauses.last_of(LATE).is_some_and(|ended| now < ended + FULL_PERIOD)
 }
 
+/// The silent clients whose instances the node may mark as unhealthy now.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Marking {
+    Nobody,
+    /// This node was late itself. But the kernels answer each other, however late it is.
+    SilentMachines,
+    All,
+}
+
+impl Marking {
+    pub fn includes(self, session: &Session) -> bool {
+        match self {
+            Marking::Nobody => false,
+            Marking::SilentMachines => session.is_machine_silent(),
+            Marking::All => true,
+        }
+    }
+}
+
+/// Keeps a node from blaming its clients for its own faults and for those of the network.
 #[derive(Default)]
-pub(crate) struct SilenceGuard {
+pub struct SilenceGuard {
     /// When many clients were last silent together.
     together: Option<Instant>,
 }
 
 impl SilenceGuard {
     /// Notes the addresses of the clients that do not answer, out of `all` clients.
-    pub(crate) fn count(&mut self, silent: &[IpAddr], all: usize, now: Instant) {
+    pub fn count(&mut self, silent: &[IpAddr], all: usize, now: Instant) {
         if are_many(silent, all) {
             self.together = Some(now);
         }
     }
 
+    /// Returns whose instances may be marked.
+    pub fn marking(&self, conduct: Conduct, has_quorum: bool, pauses: &Pauses, now: Instant) -> Marking {
+        if !conduct.expires || !has_quorum || self.are_silent_together(now) {
+            Marking::Nobody
+        } else if was_late(pauses, now) {
+            Marking::SilentMachines
+        } else {
+            Marking::All
+        }
+    }
+
+    /// Returns what the end of a connection means, given what [`Session::ending`] knows of that connection alone.
+    pub fn ending(&self, alone: Ending, now: Instant) -> Ending {
+        match alone {
+            Ending::Silent if self.are_silent_together(now) => Ending::SilentTogether,
+            ending => ending,
+        }
+    }
+
     /// Whether many clients are silent together, or were until a moment ago.
-    pub(crate) fn are_silent_together(&self, now: Instant) -> bool {
+    fn are_silent_together(&self, now: Instant) -> bool {
         self.together.is_some_and(|at| now < at + FULL_PERIOD)
     }
 }
@@ -53,6 +95,7 @@ impl SilenceGuard {
 mod tests {
     use super::*;
     use muster_runtime::{Clock, Shutdown, Tasks};
+    use muster_standing::Standing;
     use tokio::time::{advance, sleep};
 
     #[tokio::test(start_paused = true)]
@@ -101,6 +144,27 @@ mod tests {
         assert!(!are_many(&machine, 100));
         assert!(are_many(&machine, 60), "nobody answers");
         assert!(are_many(&machines(60), 100));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_marks_only_clients_that_are_the_likely_cause_of_their_silence() {
+        let clock = Clock::manual(0);
+        let pauses = Pauses::watch(clock.clone(), &Tasks::new(Shutdown::new()), Duration::from_secs(1));
+        let (serving, leaving) = (Standing::Serving.conduct(), Standing::Leaving.conduct());
+        let mut guard = SilenceGuard::default();
+        assert_eq!(guard.marking(serving, true, &pauses, clock.now()), Marking::All);
+        assert_eq!(guard.marking(serving, false, &pauses, clock.now()), Marking::Nobody);
+        assert_eq!(guard.marking(leaving, true, &pauses, clock.now()), Marking::Nobody);
+        advance(Duration::from_secs(30)).await;
+        assert_eq!(
+            guard.marking(serving, true, &pauses, clock.now()),
+            Marking::SilentMachines
+        );
+        assert_eq!(guard.ending(Ending::Silent, clock.now()), Ending::Silent);
+        guard.count(&machines(30), 100, clock.now());
+        assert_eq!(guard.marking(serving, true, &pauses, clock.now()), Marking::Nobody);
+        assert_eq!(guard.ending(Ending::Silent, clock.now()), Ending::SilentTogether);
+        assert_eq!(guard.ending(Ending::Closed, clock.now()), Ending::Closed);
     }
 
     /// Returns the addresses of `count` machines.
