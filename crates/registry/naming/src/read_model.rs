@@ -503,8 +503,8 @@ impl ReadModel {
         let mut content = Content::join(ephemeral, record.as_deref());
         let last = slot.published();
         self.add_pods_and_sites(&mut content, &last, &components.ephemeral);
-        let doubts = components.ephemeral.doubts(&slot.key, &content.instances);
-        steering::steer(&mut content, &doubts);
+        let suspicions = components.ephemeral.suspicions(&slot.key, &content.instances);
+        steering::steer(&mut content, &suspicions);
         self.keep_if_empty(&slot.key, &mut content, last.exists, folding.trace.is_some());
         let keeps_time = || !self.has_wrong_time(&last, self.hybrid.now_ms());
         if last.revision > 0 && content.is_shown_by(&last) && keeps_time() {
@@ -523,7 +523,7 @@ impl ReadModel {
         let service = &last.key;
         let local = &content.instances;
         let gate = self.pods.get();
-        let unsuspected = || steering::without_suspicions(local, &ephemeral.doubts(service, local));
+        let unsuspected = || steering::without_unanswered_marks(local, &ephemeral.suspicions(service, local));
         let mut verdicts = gate.map(|gate| gate.judge(service, &unsuspected())).unwrap_or_default();
 
         let usable = || local.iter().filter(|it| pod_gate::covers(&verdicts, it)).count();

@@ -1,11 +1,11 @@
 //! Steers calls away from instances whose clients may be dead (docs/adr/016-silent-clients.md). Pure.
 //!
-//! Invariant: a doubt never takes the last usable instance (G21). It only sends calls to instances that are known to work.
+//! Invariant: a suspicion never takes the last usable instance (G21). It only sends calls to instances that are known to work.
 //!
 //! Such an instance is withheld, and not only unhealthy, because Dubbo also calls unhealthy instances.
 
 use crate::fold::Content;
-use muster_ephemeral::Doubt;
+use muster_ephemeral::Suspicion;
 use muster_model::{ClusterName, Instance, Origin, ServiceSettings};
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -28,33 +28,33 @@ enum Verdict {
 }
 
 /// Callers can filter by cluster name, so a client that may still live needs working instances in its own `cluster`.
-fn judge(doubt: Doubt, cluster: Counts, has_working: bool, settings: &ServiceSettings) -> Verdict {
+fn judge(suspicion: Suspicion, cluster: Counts, has_working: bool, settings: &ServiceSettings) -> Verdict {
     // With the default threshold of 0, this means that none works.
     let are_too_few = settings.protects(cluster.working, cluster.working + cluster.suspected);
-    match doubt {
-        Doubt::Unanswered if are_too_few => Verdict::ShowHealthy,
-        Doubt::Unanswered => Verdict::Withhold("its client does not answer"),
-        Doubt::Overdue if are_too_few => Verdict::Unchanged,
-        Doubt::Overdue => Verdict::Withhold("its heartbeats are overdue"),
-        Doubt::Held if has_working => Verdict::Withhold("its lease has ended"),
-        Doubt::Held => Verdict::Unchanged,
+    match suspicion {
+        Suspicion::Unanswered if are_too_few => Verdict::ShowHealthy,
+        Suspicion::Unanswered => Verdict::Withhold("its client does not answer"),
+        Suspicion::Overdue if are_too_few => Verdict::Unchanged,
+        Suspicion::Overdue => Verdict::Withhold("its heartbeats are overdue"),
+        Suspicion::Held if has_working => Verdict::Withhold("its lease has ended"),
+        Suspicion::Held => Verdict::Unchanged,
     }
 }
 
-/// Applies the verdicts on `doubts`, which are positions in the instances of `content`.
-pub(crate) fn steer(content: &mut Content, doubts: &[(usize, Doubt)]) {
-    if doubts.is_empty() {
+/// Applies the verdicts on `suspicions`, which are positions in the instances of `content`.
+pub(crate) fn steer(content: &mut Content, suspicions: &[(usize, Suspicion)]) {
+    if suspicions.is_empty() {
         return;
     }
-    let clusters = count(content, doubts);
+    let clusters = count(content, suspicions);
     let has_working = clusters.values().any(|counts| counts.working > 0);
     let mut withheld = Vec::new();
-    for &(at, doubt) in doubts {
+    for &(at, suspicion) in suspicions {
         let instance = &content.instances[at];
         if !takes_calls(content, instance) {
             continue;
         }
-        match judge(doubt, clusters[&instance.cluster], has_working, &content.settings) {
+        match judge(suspicion, clusters[&instance.cluster], has_working, &content.settings) {
             Verdict::Withhold(reason) => withheld.push((instance.key.clone(), instance.kind, reason.to_owned())),
             Verdict::ShowHealthy => Arc::make_mut(&mut content.instances[at]).healthy = true,
             Verdict::Unchanged => {}
@@ -63,10 +63,17 @@ pub(crate) fn steer(content: &mut Content, doubts: &[(usize, Doubt)]) {
     content.withheld = std::mem::take(&mut content.withheld).and(withheld);
 }
 
-/// Returns `list` as it would be without suspicions. Otherwise an unready pod would take the calls of a ready one that only pauses.
-pub(crate) fn without_suspicions<'a>(list: &'a [Arc<Instance>], doubts: &[(usize, Doubt)]) -> Cow<'a, [Arc<Instance>]> {
+/// Returns `list` without the marks of clients that do not answer. Otherwise an unready pod would take the calls of a ready one that
+/// only pauses.
+pub(crate) fn without_unanswered_marks<'a>(
+    list: &'a [Arc<Instance>],
+    suspicions: &[(usize, Suspicion)],
+) -> Cow<'a, [Arc<Instance>]> {
     let mut list = Cow::Borrowed(list);
-    for (at, _) in doubts.iter().filter(|(_, doubt)| *doubt == Doubt::Unanswered) {
+    for (at, _) in suspicions
+        .iter()
+        .filter(|(_, suspicion)| *suspicion == Suspicion::Unanswered)
+    {
         Arc::make_mut(&mut list.to_mut()[*at]).healthy = true;
     }
     list
@@ -77,19 +84,19 @@ fn takes_calls(content: &Content, instance: &Arc<Instance>) -> bool {
     content.withheld.entry(instance).is_offered() && instance.weight.get() > 0.0
 }
 
-fn count(content: &Content, doubts: &[(usize, Doubt)]) -> HashMap<ClusterName, Counts> {
-    let doubts: HashMap<_, _> = doubts.iter().copied().collect();
+fn count(content: &Content, suspicions: &[(usize, Suspicion)]) -> HashMap<ClusterName, Counts> {
+    let suspicions: HashMap<_, _> = suspicions.iter().copied().collect();
     let mut clusters = HashMap::<_, Counts>::new();
     for (at, instance) in content.instances.iter().enumerate() {
         if takes_calls(content, instance) {
             let counts = clusters.entry(instance.cluster.clone()).or_default();
-            match doubts.get(&at) {
+            match suspicions.get(&at) {
                 None => {
                     let is_of_silent_site = matches!(instance.origin(), Origin::SilentSite(_));
                     counts.working += usize::from(instance.healthy && !is_of_silent_site);
                 }
-                Some(Doubt::Unanswered | Doubt::Overdue) => counts.suspected += 1,
-                Some(Doubt::Held) => {}
+                Some(Suspicion::Unanswered | Suspicion::Overdue) => counts.suspected += 1,
+                Some(Suspicion::Held) => {}
             }
         }
     }
@@ -116,17 +123,17 @@ mod tests {
             }
             Arc::new(one)
         };
-        let doubt = |(at, letter): (usize, char)| match letter.to_ascii_lowercase() {
-            'u' => Some((at, Doubt::Unanswered)),
-            'o' => Some((at, Doubt::Overdue)),
-            'h' => Some((at, Doubt::Held)),
+        let suspicion = |(at, letter): (usize, char)| match letter.to_ascii_lowercase() {
+            'u' => Some((at, Suspicion::Unanswered)),
+            'o' => Some((at, Suspicion::Overdue)),
+            'h' => Some((at, Suspicion::Held)),
             _ => None,
         };
         let mut content = Content::join(letters.char_indices().map(one).collect(), None);
         Arc::make_mut(&mut content.settings).protect_threshold = protect_threshold;
         steer(
             &mut content,
-            &letters.char_indices().filter_map(doubt).collect::<Vec<_>>(),
+            &letters.char_indices().filter_map(suspicion).collect::<Vec<_>>(),
         );
         let sign = |it: &Arc<Instance>| match (content.withheld.entry(it).is_offered(), it.healthy) {
             (false, _) => '-',

@@ -2,7 +2,6 @@
 
 use crate::brake::HOLD_MS;
 use crate::config::{Config, Rules};
-use crate::doubt::Doubt;
 use crate::error::Error;
 use crate::expiry;
 use crate::metrics;
@@ -16,6 +15,7 @@ use crate::store::digest::minute_of;
 use crate::store::lease::asks_for_short_lease;
 use crate::store::local_writes::Beat;
 use crate::store::record::{Holder, Version, key_hash};
+use crate::suspicion::Suspicion;
 use muster_membership::Membership;
 use muster_model::{ChangeId, ChangeSink, Instance, InstanceEdit, InstanceKey, Kind, MemberId, ServiceKey, Stamp};
 use muster_runtime::{HybridClock, TaskKind, Tasks};
@@ -248,18 +248,18 @@ impl Ephemeral {
     }
 
     /// Returns the positions in `list` of this store's instances whose clients may be dead, in ascending order.
-    pub fn doubts(&self, service: &ServiceKey, list: &[Arc<Instance>]) -> Vec<(usize, Doubt)> {
+    pub fn suspicions(&self, service: &ServiceKey, list: &[Arc<Instance>]) -> Vec<(usize, Suspicion)> {
         let has_lapses = self.node.lapses.has_any_in(service);
         // Every change of a list comes here, and nearly all instances are healthy.
-        let may_be_in_doubt = |it: &Instance| it.kind == Kind::Ephemeral && (has_lapses || !it.healthy);
+        let may_be_suspected = |it: &Instance| it.kind == Kind::Ephemeral && (has_lapses || !it.healthy);
         let now = LazyCell::new(|| self.node.clock.now());
-        let doubt_of = |(at, instance): (usize, &Arc<Instance>)| {
+        let suspicion_of = |(at, instance): (usize, &Arc<Instance>)| {
             let record = self.node.store.record(key_hash(service, &instance.key))?;
             let is_own = record.is(service, &instance.key) && record.is_listed();
-            Some((at, self.node.lapses.doubt(&record, *now).filter(|_| is_own)?))
+            Some((at, self.node.lapses.suspicion(&record, *now).filter(|_| is_own)?))
         };
-        let candidates = list.iter().enumerate().filter(|(_, it)| may_be_in_doubt(it));
-        candidates.filter_map(doubt_of).collect()
+        let candidates = list.iter().enumerate().filter(|(_, it)| may_be_suspected(it));
+        candidates.filter_map(suspicion_of).collect()
     }
 
     /// Returns the services that have an instance, in no particular order.

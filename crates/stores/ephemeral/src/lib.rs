@@ -69,7 +69,6 @@
 mod brake;
 mod config;
 mod connections;
-mod doubt;
 mod error;
 mod expiry;
 #[cfg(feature = "fuzzing")]
@@ -79,15 +78,16 @@ mod metrics;
 mod proto;
 mod replication;
 mod store;
+mod suspicion;
 #[cfg(test)]
 mod tests;
 mod time;
 
 pub use config::{Config, Rules};
 pub use connections::Ending;
-pub use doubt::Doubt;
 pub use error::Error;
 pub use handle::{Counts, Ephemeral, LeaseStatus};
 pub use replication::differences::Difference;
 pub use replication::node::Loading;
 pub use store::local_writes::Beat;
+pub use suspicion::Suspicion;

@@ -11,7 +11,6 @@
 mod responsibility_history;
 
 use crate::brake::{BEAT_MS, HOLD_MS, MassSilence, Silence};
-use crate::doubt::{Doubt, LapsedLeases, Observer};
 use crate::metrics;
 use crate::replication::beats::{self, ReceivedBeat, Responses};
 use crate::replication::messages::HASHES_MAX;
@@ -21,6 +20,7 @@ use crate::store::digest::LEAVES;
 use crate::store::lease::Due;
 use crate::store::local_writes::Expiry;
 use crate::store::record::{Phase, Record};
+use crate::suspicion::{LapsedLeases, Observer, Suspicion};
 use crate::time::{MonotonicMs, ms};
 use muster_membership::Responsibility;
 use muster_model::ServiceKey;
@@ -257,12 +257,12 @@ impl Check<'_> {
         record.lease.set_removal_held(removal == RemovalState::Held);
         findings.held += usize::from(removal == RemovalState::Held);
         if due.is_some() && self.observer.is_lapsed(record, &self.node.lapses) {
-            let doubt = match removal {
-                RemovalState::Held => Doubt::Held,
-                RemovalState::Forbidden | RemovalState::NotDue | RemovalState::Due => Doubt::Overdue,
+            let suspicion = match removal {
+                RemovalState::Held => Suspicion::Held,
+                RemovalState::Forbidden | RemovalState::NotDue | RemovalState::Due => Suspicion::Overdue,
             };
             let lapsed = findings.lapsed.entry(record.service.clone()).or_default();
-            lapsed.push((record.hash, doubt));
+            lapsed.push((record.hash, suspicion));
         }
         if self.must_ask_members(record, removal) {
             findings.due.push(record.clone());

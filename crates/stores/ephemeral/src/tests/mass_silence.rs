@@ -1,7 +1,7 @@
 //! Many instances stop sending beats at the same time, while all members are alive.
 
 use super::cluster::*;
-use crate::{Config, Doubt, Ending, Rules};
+use crate::{Config, Ending, Rules, Suspicion};
 use muster_model::{ConnectionId, Host, Instance, InstanceKey, Kind, MemberId, ServiceKey};
 use muster_transport::memory::Network;
 use std::time::Duration;
@@ -291,7 +291,7 @@ async fn held_instances_are_removed_when_an_operator_releases_them() {
 async fn every_node_reports_held_instances_as_lapsed_until_their_next_beat() {
     let nodes = holding().await;
     for node in &nodes {
-        assert_eq!(lapsed(node, Doubt::Held), Vec::from_iter(1..=40));
+        assert_eq!(lapsed(node, Suspicion::Held), Vec::from_iter(1..=40));
         assert_ne!(node.notified.take_lease_changes(), 0);
     }
     seconds(5).await;
@@ -299,14 +299,14 @@ async fn every_node_reports_held_instances_as_lapsed_until_their_next_beat() {
     nodes[0].register_all(&service("a"), 1..=1);
     seconds(2).await;
     for node in &nodes {
-        assert_eq!(lapsed(node, Doubt::Held), Vec::from_iter(2..=40));
+        assert_eq!(lapsed(node, Suspicion::Held), Vec::from_iter(2..=40));
     }
 }
 
-fn lapsed(node: &TestNode, wanted: Doubt) -> Vec<u16> {
+fn lapsed(node: &TestNode, wanted: Suspicion) -> Vec<u16> {
     let list = node.store.instances(&service("a"));
-    let doubts = node.store.doubts(&service("a"), &list).into_iter();
-    let lapsed = doubts.filter(|(_, doubt)| *doubt == wanted);
+    let suspicions = node.store.suspicions(&service("a"), &list).into_iter();
+    let lapsed = suspicions.filter(|(_, suspicion)| *suspicion == wanted);
     lapsed.map(|(at, _)| list[at].key.port).collect()
 }
 
@@ -318,7 +318,7 @@ async fn a_node_without_a_quorum_reports_the_instances_without_beats_as_lapsed_a
     let living = beats(node.store.clone(), service("a"), vec![2], 5_000);
     assert!(tokio::time::timeout(Duration::from_secs(16), living).await.is_err());
     assert_eq!(
-        (lapsed(&node, Doubt::Overdue), node.notified.take_lease_changes()),
+        (lapsed(&node, Suspicion::Overdue), node.notified.take_lease_changes()),
         (vec![1], 1)
     );
     assert_eq!(listed(&[node]), [(2, 2, 0)]);
@@ -346,7 +346,7 @@ async fn a_node_that_has_only_just_lost_its_quorum_doubts_no_short_lease() {
     assert!(!nodes[0].membership.view().quorum);
     assert_eq!(nodes[0].notified.take_lease_changes(), 0);
     beat_for(4).await;
-    assert_eq!(lapsed(&nodes[0], Doubt::Overdue), [1]);
+    assert_eq!(lapsed(&nodes[0], Suspicion::Overdue), [1]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -357,9 +357,9 @@ async fn held_instances_stay_in_doubt_while_a_node_loses_its_quorum() {
     for _ in 0..30 {
         millis(500).await;
         let list = nodes[0].store.instances(&service("a"));
-        assert_eq!(nodes[0].store.doubts(&service("a"), &list).len(), 40);
+        assert_eq!(nodes[0].store.suspicions(&service("a"), &list).len(), 40);
     }
-    assert_eq!(lapsed(&nodes[0], Doubt::Overdue), Vec::from_iter(1..=40));
+    assert_eq!(lapsed(&nodes[0], Suspicion::Overdue), Vec::from_iter(1..=40));
 }
 
 #[tokio::test(start_paused = true)]
@@ -372,10 +372,10 @@ async fn a_node_that_is_cut_off_finds_no_new_lapse_while_it_hardly_runs() {
     for _ in 0..40 {
         tokio::time::advance(Duration::from_millis(950)).await;
         millis(50).await;
-        assert_eq!(lapsed(&node, Doubt::Overdue), [1]);
+        assert_eq!(lapsed(&node, Suspicion::Overdue), [1]);
     }
     seconds(15).await;
-    assert_eq!(lapsed(&node, Doubt::Overdue), [1, 2]);
+    assert_eq!(lapsed(&node, Suspicion::Overdue), [1, 2]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -384,7 +384,7 @@ async fn each_kind_of_renewal_ends_a_lapse_at_once_and_reports_the_service() {
     eventually("it serves alone", Duration::from_secs(20), || node.is_ready()).await;
     node.register_all(&service("a"), 1..=3);
     seconds(16).await;
-    let seen = || (lapsed(&node, Doubt::Overdue), node.notified.take_lease_changes());
+    let seen = || (lapsed(&node, Suspicion::Overdue), node.notified.take_lease_changes());
     assert_eq!(seen(), (vec![1, 2, 3], 1));
     node.store.beat(&service("a"), &key(1));
     assert_eq!(seen(), (vec![2, 3], 1));
@@ -408,7 +408,7 @@ async fn a_list_shows_no_lapse_that_was_not_reported() {
     let mut shown = Vec::new();
     while shown.len() < 10 {
         tokio::time::sleep(Duration::from_millis(50)).await;
-        let before = std::mem::replace(&mut shown, lapsed(&node, Doubt::Overdue));
+        let before = std::mem::replace(&mut shown, lapsed(&node, Suspicion::Overdue));
         assert_eq!(shown != before, node.notified.take_lease_changes() > 0, "{shown:?}");
     }
 }
@@ -478,6 +478,6 @@ async fn a_node_with_a_quorum_doubts_no_instance_whose_beats_only_the_others_hea
     for _ in 0..120 {
         assert!(tokio::time::timeout(Duration::from_secs(1), &mut living).await.is_err());
         assert_eq!(nodes[0].ports(&service("a")).len(), 8);
-        assert!(lapsed(&nodes[0], Doubt::Overdue).is_empty());
+        assert!(lapsed(&nodes[0], Suspicion::Overdue).is_empty());
     }
 }

@@ -13,7 +13,7 @@ const REMOVED_WITHIN_MS: u64 = 1_500;
 
 /// Why the client of a listed instance may be dead.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Doubt {
+pub enum Suspicion {
     /// The client does not answer on its connection. The instance is marked unhealthy, although its lease still lasts.
     Unanswered,
     /// This node has got no beats, and cannot end the lease for lack of a quorum. The beats may go to other members.
@@ -63,8 +63,8 @@ impl Observer {
     }
 }
 
-/// The lapsed leases of each service, as the hash of the record and its doubt.
-pub(crate) type LapsedLeases = HashMap<ServiceKey, Vec<(u64, Doubt)>>;
+/// The lapsed leases of each service, as the hash of the record and its suspicion.
+pub(crate) type LapsedLeases = HashMap<ServiceKey, Vec<(u64, Suspicion)>>;
 
 /// What the last check of the leases has found.
 ///
@@ -83,7 +83,7 @@ impl Lapses {
         self.has_any.load(Ordering::Acquire) && self.leases.read().contains_key(service)
     }
 
-    pub(crate) fn find(&self, service: &ServiceKey, key: &InstanceKey) -> Option<Doubt> {
+    pub(crate) fn find(&self, service: &ServiceKey, key: &InstanceKey) -> Option<Suspicion> {
         if !self.has_any.load(Ordering::Acquire) {
             return None;
         }
@@ -94,13 +94,13 @@ impl Lapses {
     }
 
     /// Returns why the client of a listed record may be dead. A beat since the last check has ended its lapse.
-    pub(crate) fn doubt(&self, record: &Record, now: MonotonicMs) -> Option<Doubt> {
+    pub(crate) fn suspicion(&self, record: &Record, now: MonotonicMs) -> Option<Suspicion> {
         let lapse = record
             .lease
             .due(now)
             .and_then(|_| self.find(&record.service, &record.key));
         let is_unanswered = record.is_timed_out() && record.lease.is_held();
-        lapse.or(is_unanswered.then_some(Doubt::Unanswered))
+        lapse.or(is_unanswered.then_some(Suspicion::Unanswered))
     }
 
     /// Stores the result of a check. Returns the services in which other leases have lapsed than before.
