@@ -243,7 +243,7 @@ impl Core {
         // A node that belongs to no group has no data.
         let has_data = status.initialized && !status.levels.needs_upgrade;
         // A leader that such a node reaches has lost its quorum, or will tell the node that it is behind.
-        let is_cut_off = self.membership.view().contact(self.clock.now()) == Contact::CutOff;
+        let is_cut_off = self.membership.contact(self.clock.now()) == Contact::CutOff;
         has_data && (is_cut_off || has_waited && status.leader.is_none())
     }
 

@@ -338,8 +338,8 @@ impl ConnectionRegistry {
         local: SocketAddr,
         connections: &[Arc<Connection>],
     ) -> Option<HashMap<SocketAddr, Duration>> {
-        let (begun, view) = (self.clock.now(), self.backend.get()?.naming.membership().view());
-        let is_connected = view.contact(begun) == Contact::Fresh;
+        let begun = self.clock.now();
+        let is_connected = self.backend.get()?.naming.membership().contact(begun) == Contact::Fresh;
         if connections.is_empty() || !is_connected || !self.pace.lock().is_due(begun) {
             return None;
         }

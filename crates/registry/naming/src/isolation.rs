@@ -6,8 +6,6 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// After a node has found a majority again, it lacks instances until it has compared its store with theirs. It does so every 2 s.
-const CAUGHT_UP_AFTER: Duration = Duration::from_secs(5);
 /// In this time, running providers have registered again. It is three intervals of their heartbeats.
 const REFILLED_AFTER: Duration = Duration::from_secs(15);
 
@@ -32,28 +30,34 @@ struct Period {
 impl Isolation {
     pub(crate) fn note_started_alone(&self, now: Instant) {
         self.is_alone_since_start.store(true, Ordering::Release);
-        self.note(false, now);
+        self.note_alone(now);
     }
 
     pub(crate) fn note_started(&self, now: Instant) {
         self.started.get_or_init(|| now);
     }
 
-    /// Notes whether the node reaches a majority. Returns whether that ends an isolation, so that pushes may be waiting.
-    pub(crate) fn note(&self, has_quorum: bool, now: Instant) -> bool {
-        let mut period = self.period.lock();
+    /// Notes whether the node reaches a majority. Returns whether that ends an isolation, so that pushes may be waiting. It ends
+    /// when the node has had a majority for `caught_up_after`.
+    pub(crate) fn note(&self, has_quorum: bool, caught_up_after: Duration, now: Instant) -> bool {
         if !has_quorum {
-            let began = period.map_or(now, |period| period.began);
-            *period = Some(Period { began, last_alone: now });
-            self.has_period.store(true, Ordering::Release);
+            self.note_alone(now);
             return false;
         }
-        let has_ended = period.take_if(|it| now >= it.last_alone + CAUGHT_UP_AFTER).is_some();
+        let mut period = self.period.lock();
+        let has_ended = period.take_if(|it| now >= it.last_alone + caught_up_after).is_some();
         if has_ended {
             self.has_period.store(false, Ordering::Release);
             self.is_alone_since_start.store(false, Ordering::Release);
         }
         has_ended
+    }
+
+    fn note_alone(&self, now: Instant) {
+        let mut period = self.period.lock();
+        let began = period.map_or(now, |period| period.began);
+        *period = Some(Period { began, last_alone: now });
+        self.has_period.store(true, Ordering::Release);
     }
 
     pub(crate) fn is_alone_since_start(&self) -> bool {
@@ -95,6 +99,8 @@ mod tests {
     use muster_runtime::Clock;
     use std::sync::Arc;
 
+    const CAUGHT_UP_AFTER: Duration = Duration::from_secs(5);
+
     #[test]
     fn a_node_that_has_started_alone_pushes_an_empty_list_only_if_it_has_seen_the_change() {
         let (isolation, now) = (Isolation::default(), Clock::system().now());
@@ -105,10 +111,10 @@ mod tests {
         empty.trace = Some(trace(1));
         assert!(!isolation.may_mislead(&empty, None));
         empty.trace = None;
-        assert!(!isolation.note(true, now + Duration::from_secs(1)));
+        assert!(!isolation.note(true, CAUGHT_UP_AFTER, now + Duration::from_secs(1)));
         assert!(isolation.may_mislead(&empty, None), "it has not caught up yet");
-        assert!(isolation.note(true, now + CAUGHT_UP_AFTER));
-        isolation.note(false, now + CAUGHT_UP_AFTER);
+        assert!(isolation.note(true, CAUGHT_UP_AFTER, now + CAUGHT_UP_AFTER));
+        isolation.note(false, CAUGHT_UP_AFTER, now + CAUGHT_UP_AFTER);
         assert!(!isolation.may_mislead(&empty, None));
     }
 
@@ -130,10 +136,10 @@ mod tests {
         let lost = before + Duration::from_secs(1);
         let list = ServiceSnapshot::new(service("s"), 1, [Arc::new(instance("h:1", Kind::Ephemeral))]);
         let misleads = || [Some(before), Some(lost), None].map(|polled| isolation.may_mislead(&list, polled));
-        isolation.note(false, lost);
-        isolation.note(false, lost + Duration::from_secs(1));
+        isolation.note(false, CAUGHT_UP_AFTER, lost);
+        isolation.note(false, CAUGHT_UP_AFTER, lost + Duration::from_secs(1));
         assert_eq!(misleads(), [true, false, false]);
-        isolation.note(true, lost + 2 * CAUGHT_UP_AFTER);
+        isolation.note(true, CAUGHT_UP_AFTER, lost + 2 * CAUGHT_UP_AFTER);
         assert_eq!(misleads(), [false; 3]);
     }
 }

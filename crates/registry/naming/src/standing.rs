@@ -87,7 +87,8 @@ impl StandingTracker {
         // The lock is held to the end, so that an older standing never replaces a newer one.
         let mut published = self.published.lock();
         let has_quorum = self.components.membership.view().quorum;
-        if self.model.isolation.note(has_quorum, self.now()) {
+        let caught_up_after = self.components.ephemeral.caught_up_after();
+        if self.model.isolation.note(has_quorum, caught_up_after, self.now()) {
             for service in self.model.services_kept() {
                 self.components.push.changed(&service);
             }
@@ -145,7 +146,7 @@ impl StandingTracker {
             has_started: self.has_started.load(Ordering::Acquire),
             is_stopping: self.is_stopping.load(Ordering::Acquire),
             awaits_majority: self.awaits_majority(),
-            contact: self.components.membership.view().contact(self.now()),
+            contact: self.components.membership.contact(self.now()),
             progress: self.progress(&status),
             defects: self.defects(&status),
             warnings: warnings(&status),

@@ -17,7 +17,7 @@
 
 use crate::departure::{Departure, Step};
 use crate::setup::Setup;
-use muster_ephemeral::Ending;
+use muster_ephemeral::{Ending, SILENT_CONNECTION_ENDS_WITHIN};
 use muster_net::client_stream::HEAD_WAIT;
 use muster_net::connections::ASK_AGAIN_AFTER;
 use muster_net::cut_off::Round;
@@ -41,6 +41,10 @@ const QUIET_MAX: Duration = Duration::from_secs(7);
 /// was suspended does not take its own pause for the silence of its clients.
 const UNANSWERED_CHECKS_MAX: u8 = 3;
 
+/// The silence after which a client counts as not answering: the time until it is probed, and the time to answer.
+pub(crate) const UNANSWERED_AFTER: Duration =
+    QUIET_MAX.saturating_add(CHECK_EVERY.saturating_mul(UNANSWERED_CHECKS_MAX as u32));
+
 /// The machine of a client counts as gone when this many checks in a row have found it silent. There are two checks in a second.
 /// After the first one, the client is probed. TCP sends the probe again after 0.2 and 0.6 s, so one lost packet is not enough.
 const SILENT_LOOKS_MAX: u8 = 3;
@@ -50,7 +54,13 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A probe is overdue only after this many checks. They take [`PROBE_TIMEOUT`], and longer if the node was paused. So a pause does not
 /// count against a client whose answer still waits to be read.
-const PROBE_CHECKS: u8 = 5;
+const PROBE_CHECKS: u8 = (PROBE_TIMEOUT.as_millis() / CHECK_EVERY.as_millis()) as u8;
+
+// The store relies on this time, and cannot use this crate. Both the probe and the end can come one check late.
+const _: () = assert!(
+    SILENCE_MAX.as_millis() + PROBE_TIMEOUT.as_millis() + 2 * CHECK_EVERY.as_millis()
+        == SILENT_CONNECTION_ENDS_WITHIN.as_millis()
+);
 
 /// Time from the opening of a stream to its setup, which clients send first.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(10);

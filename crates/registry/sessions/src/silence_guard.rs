@@ -1,6 +1,6 @@
 //! Decides whether the silence of clients says something about them, or about this node and its network.
 
-use crate::session::Session;
+use crate::session::{Session, UNANSWERED_AFTER};
 use muster_ephemeral::Ending;
 use muster_runtime::Pauses;
 use muster_standing::Conduct;
@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 /// A node that was away for this long is overloaded or was suspended, and messages of its clients may wait to be read.
 const LATE: Duration = Duration::from_secs(1);
 
-/// The time that each client has after that, as if it had just sent something: 7 s until it is probed, and 3 s to answer.
-const FULL_PERIOD: Duration = Duration::from_secs(10);
+/// The time that each client has after that, as if it had just sent something.
+const FULL_PERIOD: Duration = UNANSWERED_AFTER;
 
 /// If this many clients, and this percentage of all, are silent together, the cause is more likely the network or this node than
 /// the clients.

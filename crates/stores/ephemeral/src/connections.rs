@@ -18,8 +18,6 @@ const SLICE: usize = 256;
 const CLIENTS_MOVE_AFTER: Duration = Duration::from_millis(2_500);
 /// Shorter pauses also make clients move if they add up to [`CLIENTS_MOVE_AFTER`] within this time.
 const OVERLOAD_WINDOW: Duration = Duration::from_secs(4);
-/// Within this time after a pause, the other members have sent their changes, and the stores were compared more than once.
-const CAUGHT_UP_MS: u64 = 10_000;
 
 /// Why a connection ended. This decides whether its instances are removed at once or stay listed for up to 30 s, so
 /// that their clients can publish them at another node.
@@ -133,7 +131,8 @@ impl Ephemeral {
     /// A process that continues after a pause hears that connections have ended before it hears where their clients are now.
     fn was_just_suspended(&self, now: MonotonicMs) -> bool {
         let resumed = self.node.pauses.last_of(CLIENTS_MOVE_AFTER);
-        let had_long_pause = resumed.is_some_and(|resumed| now.since_ms(self.node.clock.at(resumed)) < CAUGHT_UP_MS);
+        let caught_up_ms = self.node.timing.caught_up_after_pause_ms;
+        let had_long_pause = resumed.is_some_and(|resumed| now.since_ms(self.node.clock.at(resumed)) < caught_up_ms);
         let window_start = self.node.clock.instant().checked_sub(OVERLOAD_WINDOW);
         let is_overloaded = window_start.is_some_and(|start| self.node.pauses.away_since(start) >= CLIENTS_MOVE_AFTER);
         had_long_pause || is_overloaded

@@ -262,6 +262,11 @@ impl Ephemeral {
         candidates.filter_map(suspicion_of).collect()
     }
 
+    /// Returns how long this store can lack instances after the node has found a majority again.
+    pub fn caught_up_after(&self) -> Duration {
+        self.node.timing.caught_up_after
+    }
+
     /// Returns the services that have an instance, in no particular order.
     pub fn services(&self) -> Vec<ServiceKey> {
         self.node.store.services()

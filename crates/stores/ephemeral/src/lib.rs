@@ -62,6 +62,8 @@
 //! - `replication` keeps the members equal.
 //! - `store` is the map of this node with all rules for writes. It is synchronous and gets the time as an argument.
 //!
+//! The times on this page are the defaults. `timing` derives those that depend on settings.
+//!
 //! # Guarantees
 //! Nothing alive is removed (G5), nothing that dies with its node stays longer than 35 s (G6), and members list the same 10 s
 //! after the last fault (G4). Other crates handle permissions, the lists that clients get, and persistent instances.
@@ -82,6 +84,7 @@ mod suspicion;
 #[cfg(test)]
 mod tests;
 mod time;
+mod timing;
 
 pub use config::{Config, Rules};
 pub use connections::Ending;
@@ -91,3 +94,4 @@ pub use replication::differences::Difference;
 pub use replication::node::Loading;
 pub use store::local_writes::Beat;
 pub use suspicion::Suspicion;
+pub use timing::SILENT_CONNECTION_ENDS_WITHIN;

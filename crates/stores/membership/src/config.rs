@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+/// The time that a message may take longer than the one before it.
+const DELAY_MAX: Duration = Duration::from_millis(500);
+
 #[derive(Clone, Debug)]
 pub struct Config {
     /// Interval between two pings to the same member.
@@ -25,8 +28,13 @@ impl Default for Config {
 
 impl Config {
     /// Returns `dead_after`, but at least three ping intervals: one lost ping must not make a member dead.
-    pub(crate) fn dead_after(&self) -> Duration {
+    pub fn dead_after(&self) -> Duration {
         self.dead_after.max(self.ping_every * 3)
+    }
+
+    /// Returns the time within which this node hears from a member while the network works.
+    pub(crate) fn fresh_within(&self) -> Duration {
+        self.ping_every + DELAY_MAX
     }
 
     /// Returns the timeout of one ping. It is longer than the interval, so that pings also work over a slow link. At

@@ -5,13 +5,14 @@ use crate::failure_detector::FailureDetector;
 use crate::metrics::PINGS_FAILED;
 use crate::pinger::Pinger;
 use crate::report::{MemberInfo, Reporter};
-use crate::view::View;
+use crate::view::{Contact, View};
 use muster_model::{Member, MemberId};
 use muster_runtime::{HybridClock, Tasks};
 use muster_transport::Transport;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, LazyLock, OnceLock};
+use std::time::Instant;
 use tokio::sync::{Notify, watch};
 
 /// Where the view comes from.
@@ -77,6 +78,19 @@ impl Membership {
 
     pub fn view(&self) -> Arc<View> {
         self.view.borrow().clone()
+    }
+
+    /// Returns the settings of the failure detector. A fixed membership has the defaults.
+    pub fn config(&self) -> Config {
+        match &self.source {
+            Source::Pings(pinger) => pinger.config.clone(),
+            Source::Fixed(_) => Config::default(),
+        }
+    }
+
+    /// Returns whether this node reaches a majority, and for how long it has not.
+    pub fn contact(&self, now: Instant) -> Contact {
+        self.view().contact(self.config().fresh_within(), now)
     }
 
     /// Returns a view of each of the latest epochs, the oldest first. A caller that only reads [`Membership::view`] misses short epochs.

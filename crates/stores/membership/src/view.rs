@@ -4,13 +4,10 @@ use muster_model::{ClientId, Member, MemberId};
 use std::time::{Duration, Instant};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// Members send a message twice a second.
-const FRESH_WITHIN: Duration = Duration::from_secs(1);
-
 /// Whether this node reaches a majority of the members: [`View::quorum`] with its age.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Contact {
-    /// A majority is alive, and was heard in the last second.
+    /// A majority is alive, and was heard since the last ping was due: by default, in the last second.
     Fresh,
     /// A majority still counts as alive, but this node's network may just have failed.
     Fading,
@@ -121,14 +118,14 @@ impl View {
     }
 
     /// Returns whether this node reaches a majority, and for how long it has not.
-    pub fn contact(&self, now: Instant) -> Contact {
+    pub(crate) fn contact(&self, fresh_within: Duration, now: Instant) -> Contact {
         let unchanged_for = now.saturating_duration_since(self.since);
-        // A member of the minority that comes and goes begins the epoch again. The second before that counts is for a node that was
+        // A member of the minority that comes and goes begins the epoch again. The wait before that counts is for a node that was
         // suspended: it has heard nobody, and its next pings find the majority.
         let has_long_heard_few =
-            unchanged_for >= FRESH_WITHIN && !self.has_heard_majority(now, Contact::CUT_OFF_AFTER * 2);
+            unchanged_for >= fresh_within && !self.has_heard_majority(now, Contact::CUT_OFF_AFTER * 2);
         match self.quorum {
-            true if self.has_heard_majority(now, FRESH_WITHIN) => Contact::Fresh,
+            true if self.has_heard_majority(now, fresh_within) => Contact::Fresh,
             true => Contact::Fading,
             false if unchanged_for >= Contact::CUT_OFF_AFTER || has_long_heard_few => Contact::CutOff,
             false => Contact::Lost,
@@ -173,6 +170,7 @@ impl View {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::Config;
     use muster_model::{Host, InstanceKey};
 
     #[allow(clippy::disallowed_methods, reason = "any instant does")]
@@ -221,8 +219,32 @@ mod tests {
             let ago = |seconds: u64| start + Duration::from_secs(60 - seconds);
             view.members[1].last_seen = Some(ago(silent_s));
             view.since = ago(unchanged_s);
-            assert_eq!(view.contact(ago(0)), contact, "{silent_s} s, {unchanged_s} s");
+            assert_eq!(
+                view.contact(Config::default().fresh_within(), ago(0)),
+                contact,
+                "{silent_s} s, {unchanged_s} s"
+            );
         }
+    }
+
+    #[test]
+    fn the_contact_is_fresh_between_two_pings_of_any_interval() {
+        assert_eq!(Config::default().fresh_within(), Duration::from_secs(1));
+        let ping_every = Duration::from_secs(2);
+        let slow = Config {
+            ping_every,
+            ..Config::default()
+        };
+        let mut view = view(&[(1, true), (2, true), (3, false)]);
+        view.members[1].last_seen = Some(view.since);
+        assert_eq!(
+            view.contact(slow.fresh_within(), view.since + ping_every),
+            Contact::Fresh
+        );
+        assert_eq!(
+            view.contact(slow.fresh_within(), view.since + 2 * ping_every),
+            Contact::Fading
+        );
     }
 
     fn clients() -> impl Iterator<Item = ClientId> {

@@ -5,7 +5,8 @@
 //! - This node is responsible for the client and sees a majority of the members.
 //! - It has been responsible for the whole timeout. Before that, beats may have gone to another member
 //!   ([`responsibility_history`]).
-//! - All living members have answered that they know of no later beat, or a majority has and the lease ended 3.5 s ago.
+//! - All living members have answered that they know of no later beat, or a majority has and the lease ended 3.5 s ago
+//!   ([`timing`](crate::timing)).
 //! - The [`brake`](crate::brake) does not hold the removal. If it does, the instance is marked unhealthy.
 
 mod responsibility_history;
@@ -14,7 +15,7 @@ use crate::brake::{BEAT_MS, HOLD_MS, MassSilence, Silence};
 use crate::metrics;
 use crate::replication::beats::{self, ReceivedBeat, Responses};
 use crate::replication::messages::HASHES_MAX;
-use crate::replication::node::{CHECK_EVERY, Node};
+use crate::replication::node::Node;
 use crate::replication::renewals::Renewals;
 use crate::store::digest::LEAVES;
 use crate::store::lease::Due;
@@ -22,6 +23,7 @@ use crate::store::local_writes::Expiry;
 use crate::store::record::{Phase, Record};
 use crate::suspicion::{LapsedLeases, Observer, Suspicion};
 use crate::time::{MonotonicMs, ms};
+use crate::timing::CHECK_EVERY;
 use muster_membership::Responsibility;
 use muster_model::ServiceKey;
 use responsibility_history::{ResponsibilityHistory, may_end};
@@ -33,20 +35,11 @@ use std::time::{Duration, Instant};
 const STALL_MS: u64 = 4_500;
 /// The pauses of this period are added up and compared with [`STALL_MS`]. It is the default beat timeout.
 const PAUSES_ADD_UP_FOR: Duration = Duration::from_secs(15);
-/// How long a lease outlives its end while a living member does not answer. This is longer than a dead member counts as
-/// living (3 s), and short enough that an instance is removed within 35 s: 30 s, this time and the interval of the
-/// checks.
-const UNANSWERED_MS: u64 = 3_500;
 /// Number of records that are checked before other tasks may run. They take about a millisecond.
 const RECORDS_AT_ONCE: usize = 16_384;
 /// An open connection renews its leases in every tenth check, so every 5 s, as a client with beats does. Each leaf has
 /// its own check, so that the work is spread evenly.
-const RENEWED_EVERY_CHECKS: u64 = 10;
-/// If a member dies together with instances that send a beat every 5 s, this node notices its death at most this long after their
-/// last beat: the beats are reported every second, and a member counts as dead after 3 s. This leaves some time.
-const DEATH_NOTICED_MS: u64 = 7_000;
-/// A silent client's connection ends at most 27 s after the client has died, and the death of a member is noticed after 3 s.
-const CONNECTION_SILENT_MS: u64 = 25_000;
+const RENEWED_EVERY_CHECKS: u64 = BEAT_MS / CHECK_EVERY.as_millis() as u64;
 /// Longest time after its beat timeout that an instance counts as silent. Its metadata can ask for a removal after weeks, and an
 /// instance that died long ago must not hold the removal of others.
 const COUNTED_MS: u64 = 2 * HOLD_MS;
@@ -117,7 +110,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         let listed_of = |service: &ServiceKey| node.store.listings.count(service);
         let held = findings.silence.judge(node.brake.percent(), listed, listed_of);
         node.brake.update_silence(held, now);
-        let has_lost_member = history.has_lost_member(now.minus_ms(CONNECTION_SILENT_MS), now);
+        let has_lost_member = history.has_lost_member(now.minus_ms(node.timing.connection_silent_ms), now);
         node.brake.set_has_lost_member(has_lost_member);
         node.brake.set_held(findings.held, listed);
         for service in node.lapses.replace(findings.lapsed) {
@@ -208,7 +201,7 @@ fn observer(node: &Node, now: MonotonicMs) -> Observer {
     Observer {
         now,
         listens_since: leases_end.then(|| node.leases_restarted()),
-        contact: node.membership.view().contact(instant),
+        contact: node.membership.contact(instant),
         has_missed_beats: ms(node.pauses.away_since(lately)) > STALL_MS,
     }
 }
@@ -374,7 +367,7 @@ fn is_held(
     let (lease, seen) = (&record.lease, record.lease.last_seen());
     let beat_ms = beat_ms(record);
     let may_live = match has_followed(node, history, record) {
-        true => !history.has_lost_member(seen, MonotonicMs(seen.0 + beat_ms + DEATH_NOTICED_MS)),
+        true => !history.has_lost_member(seen, MonotonicMs(seen.0 + beat_ms + node.timing.death_noticed_ms)),
         false => lease.is_removal_held(),
     };
     may_live
@@ -403,7 +396,7 @@ async fn end_leases(node: &Arc<Node>, history: &ResponsibilityHistory, due: Vec<
         for record in part {
             // All of this may have changed while the members answered.
             let is_responsible = view.responsible_for_hash(record.client_hash) == Responsibility::Here;
-            let must_wait = responses != Responses::All && record.lease.overdue_ms(now) < UNANSWERED_MS;
+            let must_wait = responses != Responses::All && record.lease.overdue_ms(now) < node.timing.unanswered_ms;
             if must_wait || !is_responsible || !may_end_leases(node) || !is_due(node, history, record, now) {
                 continue;
             }

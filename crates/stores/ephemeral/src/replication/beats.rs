@@ -6,6 +6,7 @@ use crate::metrics;
 use crate::store::digest::LEAVES;
 use crate::store::record::Record;
 use crate::time::MonotonicMs;
+use crate::timing::REPORT_TIMEOUT;
 use bytes::Bytes;
 use muster_membership::View;
 use muster_model::MemberId;
@@ -15,17 +16,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
-/// Reports fail if no member has acknowledged one for this time.
-const FAILING_AFTER_MS: u64 = 3_000;
 /// Largest number of reports in flight to one member. Reports beyond it are dropped: the next beats are reported again,
 /// and no lease is ended without a request.
 const REPORTS_IN_FLIGHT_MAX: usize = 64;
 /// A member whose requests all time out ends no lease. So this is twice the longest round trip that must work (G16).
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(600);
-/// A member counts as dead if calls work in one direction only, but its clients still send beats to it. So beats are also exchanged
-/// with a member that has called or answered within this time.
-const HEARD_WITHIN: Duration = Duration::from_secs(3);
 
 /// Which members have answered a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -106,7 +101,8 @@ fn receive(node: &Arc<Node>, from: MemberId, body: Bytes) -> Result<Bytes, Handl
         .iter()
         .filter_map(|index| message.hashes.get(*index as usize))
     {
-        node.store.record_standby(*hash, from, now);
+        let counts_until = MonotonicMs(now.0 + node.timing.standby_counts_ms);
+        node.store.record_standby(*hash, from, counts_until);
     }
     Ok(Bytes::new())
 }
@@ -121,8 +117,9 @@ fn renew(node: &Node, hashes: &[u64], ages_ms: &[u32], now: MonotonicMs) {
 /// Returns the other members that are alive, or that calls may reach in one direction.
 fn heard_peers(node: &Node, view: &View) -> Vec<MemberId> {
     let now = node.clock.instant();
+    let heard_within = node.timing.heard_within;
     let heard = view.members.iter().filter(|seen| {
-        seen.member.id != view.local && (seen.alive || seen.last_seen.is_some_and(|at| now < at + HEARD_WITHIN))
+        seen.member.id != view.local && (seen.alive || seen.last_seen.is_some_and(|at| now < at + heard_within))
     });
     heard.map(|seen| seen.member.id).collect()
 }
@@ -187,7 +184,7 @@ pub(super) fn send_to_all(
 /// Whether this node has beats that no other member has acknowledged for seconds.
 pub(crate) fn are_reports_failing(node: &Node) -> bool {
     let since = node.beats_unreported_since.load(Ordering::Acquire);
-    since != 0 && node.clock.now().since_ms(MonotonicMs(since)) >= FAILING_AFTER_MS
+    since != 0 && node.clock.now().since_ms(MonotonicMs(since)) >= node.timing.reports_fail_after_ms
 }
 
 /// Reports all beats that were not reported yet. Called when the node stops.

@@ -11,6 +11,7 @@ use crate::store::record::Record;
 use crate::store::{Applied, Store};
 use crate::suspicion::Lapses;
 use crate::time::{MonotonicClock, MonotonicMs, OncePerMinute};
+use crate::timing::{CHECK_EVERY, Timing};
 use muster_membership::Membership;
 use muster_model::{ChangeSink, MemberId, ServiceKey, Trace};
 use muster_runtime::{HybridClock, Pauses, Tasks};
@@ -20,11 +21,9 @@ use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::sync::watch;
 
-/// The time between two checks for ended leases and for pauses. A lease of 15 s is found ended after 15.5 s at the latest.
-pub(crate) const CHECK_EVERY: Duration = Duration::from_millis(500);
 const COPY_ABANDONED_MS: u64 = 10_000;
 /// A longer call is about a thousand records or more. Raft must not wait for it, although it uses the same threads.
 const SHORT_CALL_BYTES_MAX: usize = 64 << 10;
@@ -57,6 +56,7 @@ impl Stage {
 
 pub(crate) struct Node {
     pub(crate) config: Config,
+    pub(crate) timing: Timing,
     /// The disk of the snapshot file.
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) store: Store,
@@ -129,6 +129,7 @@ impl Node {
         });
         Self {
             store: Store::new(transport.local(), hybrid, config.instances_max, config.tombstone_kept),
+            timing: Timing::new(&config, &membership.config()),
             config,
             disk,
             opened_alone: std::sync::OnceLock::new(),

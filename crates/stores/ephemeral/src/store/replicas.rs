@@ -19,8 +19,6 @@ use crate::time::MonotonicMs;
 use muster_model::{ConnectionId, InstanceKey, MemberId, ServiceKey};
 use std::sync::Arc;
 
-/// How long a report counts. One of them may be lost.
-const REPORT_COUNTS_MS: u64 = 2_500;
 /// How long a standby has to take a lease. Its connection may have ended since its last report.
 const HANDOVER_MS: u64 = 1_000;
 
@@ -127,7 +125,7 @@ impl Store {
     /// Returns the instances for which this node is a standby, and forgets old reports. Called once a second.
     pub(crate) fn own_standbys(&self, now: MonotonicMs) -> Vec<u64> {
         let mut reported = self.standbys.reported.lock();
-        reported.retain(|_, (_, at)| now.since_ms(*at) <= REPORT_COUNTS_MS);
+        reported.retain(|_, (_, counts_until)| now <= *counts_until);
         reported.shrink_to_fit();
         drop(reported);
         let mut hashes = Vec::from_iter(self.standbys.own.lock().iter().copied());
@@ -144,12 +142,12 @@ impl Store {
         hashes
     }
 
-    pub(crate) fn record_standby(&self, hash: u64, member: MemberId, now: MonotonicMs) {
+    pub(crate) fn record_standby(&self, hash: u64, member: MemberId, counts_until: MonotonicMs) {
         if self
             .record(hash)
             .is_some_and(|record| record.phase() != Phase::Deregistered)
         {
-            self.standbys.reported.lock().insert(hash, (member, now));
+            self.standbys.reported.lock().insert(hash, (member, counts_until));
         }
     }
 
@@ -168,8 +166,8 @@ impl Store {
         departure: Departure,
         now: MonotonicMs,
     ) -> Option<Applied> {
-        let (member, at) = self.standbys.reported.lock().remove(&record.hash)?;
-        if now.since_ms(at) > REPORT_COUNTS_MS {
+        let (member, counts_until) = self.standbys.reported.lock().remove(&record.hash)?;
+        if now > counts_until {
             return None;
         }
         let state = self.continued(&record.state(), Body::Listed(record.listed()?), Holder::new(member));

@@ -10,6 +10,6 @@ use std::collections::{BTreeSet, HashMap};
 pub(super) struct Standbys {
     /// The instances that a connection to this node has lost to a newer registration.
     pub(super) own: Mutex<BTreeSet<u64>>,
-    /// The other member that has last reported an instance, and when.
+    /// The other member that has last reported an instance, and until when that report counts.
     pub(super) reported: Mutex<HashMap<u64, (MemberId, MonotonicMs)>>,
 }
