@@ -249,7 +249,7 @@ impl Core {
         let has_log = status.initialized && (status.has_had_leader() || self.is_forced_open);
         let has_data = has_log && !status.levels.needs_upgrade;
         // A leader that such a node reaches has lost its quorum, or will tell the node that it is behind.
-        let is_cut_off = self.membership.view().contact(self.clock.now()) == Contact::CutOff;
+        let is_cut_off = self.membership.contact(self.clock.now()) == Contact::CutOff;
         has_data && (is_cut_off || has_waited && status.leader.is_none())
     }
 

@@ -116,7 +116,8 @@ impl StandingTracker {
         // The lock is held to the end, so that an older standing never replaces a newer one.
         let mut published = self.published.lock();
         let has_quorum = self.components.membership.view().quorum;
-        if self.model.isolation.note(has_quorum, self.now()) {
+        let caught_up_after = self.components.ephemeral.caught_up_after();
+        if self.model.isolation.note(has_quorum, caught_up_after, self.now()) {
             for service in self.model.services_kept() {
                 self.components.push.changed(&service);
             }
@@ -181,7 +182,7 @@ impl StandingTracker {
 
     pub fn facts(&self) -> Facts {
         let status = self.components.consensus.status();
-        let contact = self.components.membership.view().contact(self.now());
+        let contact = self.components.membership.contact(self.now());
         let mistake = self.mistake(&status, contact).map(Warning::Mistake);
         let mut facts = Facts {
             has_started: self.has_started.load(Ordering::Acquire),

@@ -62,6 +62,8 @@
 //! - `replication` keeps the members equal.
 //! - `store` is the map of this node with all rules for writes. It is synchronous and gets the time as an argument.
 //!
+//! The times on this page are the defaults. `timing` derives those that depend on settings.
+//!
 //! # Guarantees
 //! Nothing alive is removed (G5), nothing that dies with its node stays longer than 35 s (G6), and members list the same 10 s
 //! after the last fault (G4). Other crates handle permissions, the lists that clients get, and persistent instances.
@@ -69,7 +71,6 @@
 mod brake;
 mod config;
 mod connections;
-mod doubt;
 mod error;
 mod expiry;
 #[cfg(feature = "fuzzing")]
@@ -79,15 +80,18 @@ mod metrics;
 mod proto;
 mod replication;
 mod store;
+mod suspicion;
 #[cfg(test)]
 mod tests;
 mod time;
+mod timing;
 
 pub use config::{Config, Rules};
 pub use connections::Ending;
-pub use doubt::Doubt;
 pub use error::Error;
 pub use handle::{Counts, Ephemeral, LeaseStatus};
 pub use replication::differences::Difference;
 pub use replication::node::Loading;
 pub use store::local_writes::Beat;
+pub use suspicion::Suspicion;
+pub use timing::SILENT_CONNECTION_ENDS_WITHIN;
