@@ -3,6 +3,7 @@
 use crate::batcher::{Proposal, ask};
 use crate::cluster_id::ClusterId;
 use crate::config::Config;
+use crate::disk_io::blocking;
 use crate::disk_space::DiskSpace;
 use crate::error::ProposeError;
 use crate::fatal::FatalError;
@@ -22,7 +23,7 @@ use crate::votes::VoteGuard;
 use crate::wire::{NodeMessage, Operation, Outcome};
 use muster_model::MemberId;
 use muster_runtime::{Backoff, Clock, Shutdown};
-use muster_storage::{Disk, RaftLog};
+use muster_storage::{Disk, Position, RaftLog};
 use muster_transport::Transport;
 use openraft::ReadPolicy;
 use openraft::async_runtime::watch::WatchReceiver;
@@ -238,6 +239,11 @@ impl Node {
     pub(crate) fn pending_purge(&self) -> Option<u64> {
         let through = self.dispute.purge_through.load(Ordering::Acquire);
         (through > self.log.state().purged.map_or(0, |purged| purged.index)).then_some(through)
+    }
+
+    pub(crate) async fn store_lacked_commit(&self, entry: Option<Position>) -> std::io::Result<()> {
+        let log = self.log.clone();
+        blocking(move || log.store_lacked_commit(entry)).await
     }
 
     pub(crate) fn waited(&self, since: Instant) -> Duration {

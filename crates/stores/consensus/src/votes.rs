@@ -231,13 +231,14 @@ impl VoteGuard {
     }
 
     /// Returns the vote in an answer, as openraft may adopt it. A committed vote for this member would make it the leader. Unless this
-    /// member has saved that vote, another folder with its id has won the election.
+    /// member has saved that vote, another folder with its id has stood for election.
     pub(crate) fn adoptable(&self, answered: Vote) -> Vote {
         let (term, leader) = leader_of(&answered);
         let saved = self.log.state().vote;
         let saved = saved.map(|own| (own.term, own.leader, own.committed));
         if leader == self.local && saved < Some((term, leader, answered.committed)) {
-            return types::vote(term, leader, false);
+            // No member has the id 0. With its own id in a later vote, openraft would not step down.
+            return types::vote(term, 0, false);
         }
         answered
     }

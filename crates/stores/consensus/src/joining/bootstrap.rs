@@ -32,7 +32,6 @@ use crate::raft::{current, is_voter};
 use crate::requests::dispatch::Retry;
 use crate::start_mode::StartMode;
 use crate::status::{RaftMember, Status};
-use crate::tasks::votes_task;
 use crate::types::Peer;
 use crate::wire::{self, Hello, HelloResponse, Operation, Outcome, Readmit};
 use muster_model::MemberId;
@@ -123,7 +122,7 @@ async fn join(node: &Node, identity: &mut Identity, server: RaftServer) -> Resul
 /// Stores the committed entry that this member requires of candidates and leaders. A failure is fatal.
 async fn require(node: &Node, committed: Option<Position>) -> Result<(), Stopped> {
     if node.log.lacked_commit() != committed
-        && let Err(error) = votes_task::store(node, committed).await
+        && let Err(error) = node.store_lacked_commit(committed).await
     {
         node.fatal.set(format!("cannot write the raft log: {error}"));
         return Err(Stopped);

@@ -7,7 +7,7 @@ use crate::raft::current;
 use crate::votes::{Required, Survey, later_voters, missing, required};
 use crate::wire::LogEnd;
 use muster_model::MemberId;
-use muster_storage::{Doubt, Position};
+use muster_storage::Doubt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ const REPORT_ELECTIONS: u32 = 3;
 const LOG_EVERY: Duration = Duration::from_secs(10);
 
 pub(crate) async fn run(node: Arc<Node>) {
-    let writing = async { tokio::try_join!(store_lacked_commit(&node), resolve_doubt(&node)) };
+    let writing = async { tokio::try_join!(keep_lacked_commit(&node), resolve_doubt(&node)) };
     tokio::select! {
         biased;
         () = node.ending.begun() => {}
@@ -37,24 +37,19 @@ pub(crate) async fn run(node: Arc<Node>) {
 
 /// Stores a committed entry that the log has lacked for a whole interval. Shorter lags are normal, and must cost no sync. Returns only
 /// after an error.
-async fn store_lacked_commit(node: &Node) -> io::Result<()> {
+async fn keep_lacked_commit(node: &Node) -> io::Result<()> {
     loop {
         let lacked_before = node.votes.lacked_commit();
         tokio::time::sleep(LOOK_EVERY).await;
         let (lacked, stored) = (node.votes.lacked_commit(), node.log.lacked_commit());
         let last = node.log.state().last;
         if lacked_before > last && lacked > stored {
-            store(node, lacked).await?;
+            node.store_lacked_commit(lacked).await?;
         } else if stored.is_some() && stored <= last {
             flushed(|done| node.log.flush(done)).await?;
-            store(node, None).await?;
+            node.store_lacked_commit(None).await?;
         }
     }
-}
-
-pub(crate) async fn store(node: &Node, lacked_commit: Option<Position>) -> io::Result<()> {
-    let log = node.log.clone();
-    blocking(move || log.store_lacked_commit(lacked_commit)).await
 }
 
 /// Looks for the reason while there is no leader. Never returns.

@@ -118,7 +118,7 @@ fn a_member_adopts_no_leadership_that_it_has_not_won() {
     };
     guard.log.save_vote(saved, Box::new(drop)).unwrap();
     assert_eq!(guard.adoptable(vote(4, 3, true)), vote(4, 3, true));
-    assert_eq!(guard.adoptable(vote(5, 3, true)), vote(5, 3, false));
+    assert_eq!(guard.adoptable(vote(5, 3, true)), vote(5, 0, false));
     assert_eq!(guard.adoptable(vote(5, 2, true)), vote(5, 2, true));
 }
 

@@ -39,8 +39,9 @@ pub(super) struct Ledger {
     pub(super) has_restored: Cell<bool>,
     /// The cluster has committed two different entries at one index, with an excuse.
     pub(super) has_forked: Cell<bool>,
-    /// A process has told the operator that writes are lost, or the operator has given them up.
-    pub(super) is_loss_reported: Cell<bool>,
+    /// A process has told the operator that writes are lost.
+    is_loss_reported: Cell<bool>,
+    pub(super) has_given_up: Cell<bool>,
 }
 
 impl Ledger {
@@ -151,7 +152,7 @@ impl Ledger {
         let unaware = fleet.all().into_iter().filter(|it| it.known_index.get() < index);
         let unaware: BTreeSet<u64> = unaware.map(|it| it.id).filter(|id| voters.contains(id)).collect();
         ensure!(
-            unaware.len() * 2 > voters.len(),
+            unaware.len() * 2 > voters.len() || self.has_given_up.get(),
             "{fork}, although of the voters {voters:?} only {unaware:?} knew nothing of the first one"
         );
         Ok(())

@@ -4,8 +4,8 @@
 //!
 //! The invariants of G1, which `ledger.rs` checks:
 //! 1. Two leaders never commit different entries at one index, and every leader has every acknowledged write.
-//! 2. Only a disk that has gone back to an old copy excuses that. Even then no member helps that knows of the lost entries, and the
-//!    loss is reported if a member still has them.
+//! 2. Only a disk that has gone back to an old copy excuses that. Even then no member helps that knows of the lost entries, unless the operator
+//!    gives them up, and the loss is reported if a member still has them.
 //! 3. A log is damaged only if somebody has damaged it, which nobody does here.
 //! 4. If the operator has taken only one disk at a time, the cluster repairs itself.
 

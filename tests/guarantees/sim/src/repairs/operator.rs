@@ -7,7 +7,7 @@ use crate::hosts::{Host, Server, member};
 use crate::random::Random;
 use crate::sites::within;
 use anyhow::{Context, Result, bail, ensure};
-use muster_consensus::Role;
+use muster_consensus::{RaftMember, Role};
 use muster_model::MemberId;
 use muster_storage::testing::FaultyDisk;
 use std::cell::{Cell, RefCell};
@@ -294,7 +294,21 @@ impl<'a> Operator<'a> {
             self.crash(&partner);
             partner.switch_on();
         }
+        if self.one_in(3) {
+            sleep(Duration::from_secs(8)).await;
+            self.give_up_writes(machine).await;
+        }
         Some(())
+    }
+
+    /// Sends the command to `machine`, which refuses it unless writes are missing.
+    async fn give_up_writes(&self, machine: &Machine) {
+        let Some(process) = machine.process() else { return };
+        let deadline = self.fleet.clock.now() + COMMAND_WITHIN;
+        if process.core.consensus.give_up_writes(deadline).await.is_ok() {
+            self.ledger.has_given_up.set(true);
+            self.taken.borrow_mut().push("GiveUp".to_owned());
+        }
     }
 
     /// In half of the cases, the machine is cut off while it catches up.
@@ -421,26 +435,17 @@ impl<'a> Operator<'a> {
         Ok(leader)
     }
 
-    /// Checks that a cluster without a leader shows why, and gives up missing writes if it asks for that.
-    async fn explain_or_give_up(&self) -> Result<()> {
-        let running = self.fleet.current().into_iter().filter_map(|it| it.process());
-        let mut has_lost_data = false;
-        for process in running.collect::<Vec<_>>() {
-            let consensus = &process.core.consensus;
-            has_lost_data |= !consensus.status().initialized || !self.ledger.belongs(&process);
-            let deadline = self.fleet.clock.now() + COMMAND_WITHIN;
-            // Without an old copy, the writes can only be at a retired machine, which the operator must bring back.
-            if self.ledger.has_restored.get() && consensus.give_up_writes(deadline).await.is_ok() {
-                self.ledger.is_loss_reported.set(true);
-                self.ledger.has_forked.set(true);
-                self.taken.borrow_mut().push("GiveUp".to_owned());
-                sleep(Duration::from_secs(REPAIR_SECONDS)).await;
-                return Ok(());
-            }
-        }
+    /// Checks that a cluster without a leader shows why: a machine has no data, or a member is a machine that is gone.
+    fn check_lack_of_leader(&self) -> Result<()> {
+        let current = self.fleet.current();
+        let is_current = |known: &RaftMember| current.iter().any(|it| member(it.id, it.host) == known.member);
+        let shows_why = |process: Rc<Server>| {
+            let status = process.core.consensus.status();
+            !status.initialized || !self.ledger.belongs(&process) || !status.members.iter().all(is_current)
+        };
         ensure!(
-            has_lost_data || self.ledger.has_restored.get(),
-            "there is no leader, although each machine says that it has its data"
+            self.ledger.has_restored.get() || current.iter().filter_map(|it| it.process()).any(shows_why),
+            "there is no leader, although all members run with their data"
         );
         Ok(())
     }
@@ -469,11 +474,8 @@ impl<'a> Operator<'a> {
         if !self.has_risked_majority.get() && !self.ledger.has_restored.get() {
             last.context("the cluster has not survived a power failure")?;
         }
-        if self.leader().await.is_err() {
-            self.explain_or_give_up().await?;
-        }
         let Ok(leader) = self.leader().await else {
-            return Ok(());
+            return self.check_lack_of_leader();
         };
         let members = leader.core.consensus.status().members;
         let of_members = held.into_iter();
