@@ -72,6 +72,8 @@ pub(crate) struct FailureDetector {
     ready: bool,
     /// Whether a majority has gone on without this node.
     is_behind: bool,
+    /// Whether this node has reached a majority since its start.
+    has_had_quorum: bool,
     epoch: u64,
     since: Instant,
 }
@@ -85,6 +87,7 @@ impl FailureDetector {
             from_group: false,
             peers: BTreeMap::new(),
             ready: false,
+            has_had_quorum: false,
             is_behind: false,
             epoch: 0,
             since: now,
@@ -127,6 +130,12 @@ impl FailureDetector {
 
     pub(crate) fn is_behind(&self) -> bool {
         self.is_behind
+    }
+
+    /// Whether this node may tell another one that it is no member. A node that is not ready cannot take over its clients, and one that
+    /// has started alone has only the list on its disk, which can be older than that of the caller.
+    pub(crate) fn knows_members(&self) -> bool {
+        self.is_ready() && self.has_had_quorum
     }
 
     pub(crate) fn is_ready(&self) -> bool {
@@ -274,11 +283,13 @@ impl FailureDetector {
             .collect();
         let alive = members.iter().filter(|seen| seen.alive).count();
         let belongs = self.from_group && self.members.contains_key(&self.local);
+        // A node that is not on the list has no quorum, however many members it sees.
+        let quorum = belongs && alive * 2 > members.len();
+        self.has_had_quorum |= quorum;
         View {
             local: self.local,
             belongs,
-            // A node that is not on the list has no quorum, however many members it sees.
-            quorum: belongs && alive * 2 > members.len(),
+            quorum,
             members,
             epoch: self.epoch,
             since: self.since,

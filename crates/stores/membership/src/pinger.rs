@@ -98,8 +98,8 @@ impl Pinger {
     fn answer(self: &Arc<Self>, from: MemberId, ping: &Ping) -> Result<Ping, HandlerError> {
         // Checked before the clock observes the ping: only members may move the clock.
         if !self.detector.lock().peers().any(|member| member.id == from) {
-            // The caller may stop serving for this answer. A node that is not ready may have an old list, and cannot take the clients.
-            if !self.detector.lock().is_ready() {
+            // The caller may stop serving for this answer.
+            if !self.detector.lock().knows_members() {
                 return Err(HandlerError::NotReady);
             }
             return Err(HandlerError::Failed(format!("{from} is not a member here")));

@@ -350,3 +350,13 @@ async fn only_a_ready_member_says_that_an_admitted_node_is_not_a_member() {
     assert_eq!(outsider.membership.refusals(), [(member(1), Refusal::NotAMember)]);
     assert_eq!(alone.membership.refusals(), [], "a caller causes no refusal");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_has_started_alone_does_not_shut_out_a_member_that_was_added_meanwhile() {
+    let network = Network::new();
+    let (stale, added) = (node(&network, 3, 3), node(&network, 4, 4));
+    added.transport.gate().set(Affiliation::Unnamed);
+    stale.membership.set_ready(true);
+    after(4).await;
+    assert_eq!(added.membership.refusals(), []);
+}
