@@ -1,6 +1,7 @@
 //! Reads the settings from all sources, and reports wrong ones with their source.
 
 use super::check::Problem;
+use super::pods::PodsMode;
 use super::spelling::{self, Resolve};
 use super::suggestion;
 use super::tree::Settings;
@@ -209,6 +210,15 @@ impl Layers {
     pub fn load_to_run(&self) -> Result<Settings, LoadError> {
         let settings = self.load()?;
         let mut tree = serde_json::to_value(&settings).expect("settings hold texts, numbers and lists");
+        // A feature that is off opens no file, so its secret need not be mounted.
+        let features = [
+            ("ldap", settings.ldap.url.is_some()),
+            ("pods", settings.pods.mode != PodsMode::Off),
+            ("webhook", settings.webhook.url_file.is_some()),
+        ];
+        for (section, _) in features.into_iter().filter(|(_, is_on)| !is_on) {
+            tree[section].take();
+        }
         let problems = secret_paths::hide("", &mut tree).into_iter().map(|key| Problem {
             // The keys of an issuer have no source of their own.
             source: self.source_of(if key.starts_with("access.issuers.") {
@@ -407,6 +417,13 @@ mod tests {
 
     fn refusal(layers: &Layers) -> String {
         layers.load().expect_err("must be refused").to_string()
+    }
+
+    #[test]
+    fn the_secret_of_a_feature_that_is_off_need_not_exist() {
+        let layers = Layers::default().flag("--set", "pods.kubeconfig", "kubeconfig");
+        assert!(layers.load_to_run().is_ok());
+        assert!(layers.flag("--set", "pods.mode", "on").load_to_run().is_err());
     }
 
     #[test]
