@@ -13,8 +13,8 @@ pub(super) type Zones = BTreeMap<Host, u64>;
 /// A partition that begins while a host catches up. Chance alone would hardly ever hit these milliseconds.
 pub(super) struct Trap {
     pub(super) host: Host,
-    /// The number of messages with entries or a snapshot that still arrive.
-    pub(super) after: u64,
+    /// The number of messages with entries or a snapshot that still arrive. With `None`, not even a heartbeat arrives.
+    pub(super) after: Option<u64>,
     pub(super) zones: Zones,
 }
 
@@ -31,16 +31,26 @@ fn has_entries_for(call: &Call<'_>, host: Host) -> bool {
     has_entries && call.to == member(0, host).peer_address
 }
 
+impl Trap {
+    fn counts(&self, call: &Call<'_>) -> bool {
+        match self.after {
+            Some(_) => has_entries_for(call, self.host),
+            // A heartbeat would tell it what is committed.
+            None => call.route == Route::RaftAppend && call.to == member(0, self.host).peer_address,
+        }
+    }
+}
+
 impl Links {
     pub(super) fn passes(&mut self, call: &Call<'_>) -> bool {
         if !self.connects(call) || self.lagging.is_some_and(|host| has_entries_for(call, host)) {
             return false;
         }
-        let Some(trap) = self.trap.as_mut().filter(|trap| has_entries_for(call, trap.host)) else {
+        let Some(trap) = self.trap.as_mut().filter(|trap| trap.counts(call)) else {
             return true;
         };
-        if trap.after > 0 {
-            trap.after -= 1;
+        if let Some(left @ 1..) = &mut trap.after {
+            *left -= 1;
             return true;
         }
         tracing::info!(zones = ?trap.zones, "the partition begins");

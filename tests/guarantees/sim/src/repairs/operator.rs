@@ -315,7 +315,11 @@ impl<'a> Operator<'a> {
     fn disturb_repair(&self, machine: &Machine) {
         self.repaired.set(machine.host);
         if self.one_in(2) {
-            let (host, after, zones) = (machine.host, self.below(3), self.draw_zones(machine.host));
+            let (host, after, zones) = (
+                machine.host,
+                self.below(5).checked_sub(2),
+                self.draw_zones(machine.host),
+            );
             let joined = self.fleet.retired().into_iter();
             joined
                 .filter(|it| zones.get(&it.host) == Some(&1))
