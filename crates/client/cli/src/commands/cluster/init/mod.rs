@@ -80,7 +80,7 @@ fn init(arguments: &InitArguments, now: OffsetDateTime) -> anyhow::Result<Report
     };
     new.check()?;
     contents::prepare(&mut folder, old.as_ref(), &new, arguments.renew, now)?;
-    // The plan comes last, so the same command completes a run that was interrupted.
+    // The plan comes last, so the same command completes a change that was interrupted.
     folder.put(plan::FILE, serde_json::to_string_pretty(&new)? + "\n")?;
     folder.write()?;
 

@@ -44,7 +44,7 @@ pub(super) fn whole(plan: &Plan) -> String {
         "\n# The certificates of all nodes have this name.\nproxy_ssl_name {NODE_NAME};\nproxy_ssl_verify on;\n\
          proxy_ssl_trusted_certificate ca.crt;\nproxy_ssl_protocols TLSv1.2 TLSv1.3;\n"
     );
-    server += "\n# Nacos's clients put passwords and tokens into their URLs.\naccess_log off;\n";
+    server += "\n# Nacos's clients put passwords and tokens into their URLs, which both logs would show.\naccess_log off;\nerror_log stderr crit;\n";
     let files = if has_proxy {
         "ca.crt, proxy.crt and proxy.key"
     } else {

@@ -11,7 +11,7 @@ use std::str::FromStr;
 pub(super) const FILE: &str = "cluster.json";
 /// The folders of the systemd unit.
 pub(super) const SETTINGS_DIR: &str = "/etc/muster";
-const DATA_DIR: &str = "/var/lib/muster";
+pub(super) const DATA_DIR: &str = "/var/lib/muster";
 const WRITABLE_BACKUP_DIR: &str = "/var/backups/muster";
 /// nginx allows ten internal redirects. A write needs one, and one more for each node.
 const NODES_MAX: usize = 9;
@@ -109,7 +109,7 @@ impl Plan {
 
     pub(super) fn warnings(&self) -> Vec<String> {
         let count = self.nodes.len();
-        let even = format!("{count} nodes tolerate no more failures than {}", count - 1);
+        let even = format!("{count} nodes tolerate no more failures than {} nodes do", count - 1);
         Vec::from_iter(count.is_multiple_of(2).then_some(even))
     }
 }

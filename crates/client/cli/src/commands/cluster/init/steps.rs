@@ -1,8 +1,8 @@
 //! Tells the operator what to do with the files. The commands are those for the Debian package and systemd.
 
-use super::address::Address;
+use super::address::{Address, Host};
 use super::certificates::SERVER_VALID_FOR;
-use super::plan::{self, Plan, SETTINGS_DIR, is_plain};
+use super::plan::{self, DATA_DIR, Plan, SETTINGS_DIR, is_plain};
 use std::path::Path;
 
 /// The files belong to the user of the unit afterwards, because nobody else can read the secrets.
@@ -10,6 +10,7 @@ const COPY: &str = "rsync -a --chown=muster:muster";
 
 pub(super) fn of_new_cluster(folder: &Path, plan: &Plan) -> Vec<String> {
     let mut steps = Steps::new(folder, format!("wrote the files of the cluster {}", plan.name));
+    steps.note_shared_hosts(plan);
     steps.allow_backups(plan);
     steps.start(plan.nodes.iter());
     let connection = steps.connection(plan.nodes.values());
@@ -54,6 +55,8 @@ pub(super) fn of_change(folder: &Path, old: &Plan, new: &Plan, written: &[String
         return vec![format!("the files in {} need no change", folder.display())];
     }
     let mut steps = Steps::new(folder, "changed the files".to_owned());
+    steps.note_shared_hosts(old);
+    steps.note_shared_hosts(new);
     let (staying, added): (Vec<_>, Vec<_>) = new.nodes.iter().partition(|(id, _)| old.nodes.contains_key(id));
     let connection = steps.connection(staying.iter().map(|(_, address)| *address));
     if old.backup_dir != new.backup_dir || !added.is_empty() {
@@ -63,12 +66,17 @@ pub(super) fn of_change(folder: &Path, old: &Plan, new: &Plan, written: &[String
         steps.add("Log in:", [format!("muster login nacos {connection}")]);
     }
     for (id, address) in old.nodes.iter().filter(|(id, _)| !new.nodes.contains_key(id)) {
+        let mut commands = vec![format!("muster cluster remove {id} {connection}")];
+        if steps.has_own_machine(address) {
+            commands.push(over_ssh(address, "systemctl disable --now muster"));
+            // The next node on this machine needs an empty data folder, and gets another storage key.
+            if added.iter().any(|(_, next)| next.host == address.host) {
+                commands.push(over_ssh(address, &format!("mv {DATA_DIR} {DATA_DIR}.node-{id}")));
+            }
+        }
         steps.add(
             &format!("Remove node {id} from the cluster. Then stop it, if its machine still runs. Its folder node-{id} is no longer used:"),
-            [
-                format!("muster cluster remove {id} {connection}"),
-                over_ssh(address, "systemctl disable --now muster"),
-            ],
+            commands,
         );
     }
     for (id, address) in added {
@@ -112,12 +120,28 @@ pub(super) fn of_change(folder: &Path, old: &Plan, new: &Plan, written: &[String
 struct Steps<'a> {
     folder: &'a Path,
     lines: Vec<String>,
+    /// The machines with several nodes. The package has one unit and one folder, so its commands would hit another node there.
+    shared_hosts: Vec<Host>,
 }
 
 impl<'a> Steps<'a> {
     fn new(folder: &'a Path, done: String) -> Self {
         let lines = vec![format!("{done} in {}", folder.display())];
-        Self { folder, lines }
+        Self {
+            folder,
+            lines,
+            shared_hosts: Vec::new(),
+        }
+    }
+
+    fn note_shared_hosts(&mut self, plan: &Plan) {
+        let hosts = || plan.nodes.values().map(|address| &address.host);
+        let is_shared = |host: &&Host| hosts().filter(|other| other == host).count() > 1;
+        self.shared_hosts.extend(hosts().filter(is_shared).cloned());
+    }
+
+    fn has_own_machine(&self, address: &Address) -> bool {
+        !self.shared_hosts.contains(&address.host)
     }
 
     fn say(&mut self, sentence: &str) {
@@ -141,7 +165,18 @@ impl<'a> Steps<'a> {
         }
     }
 
-    fn start<'p>(&mut self, nodes: impl Iterator<Item = (&'p u64, &'p Address)> + Clone) {
+    fn start<'p>(&mut self, nodes: impl Iterator<Item = (&'p u64, &'p Address)>) {
+        let (alone, sharing): (Vec<_>, Vec<_>) = nodes.partition(|(_, address)| self.has_own_machine(address));
+        for (id, address) in sharing {
+            self.say(&format!(
+                "Node {id} shares {} with another node. Copy node-{id} to a folder of its own there, and run `muster server --config muster.toml` in it.",
+                address.host
+            ));
+        }
+        if alone.is_empty() {
+            return;
+        }
+        let nodes = alone.into_iter();
         let copy = |(id, address)| format!("{COPY} {} {}", self.file(&format!("node-{id}/")), target(address));
         let start = |(_, address)| over_ssh(address, "systemctl enable --now muster");
         let commands: Vec<_> = nodes.clone().map(copy).chain(nodes.map(start)).collect();
@@ -155,7 +190,11 @@ impl<'a> Steps<'a> {
     fn copy_changes(&self, id: u64, address: &Address, written: &[String]) -> Option<String> {
         let of_node = written.iter().filter(|name| name.starts_with(&format!("node-{id}/")));
         let files: Vec<_> = of_node.map(|name| self.file(name.trim_end_matches(".new"))).collect();
-        (!files.is_empty()).then(|| format!("{COPY} {} {}", files.join(" "), target(address)))
+        let files = files.join(" ");
+        (!files.is_empty()).then(|| match self.has_own_machine(address) {
+            true => format!("{COPY} {files} {}", target(address)),
+            false => format!("# {files} to the folder of node {id} on {}", address.host),
+        })
     }
 
     /// The options that name the cluster.

@@ -235,6 +235,23 @@ fn a_replacement_gets_an_unused_id_and_the_other_nodes_keep_their_secrets() {
 }
 
 #[test]
+fn no_step_overwrites_or_stops_another_node_on_the_same_machine() {
+    let out = Out::of(THREE);
+    for line in ["--add 10.0.0.1:8858", "--renew", "--remove 4"] {
+        let steps = out.init(line).unwrap().steps.join("\n");
+        assert!(!steps.contains("root@10.0.0.1"), "{steps}");
+    }
+}
+
+#[test]
+fn a_replacement_on_the_same_machine_moves_the_old_data_folder_aside() {
+    let steps = |line| Out::of(THREE).init(line).unwrap().steps.join("\n");
+    let moving = "ssh root@10.0.0.3 mv /var/lib/muster /var/lib/muster.node-3";
+    assert!(steps("--remove 3 --add 10.0.0.3").contains(moving));
+    assert!(!steps("--remove 3 --add 10.0.0.4").contains(" mv "));
+}
+
+#[test]
 fn an_edited_file_is_kept_and_the_new_text_is_put_beside_it() {
     let out = Out::of(THREE);
     let edited = out.read("node-1/muster.toml").replace("enforced", "observe");
