@@ -233,9 +233,9 @@ async fn a_member_that_was_getting_its_data_is_not_initialized_until_it_has_ever
     cluster.stop().await;
 }
 
-/// Its old log says that it votes, but the leader has removed it since, and sends it nothing.
+/// Its old log says that it votes, but an operator has removed it since.
 #[tokio::test(start_paused = true)]
-async fn a_rejoining_member_does_not_take_an_old_membership_for_the_newest() {
+async fn a_rejoining_member_that_an_operator_has_removed_stays_out_until_it_is_added() {
     let mut cluster = Cluster::started(3).await;
     let (away, leader) = cluster.remove_crashed_follower().await;
     let rest: Vec<_> = (1..=3).filter(|id| *id != away).collect();
@@ -243,14 +243,25 @@ async fn a_rejoining_member_does_not_take_an_old_membership_for_the_newest() {
 
     mark_as_rejoining(&cluster, away);
     cluster.start(away).await;
-    cluster.voters(leader, &[1, 2, 3]).await;
+    tokio::time::sleep(4 * SILENCE).await;
+    cluster.voters(leader, &rest).await;
+    assert!(!cluster.status(away).initialized);
+
+    let adding = cluster.node(leader).add_member(member(away), cluster.soon());
+    adding.await.unwrap();
+    eventually("it has its data", || async {
+        cluster.status(away).initialized.then_some(())
+    })
+    .await;
     cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_rejoining_member_with_a_vote_and_no_entry_asks_the_founders() {
+async fn a_rejoining_member_with_a_vote_and_no_entry_gets_its_log() {
     let mut cluster = Cluster::started(3).await;
-    let (away, leader) = cluster.remove_crashed_follower().await;
+    let (away, leader) = (cluster.follower().await, cluster.leader().await);
+    cluster.propose(leader, "first").await.unwrap();
+    cluster.crash(away).await;
     let folder = cluster.data_dir(away);
     let identity = Identity::load(&*cluster.disk(away), &folder).unwrap().unwrap();
     cluster.replace_disk(away);
@@ -266,7 +277,8 @@ async fn a_rejoining_member_with_a_vote_and_no_entry_asks_the_founders() {
     mark_as_rejoining(&cluster, away);
 
     cluster.start(away).await;
-    cluster.voters(leader, &[1, 2, 3]).await;
+    cluster.holds(away, &["first"]).await;
+    cluster.voters(away, &[1, 2, 3]).await;
     cluster.stop().await;
 }
 
