@@ -94,7 +94,10 @@ impl Backups {
             let dir = series.folder.parent().unwrap_or(&series.folder);
             if !dir.is_dir() {
                 BACKUP_NEWEST.set(0);
-                bail!("backup.dir {} is no folder: mount or create it", dir.display());
+                bail!(
+                    "backup.dir {} is no folder: mount or create it. Under systemd, restart the node afterwards",
+                    dir.display()
+                );
             }
             // Each time, so that the key in the file opens the newest backup.
             let key = read_key(key_file.as_deref())?;

@@ -58,7 +58,8 @@ pub struct Identity {
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     #[error(
-        "the data folder belongs to member {found}, not to member {asked}: start with --id {found}, or use another folder"
+        "the data folder belongs to member {found}, not to member {asked}: start with --id {found}, or use another folder. If \
+         the folder is left from a trial, such as a start with the default settings, move it aside"
     )]
     OtherMember { found: u64, asked: u64 },
     #[error("the data folder holds the identity of member {member}, but not its log")]

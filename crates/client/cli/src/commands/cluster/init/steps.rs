@@ -5,8 +5,9 @@ use super::certificates::SERVER_VALID_FOR;
 use super::plan::{self, DATA_DIR, Plan, SETTINGS_DIR, is_plain};
 use std::path::Path;
 
-/// The files belong to the user of the unit afterwards, because nobody else can read the secrets.
-const COPY: &str = "rsync -a --chown=muster:muster";
+/// The files belong to the user of the unit afterwards, because nobody else can read the secrets. The files of different nodes have the same
+/// sizes and times, so without `-c`, rsync would not replace those of a wrong node.
+const COPY: &str = "rsync -ac --chown=muster:muster";
 
 pub(super) fn of_new_cluster(folder: &Path, plan: &Plan) -> Vec<String> {
     let mut steps = Steps::new(folder, format!("wrote the files of the cluster {}", plan.name));
