@@ -102,7 +102,10 @@ impl Gate {
             }));
         }
         match (own, caller) {
-            (Affiliation::Withdrawn, _) => Err(Error::WrongPeer("it is a second process of a member".into())),
+            (Affiliation::Withdrawn, _) => Err(Error::WrongPeer(
+                "it is a second process of a member, or runs on a data folder that was replaced: its log says which"
+                    .into(),
+            )),
             _ if route == Route::RaftForward => Ok(()),
             (Affiliation::Pending, _) => Err(Error::NotReady(to)),
             (_, Affiliation::Pending) => Err(Error::Failed {

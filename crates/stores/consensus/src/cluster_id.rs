@@ -150,6 +150,7 @@ mod tests {
                 lost_log,
                 discards_log: false,
                 incomplete: false,
+                is_removed: false,
                 cluster,
                 is_strict,
             };

@@ -51,6 +51,8 @@ pub enum Fault {
     /// A majority runs, but elects no leader, because none of its members has some acknowledged writes. The `absent` members may have them.
     MissingWrites {
         absent: Vec<MemberId>,
+        /// This member still gets its data. So it takes no command, and the others may not know its folder.
+        is_loading: bool,
     },
     /// Other members have elected a leader that lacks acknowledged writes. Member `writer` has had them.
     LostWrites {
@@ -173,7 +175,7 @@ impl fmt::Display for Fault {
             } => {
                 return write!(f, "this node cannot use member {member} at {address}: {reason}");
             }
-            Fault::MissingWrites { absent } => return write_missing(f, absent),
+            Fault::MissingWrites { absent, is_loading } => return write_missing(f, absent, *is_loading),
             Fault::LostWrites { writer } => {
                 return write!(
                     f,
@@ -211,7 +213,7 @@ impl fmt::Display for Fault {
     }
 }
 
-fn write_missing(f: &mut fmt::Formatter<'_>, absent: &[MemberId]) -> fmt::Result {
+fn write_missing(f: &mut fmt::Formatter<'_>, absent: &[MemberId], is_loading: bool) -> fmt::Result {
     f.write_str("there is no leader, because no member that runs has the last acknowledged writes. ")?;
     let names: Vec<_> = absent.iter().map(|id| format!("member {id}")).collect();
     match &names[..] {
@@ -224,5 +226,8 @@ fn write_missing(f: &mut fmt::Formatter<'_>, absent: &[MemberId]) -> fmt::Result
             names.join(" or ")
         )?,
     }
-    f.write_str(", give the writes up with `muster cluster give-up-writes`")
+    f.write_str(match is_loading {
+        true => ", see \"Acknowledged writes are missing\" in the runbook",
+        false => ", give the writes up with `muster cluster give-up-writes`",
+    })
 }

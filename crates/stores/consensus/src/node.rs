@@ -175,7 +175,6 @@ impl Node {
         status.in_doubt = self.log.doubt().is_some();
         status.diverged_states = self.guard.kept();
         status.health = self.monitor.lock().health(self.clock.now());
-        status.health.faults.extend(self.votes.faults());
         let followers = metrics.replication.iter().flat_map(BTreeMap::keys);
         status.levels = self.levels.status(followers.map(|id| MemberId(*id)));
         if self.participation.is_removed.load(Ordering::Acquire) {
@@ -189,12 +188,18 @@ impl Node {
                 status.members.clear();
             }
         }
-        status.health.faults.extend(self.cluster_of_one(&status));
+        status.health.faults.extend(self.group_faults(&status));
         status
     }
 
+    /// Returns the faults that are not those of a link or a machine.
+    pub(crate) fn group_faults(&self, status: &Status) -> Vec<Fault> {
+        let of_writes = self.votes.faults(!status.initialized);
+        of_writes.chain(self.cluster_of_one(status)).collect()
+    }
+
     /// Returns the fault of a member that has first run alone, and has got the list of founders later.
-    pub(crate) fn cluster_of_one(&self, status: &Status) -> Option<Fault> {
+    fn cluster_of_one(&self, status: &Status) -> Option<Fault> {
         let is_alone = status.initialized && matches!(&status.members[..], [only] if only.member.id == self.local());
         // If another cluster counts this node as its member, that fault has the right advice.
         if !is_alone

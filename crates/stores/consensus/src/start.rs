@@ -201,7 +201,7 @@ impl Consensus {
             ignored: Arc::default(),
             participation: Participation {
                 catches_up: Arc::new(AtomicBool::new(catches_up)),
-                is_removed: AtomicBool::new(false),
+                is_removed: AtomicBool::new(identity.is_removed && !is_empty),
                 is_behind: AtomicBool::new(false),
                 leaving: Shutdown::new(),
                 has_given_up: AtomicBool::new(false),
@@ -213,7 +213,7 @@ impl Consensus {
             config,
         });
         node.monitor.lock().foreign.has_grown = has_grown;
-        if catches_up {
+        if catches_up || identity.is_removed {
             // The first status has the old membership.
             node.status.send_replace(node.current_status());
         }

@@ -325,9 +325,10 @@ impl VoteGuard {
     }
 
     /// Returns what the operator must know about missing and lost writes.
-    pub(crate) fn faults(&self) -> impl Iterator<Item = Fault> + use<> {
+    pub(crate) fn faults(&self, is_loading: bool) -> impl Iterator<Item = Fault> + use<> {
         let missing = self.missing().map(|missing| Fault::MissingWrites {
             absent: missing.absent.into_iter().map(MemberId).collect(),
+            is_loading,
         });
         let lost = self.lost.lock().map(|entry| Fault::LostWrites {
             writer: MemberId(entry.leader),

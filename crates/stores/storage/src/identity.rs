@@ -28,6 +28,8 @@ const DISCARDS_LOG: u8 = 4;
 const INCOMPLETE: u8 = 8;
 const NAMED: u8 = 16;
 const STRICT: u8 = 32;
+/// Releases before 0.7.0 ignore it.
+const REMOVED: u8 = 64;
 
 /// Held while a file is replaced: one task changes its flags, and another one its version.
 static WRITING: Mutex<()> = Mutex::new(());
@@ -48,6 +50,8 @@ pub struct Identity {
     pub discards_log: bool,
     /// An operator adds this member to a group that exists already, and the member has not got all data yet.
     pub incomplete: bool,
+    /// The cluster has said that this folder belongs to no member any more.
+    pub is_removed: bool,
     /// The id of the cluster, from feature level 5 on.
     pub cluster: Option<u64>,
     /// All members are known to have that id.
@@ -158,6 +162,7 @@ impl Identity {
             lost_log: body[25] & LOST_LOG != 0,
             discards_log: body[25] & DISCARDS_LOG != 0,
             incomplete: body[25] & INCOMPLETE != 0,
+            is_removed: body[25] & REMOVED != 0,
             cluster: is_named.then(|| number(26)),
             is_strict: body[25] & STRICT != 0,
         };
@@ -208,6 +213,7 @@ impl Identity {
                 | flag(self.lost_log, LOST_LOG)
                 | flag(self.discards_log, DISCARDS_LOG)
                 | flag(self.incomplete, INCOMPLETE)
+                | flag(self.is_removed, REMOVED)
                 | flag(self.cluster.is_some(), NAMED)
                 | flag(self.is_strict, STRICT),
         );
@@ -246,6 +252,7 @@ impl Identity {
                     lost_log: false,
                     discards_log: false,
                     incomplete: false,
+                    is_removed: false,
                     cluster: None,
                     is_strict: false,
                 };
@@ -278,11 +285,12 @@ mod tests {
     fn each_flag_is_stored() {
         let (disk, folder) = folder();
         let mut identity = Identity::claim(&disk, folder, 7, None, true).unwrap();
-        for set in 1..16 {
+        for set in 1..32 {
             identity.rejoining = set & 1 != 0;
             identity.lost_log = set & 2 != 0;
             identity.discards_log = set & 4 != 0;
             identity.incomplete = set & 8 != 0;
+            identity.is_removed = set & 16 != 0;
             identity.store(&disk, folder).unwrap();
             assert_eq!(Identity::load(&disk, folder).unwrap(), Some(identity));
         }

@@ -410,7 +410,7 @@ fn allow_campaigns(node: &Node, catches_up: bool) {
     node.raft.runtime_config().elect(!catches_up || is_needed(node));
 }
 
-/// Stores the id that an older cluster has got, and that this member has all its data.
+/// Stores the id that an older cluster has got, whether this member was removed, and that it has all its data.
 async fn update_identity(
     node: &Node,
     identity: &mut Identity,
@@ -419,6 +419,12 @@ async fn update_identity(
 ) -> Result<(), Stopped> {
     if let Some(cluster) = node.next_naming_step(status).await {
         record_cluster(node, identity, cluster)?;
+    }
+    // Otherwise a removed member that restarts behind a partition would serve its old data.
+    let is_removed = node.participation.is_removed.load(Ordering::Acquire);
+    if identity.is_removed != is_removed {
+        identity.is_removed = is_removed;
+        save(node, identity)?;
     }
     if !catches_up {
         note_complete(node, identity);

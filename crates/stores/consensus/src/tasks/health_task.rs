@@ -82,8 +82,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         if node.folder.syncs.needs_check() {
             under_way.push(Box::pin(node.check_disk(group.now + PROBE_WITHIN)));
         }
-        health.faults.extend(node.votes.faults());
-        health.faults.extend(node.cluster_of_one(&group.status));
+        health.faults.extend(node.group_faults(&group.status));
         if health != published {
             publish(&published, &health);
             published = health;

@@ -136,6 +136,6 @@ fn only_a_later_leader_that_lacks_a_committed_entry_shows_a_loss() {
         let guard = guard_with_empty_log(&FaultyDisk::new(1));
         guard.enter(Some(at(9)));
         guard.follow(&vote(term, 1, true), [of_term(term, index)].into_iter(), None);
-        assert_eq!(guard.faults().count(), usize::from(is_lost), "{term} {index}");
+        assert_eq!(guard.faults(false).count(), usize::from(is_lost), "{term} {index}");
     }
 }

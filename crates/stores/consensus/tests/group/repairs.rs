@@ -98,6 +98,34 @@ async fn a_member_with_a_new_disk_follows_no_retired_leader() {
     wiped_member_meets_retired_one(false, true).await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_removed_member_remembers_that_across_a_restart_until_it_is_added_again() {
+    let mut cluster = Cluster::started(3).await;
+    let (removed, leader) = cluster.remove_crashed_follower().await;
+    let is_member = |cluster: &Cluster| {
+        cluster
+            .status(removed)
+            .members
+            .iter()
+            .any(|it| it.member.id.0 == removed)
+    };
+    cluster.start(removed).await;
+    sleep(LONG).await;
+    cluster.network.isolate(MemberId(removed));
+    restart(&mut cluster, removed).await;
+    sleep(LONG).await;
+    assert!(!is_member(&cluster));
+
+    cluster.network.heal();
+    let adding = cluster.node(leader).add_member(member(removed), cluster.soon());
+    adding.await.unwrap();
+    sleep(LONG).await;
+    cluster.network.isolate(MemberId(removed));
+    restart(&mut cluster, removed).await;
+    assert!(is_member(&cluster));
+    cluster.stop().await;
+}
+
 /// The second disk of a member has acknowledged a write. Then the first disk is back in its place.
 async fn first_disk_comes_back(is_added_by_operator: bool) {
     let mut cluster = Cluster::started(3).await;
@@ -171,7 +199,8 @@ async fn a_restart_gives_up_no_write_and_each_member_names_the_one_that_may_have
     for id in [lagging, restored] {
         let absent = vec![MemberId(leader)];
         let fault = fault_at(&cluster, id, "missing_writes").await;
-        assert_eq!(fault, Fault::MissingWrites { absent });
+        let is_loading = false;
+        assert_eq!(fault, Fault::MissingWrites { absent, is_loading });
     }
 
     cluster.start(leader).await;
