@@ -443,12 +443,13 @@ impl<'a> Operator<'a> {
     fn check_lack_of_leader(&self) -> Result<()> {
         let current = self.fleet.current();
         let is_current = |known: &RaftMember| current.iter().any(|it| member(it.id, it.host) == known.member);
-        let shows_why = |process: Rc<Server>| {
+        let shows_why = |machine: &Rc<Machine>| {
+            let Some(process) = machine.process() else { return true };
             let status = process.core.consensus.status();
             !status.initialized || !self.ledger.belongs(&process) || !status.members.iter().all(is_current)
         };
         ensure!(
-            self.ledger.has_restored.get() || current.iter().filter_map(|it| it.process()).any(shows_why),
+            self.ledger.has_restored.get() || current.iter().any(shows_why),
             "there is no leader, although all members run with their data"
         );
         Ok(())
@@ -462,7 +463,7 @@ impl<'a> Operator<'a> {
             .map(|(machine, process)| {
                 let keys = acknowledged.iter();
                 let keys = keys.filter(|key| process.core.persistent.value(key).is_some());
-                (member(machine.id, machine.host), keys.cloned().collect::<Vec<_>>())
+                (machine, keys.cloned().collect::<Vec<_>>())
             })
             .collect();
         tracing::info!("the faults end");
@@ -482,8 +483,14 @@ impl<'a> Operator<'a> {
             return self.check_lack_of_leader();
         };
         let members = leader.core.consensus.status().members;
-        let of_members = held.into_iter();
-        let of_members = of_members.filter(|(holder, _)| members.iter().any(|known| known.member == *holder));
+        // A node on a replaced folder keeps its data, and says that it is no member.
+        let is_member = |machine: &Machine| {
+            let is_listed =
+                |members: &[RaftMember]| members.iter().any(|it| it.member == member(machine.id, machine.host));
+            let own = machine.process().map(|it| it.core.consensus.status().members);
+            is_listed(&members) && own.is_none_or(|own| own.is_empty() || is_listed(&own))
+        };
+        let of_members = held.into_iter().filter(|(holder, _)| is_member(holder));
         let held = of_members.flat_map(|(_, keys)| keys).collect();
         self.ledger.check_writes(&leader, &acknowledged, &held)
     }
