@@ -13,7 +13,8 @@ pub(super) type Zones = BTreeMap<Host, u64>;
 /// A partition that begins while a host catches up. Chance alone would hardly ever hit these milliseconds.
 pub(super) struct Trap {
     pub(super) host: Host,
-    /// The number of messages with entries or a snapshot that still arrive. With `None`, not even a heartbeat arrives.
+    /// The number of messages with entries or a snapshot that still arrive. With `None`, not even a heartbeat arrives, and the
+    /// partition begins as soon as the host is admitted.
     pub(super) after: Option<u64>,
     pub(super) zones: Zones,
 }
@@ -26,19 +27,12 @@ pub(super) struct Links {
     pub(super) lagging: Option<Host>,
 }
 
-fn has_entries_for(call: &Call<'_>, host: Host) -> bool {
-    let has_entries = matches!(call.route, Route::RaftAppend | Route::RaftSnapshot) && call.bytes > HEARTBEAT_BYTES_MAX;
-    has_entries && call.to == member(0, host).peer_address
+fn is_from_leader(call: &Call<'_>, host: Host) -> bool {
+    matches!(call.route, Route::RaftAppend | Route::RaftSnapshot) && call.to == member(0, host).peer_address
 }
 
-impl Trap {
-    fn counts(&self, call: &Call<'_>) -> bool {
-        match self.after {
-            Some(_) => has_entries_for(call, self.host),
-            // A heartbeat would tell it what is committed.
-            None => call.route == Route::RaftAppend && call.to == member(0, self.host).peer_address,
-        }
-    }
+fn has_entries_for(call: &Call<'_>, host: Host) -> bool {
+    is_from_leader(call, host) && call.bytes > HEARTBEAT_BYTES_MAX
 }
 
 impl Links {
@@ -46,17 +40,27 @@ impl Links {
         if !self.connects(call) || self.lagging.is_some_and(|host| has_entries_for(call, host)) {
             return false;
         }
-        let Some(trap) = self.trap.as_mut().filter(|trap| trap.counts(call)) else {
-            return true;
-        };
-        if let Some(left @ 1..) = &mut trap.after {
-            *left -= 1;
-            return true;
+        let Some(trap) = &mut self.trap else { return true };
+        match &mut trap.after {
+            // A heartbeat would tell the host what is committed.
+            None => !is_from_leader(call, trap.host),
+            Some(_) if !has_entries_for(call, trap.host) => true,
+            Some(0) => {
+                self.spring_trap();
+                self.connects(call)
+            }
+            Some(left) => {
+                *left -= 1;
+                true
+            }
         }
-        tracing::info!(zones = ?trap.zones, "the partition begins");
-        self.zones = std::mem::take(&mut trap.zones);
-        self.trap = None;
-        self.connects(call)
+    }
+
+    pub(super) fn spring_trap(&mut self) {
+        if let Some(trap) = self.trap.take() {
+            tracing::info!(zones = ?trap.zones, "the partition begins");
+            self.zones = trap.zones;
+        }
     }
 
     fn connects(&self, call: &Call<'_>) -> bool {

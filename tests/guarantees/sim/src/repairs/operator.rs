@@ -366,12 +366,23 @@ impl<'a> Operator<'a> {
         loop {
             sleep(Duration::from_millis(200)).await;
             self.fleet.current().iter().for_each(|it| self.stop_namesakes(it));
+            self.cut_off_admitted();
             let Some(command) = self.commands.borrow().front().cloned() else {
                 continue;
             };
             if self.carry_out(command).await.is_some() {
                 self.commands.borrow_mut().pop_front();
             }
+        }
+    }
+
+    fn cut_off_admitted(&self) {
+        let mut links = self.fleet.links();
+        let trap = links.trap.as_ref().filter(|trap| trap.after.is_none());
+        let mut running = self.fleet.running().into_iter();
+        let trapped = trap.and_then(|trap| running.find(|(machine, _)| machine.host == trap.host));
+        if trapped.is_some_and(|(_, process)| self.ledger.belongs(&process)) {
+            links.spring_trap();
         }
     }
 
