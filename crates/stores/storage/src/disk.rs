@@ -49,7 +49,7 @@ pub trait DiskFile: Send + std::marker::Sync + 'static {
     fn sync(&self) -> io::Result<()>;
 
     /// Syncs what an earlier process has written, and drops the pages that the kernel has cached. Afterwards, reads return what is on the
-    /// disk, also after a failed sync.
+    /// disk. What a failed sync has not written reads as zeros, or fails to read.
     ///
     /// # Errors
     /// Disk errors.

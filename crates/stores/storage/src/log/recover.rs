@@ -5,7 +5,7 @@ use super::marks::{COMMITTED, Doubt, Mark, load_committed};
 use super::memtable::MemTable;
 use super::record::{self, Record};
 use super::segment::{Place, Segment, decode_headers, segment_name, segment_numbers};
-use crate::disk::Disk;
+use crate::disk::{Disk, DiskFile};
 use bytes::Bytes;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,6 +13,9 @@ use std::path::{Path, PathBuf};
 /// Upper limit for the length of the first write of a segment, which contains the header and the copied vote and purge.
 /// It is synced before anything else is written.
 const HEAD_BYTES_MAX: u64 = 512;
+
+/// The smallest unit that a disk can fail to read.
+const SECTOR_BYTES: usize = 512;
 
 /// Why a log cannot be opened.
 #[derive(Debug, thiserror::Error)]
@@ -41,8 +44,47 @@ struct Replay {
     torn: Option<(Segment, u64)>,
 }
 
+/// Reads segments, and remembers whether a part was unreadable.
+///
+/// After a failed sync, ext4 can refuse to read the blocks that it has not written, until it is mounted again. They read as zeros here,
+/// as they do then. But a read can also fail for a moment, so the start goes on only if the zeros pass for an incomplete last write.
+#[derive(Default)]
+struct Reader {
+    error: Option<io::Error>,
+}
+
+impl Reader {
+    fn read(&mut self, file: &dyn DiskFile, length: u64) -> Vec<u8> {
+        let mut bytes = vec![0; length as usize];
+        if file.read_at(0, &mut bytes).is_ok() {
+            return bytes;
+        }
+        for (number, sector) in bytes.chunks_mut(SECTOR_BYTES).enumerate() {
+            if let Err(error) = file.read_at((number * SECTOR_BYTES) as u64, sector) {
+                sector.fill(0);
+                self.error = Some(error);
+            }
+        }
+        bytes
+    }
+}
+
 /// Reads all segments in `folder`. Cuts an incomplete last write off the last one, after the doubt about it is on the disk.
 pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) -> Result<Recovery, LogError> {
+    let mut reader = Reader::default();
+    let recovered = recover_with(disk, folder, cache_bytes_max, &mut reader);
+    match (recovered, reader.error) {
+        (Err(LogError::Damaged { .. }), Some(unreadable)) => Err(unreadable.into()),
+        (recovered, _) => recovered,
+    }
+}
+
+fn recover_with(
+    disk: &dyn Disk,
+    folder: &Path,
+    cache_bytes_max: usize,
+    reader: &mut Reader,
+) -> Result<Recovery, LogError> {
     let path = |number| folder.join(segment_name(number));
     let mut numbers = segment_numbers(disk, folder)?;
     // A segment is synced before the next one is created, so only the last one can have bytes that are not on the disk.
@@ -50,7 +92,7 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
         disk.open(&path(*last))?.reload()?;
     }
     let unfinished = match numbers.last() {
-        Some(last) if is_unfinished(disk, &path(*last))? => numbers.pop(),
+        Some(last) if is_unfinished(disk, &path(*last), reader)? => numbers.pop(),
         _ => None,
     };
     if let Some(gap) = numbers.windows(2).find(|pair| pair[0] + 1 != pair[1]) {
@@ -63,7 +105,7 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
     };
     for number in &numbers {
         let is_last = Some(number) == numbers.last();
-        replay(disk, path(*number), *number, is_last, &mut replayed)?;
+        replay(disk, path(*number), *number, is_last, reader, &mut replayed)?;
     }
     let Replay {
         mut memtable,
@@ -79,6 +121,11 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
 
     let synced = Mark::load_synced(disk, folder)?;
     let lost = synced.last.max(memtable.committed).filter(|it| Some(*it) > reached);
+    if lost.is_some()
+        && let Some(unreadable) = reader.error.take()
+    {
+        return Err(unreadable.into());
+    }
     memtable.vote = memtable.vote.max(synced.vote);
     memtable.committed = memtable.committed.min(memtable.state().last);
     let is_cut = (torn.is_some() || unfinished.is_some()) && !memtable.state().is_pristine();
@@ -107,11 +154,10 @@ pub(super) fn recover(disk: &dyn Disk, folder: &Path, cache_bytes_max: usize) ->
 }
 
 /// Whether a segment lacks a complete header, as after a crash during its creation.
-fn is_unfinished(disk: &dyn Disk, path: &Path) -> Result<bool, LogError> {
+fn is_unfinished(disk: &dyn Disk, path: &Path, reader: &mut Reader) -> Result<bool, LogError> {
     let file = disk.open(path)?;
     let length = file.length()?;
-    let mut head = vec![0; length.min(HEAD_BYTES_MAX) as usize];
-    file.read_at(0, &mut head)?;
+    let head = reader.read(&*file, length.min(HEAD_BYTES_MAX));
     if decode_headers(&head).is_some() {
         return Ok(false);
     }
@@ -121,12 +167,17 @@ fn is_unfinished(disk: &dyn Disk, path: &Path) -> Result<bool, LogError> {
     Ok(true)
 }
 
-fn replay(disk: &dyn Disk, path: PathBuf, number: u64, is_last: bool, replayed: &mut Replay) -> Result<(), LogError> {
+fn replay(
+    disk: &dyn Disk,
+    path: PathBuf,
+    number: u64,
+    is_last: bool,
+    reader: &mut Reader,
+    replayed: &mut Replay,
+) -> Result<(), LogError> {
     let memtable = &mut replayed.memtable;
     let file = disk.open(&path)?;
-    let mut bytes = vec![0; file.length()? as usize];
-    file.read_at(0, &mut bytes)?;
-    let bytes = Bytes::from(bytes);
+    let bytes = Bytes::from(reader.read(&*file, file.length()?));
     let Some((key, id, mut at)) = decode_headers(&bytes) else {
         return Err(damaged(path, 0, "the header is damaged"));
     };

@@ -61,6 +61,7 @@ both_ways!(
     after_a_full_disk_all_writes_fail_and_earlier_ones_are_kept,
     a_failed_sync_is_never_tried_again,
     what_a_failed_sync_has_left_readable_does_not_count_after_a_restart,
+    a_failed_read_of_synced_entries_fails_the_start_and_removes_nothing,
     a_lacked_commit_is_kept_until_it_is_removed,
     one_sync_serves_all_waiting_writes,
     recovered_entries_are_synced_before_they_count,
@@ -484,7 +485,7 @@ fn what_a_failed_sync_has_left_readable_does_not_count_after_a_restart() {
     let log = open(&disk);
     append(&log, vec![entry(0)]).unwrap();
     disk.fail_syncs();
-    assert!(append(&log, vec![entry(1)]).is_err());
+    assert!(append(&log, (1..50).map(entry).collect()).is_err());
     close(log);
     disk.repair();
 
@@ -494,6 +495,22 @@ fn what_a_failed_sync_has_left_readable_does_not_count_after_a_restart() {
     close(log);
     disk.lose_power();
     assert_eq!(open(&disk).state().last, Some(entry(2).position));
+}
+
+fn a_failed_read_of_synced_entries_fails_the_start_and_removes_nothing() {
+    let disk = FaultyDisk::new(1);
+    let log = open(&disk);
+    append(&log, (0..50).map(entry).collect()).unwrap();
+    close(log);
+    let segment = Path::new(FOLDER).join(segment_name(1));
+    let length = disk.read(&segment).len();
+    for at in [0, length / 2] {
+        disk.fail_reads(&segment, at);
+        assert!(matches!(try_open(&disk, config()), Err(LogError::Io(_))), "{at}");
+    }
+    disk.edit(&segment, |_| {});
+    let log = open(&disk);
+    assert_eq!((log.state().last, log.doubt()), (Some(entry(49).position), None));
 }
 
 fn a_lacked_commit_is_kept_until_it_is_removed() {

@@ -168,7 +168,7 @@ impl SledTable {
         let aside = sibling(&config.dir, "unfinished");
         let removed = || remove_dir_if_there(&aside).map_err(|source| io_error(&config.dir, source));
         removed()?;
-        reload_files(&config.dir).map_err(|source| io_error(&config.dir, source))?;
+        reload_files(&config.dir)?;
         let (table, is_incomplete) = Self::open_any(config, lock)?;
         if !is_incomplete {
             return Ok(table);
@@ -273,11 +273,14 @@ impl SledTable {
 }
 
 /// Makes sled read what is on the disk. Otherwise it would build the next checkpoints on one whose sync has failed.
-fn reload_files(dir: &Path) -> io::Result<()> {
-    for name in RealDisk.list(dir)? {
-        RealDisk.open(&dir.join(&name))?.reload()?;
+fn reload_files(dir: &Path) -> Result<(), TableError> {
+    let failed = |source| io_error(dir, source);
+    for name in RealDisk.list(dir).map_err(failed)? {
+        let path = dir.join(&name);
+        RealDisk.open(&path).and_then(|file| file.reload()).map_err(failed)?;
         // One sequential read fills the cache again. The reads of sled are random, and would take much longer on a network disk.
-        io::copy(&mut File::open(dir.join(name))?, &mut io::sink())?;
+        let read = io::copy(&mut File::open(path).map_err(failed)?, &mut io::sink());
+        read.map_err(|error| damaged(dir, format!("cannot read {name}: {error}")))?;
     }
     Ok(())
 }

@@ -50,6 +50,8 @@ struct Content {
     synced: Vec<u8>,
     /// The sectors of failed syncs. As in Linux, they can still be read, but no sync writes them until they are changed again.
     unwritten: BTreeSet<usize>,
+    /// The first of those sectors, if it is new and its page was dropped. ext4 may fail to read it until the next mount.
+    unreadable: Option<usize>,
     /// Whether the power failed after the file was opened.
     detached: bool,
 }
@@ -145,6 +147,12 @@ impl FaultyDisk {
     /// Inverts the bits of `mask` in one byte of a file.
     pub fn flip(&self, path: &Path, at: usize, mask: u8) {
         self.edit(path, |bytes| bytes[at] ^= mask);
+    }
+
+    /// Makes the reads of the sector with the byte `at` fail, until the file is edited.
+    pub fn fail_reads(&self, path: &Path, at: usize) {
+        let content = self.0.lock().names[path].clone();
+        content.lock().unreadable = Some(at / SECTOR_BYTES);
     }
 
     /// Changes the content of a file. The change counts as synced.
@@ -285,6 +293,7 @@ impl Content {
             synced: bytes.clone(),
             now: bytes,
             unwritten: BTreeSet::new(),
+            unreadable: None,
             detached: false,
         }
     }
@@ -384,6 +393,10 @@ impl DiskFile for FaultyFile {
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()> {
         let content = self.content()?;
         let start = offset as usize;
+        let sectors = start / SECTOR_BYTES..(start + buffer.len()).div_ceil(SECTOR_BYTES);
+        if content.unreadable.is_some_and(|sector| sectors.contains(&sector)) {
+            return Err(io::Error::other("input/output error"));
+        }
         let found = content
             .now
             .get(start..start + buffer.len())
@@ -398,7 +411,11 @@ impl DiskFile for FaultyFile {
 
     fn set_length(&self, length: u64) -> io::Result<()> {
         self.disk.change_at_once(|_| {
-            self.content()?.now.resize(length as usize, 0);
+            let mut content = self.content()?;
+            content.now.resize(length as usize, 0);
+            content
+                .unreadable
+                .take_if(|sector| *sector * SECTOR_BYTES >= length as usize);
             Ok(())
         })
     }
@@ -415,7 +432,16 @@ impl DiskFile for FaultyFile {
     fn reload(&self) -> io::Result<()> {
         self.sync()?;
         let mut content = self.content()?;
-        *content = Content::all_synced(content.written_back());
+        let on_disk = content.written_back();
+        let is_new = |sector: &usize| {
+            let bytes = on_disk.chunks(SECTOR_BYTES).nth(*sector);
+            bytes.is_some_and(|bytes| bytes.iter().all(|byte| *byte == 0))
+        };
+        let unreadable = content.unreadable.or(content.unwritten.iter().copied().find(is_new));
+        *content = Content {
+            unreadable,
+            ..Content::all_synced(on_disk)
+        };
         Ok(())
     }
 }
