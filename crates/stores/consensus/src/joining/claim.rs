@@ -4,9 +4,9 @@
 //! the member's id. The other members decide: they call the member where they have called it so far, and see who answers. A process
 //! that is refused withdraws until it is restarted. If it asked again, it would get the place at the member's next restart.
 
-use crate::joining::bootstrap::say_hello;
 use crate::node::Node;
 use crate::raft::current;
+use crate::requests::hello::say_hello;
 use crate::wire::{Claim, HelloResponse, NodeMessage, Operation, Outcome};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;

@@ -4,4 +4,5 @@ pub(crate) mod bootstrap;
 mod claim;
 mod founding;
 mod membership_check;
+pub(crate) mod own_record;
 mod unnamed;

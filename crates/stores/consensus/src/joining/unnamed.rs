@@ -6,8 +6,8 @@
 //! 2. When all members have the id, it becomes strict, and refuses those too.
 
 use crate::cluster_id::ClusterId;
-use crate::joining::bootstrap::say_hello;
 use crate::node::Node;
+use crate::requests::hello::say_hello;
 use crate::status::Status;
 use crate::wire::Outcome;
 use muster_model::MemberId;

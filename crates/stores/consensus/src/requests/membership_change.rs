@@ -2,10 +2,10 @@
 
 use crate::batcher::failed_write;
 use crate::disk_io::blocking;
-use crate::joining::bootstrap::say_hello;
 use crate::leadership::successor::Cause;
 use crate::node::Node;
 use crate::raft::{CAUGHT_UP_ENTRIES, current, current_term, is_alone, is_voter, matched};
+use crate::requests::hello::say_hello;
 use crate::types::{Metrics, Peer};
 use crate::wire::{self, Admission, NodeMessage, Operation, Outcome, Readmit};
 use muster_model::MemberId;

@@ -2,6 +2,7 @@
 
 pub(crate) mod dispatch;
 mod give_up;
+pub(crate) mod hello;
 mod level_check;
 mod membership_change;
 mod transfer;

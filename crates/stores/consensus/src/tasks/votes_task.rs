@@ -1,13 +1,14 @@
 //! Gathers and stores the facts for the rules in `votes.rs`.
 
 use crate::disk_io::{blocking, flushed};
-use crate::joining::bootstrap::{has_caught_up, say_hello};
+use crate::joining::own_record::has_caught_up;
 use crate::node::Node;
 use crate::raft::current;
+use crate::requests::hello::say_hello;
 use crate::votes::{Required, Survey, later_voters, missing, required};
 use crate::wire::LogEnd;
 use muster_model::MemberId;
-use muster_storage::Doubt;
+use muster_storage::{Doubt, Position};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
@@ -26,30 +27,43 @@ const REPORT_ELECTIONS: u32 = 3;
 const LOG_EVERY: Duration = Duration::from_secs(10);
 
 pub(crate) async fn run(node: Arc<Node>) {
-    let writing = async { tokio::try_join!(keep_lacked_commit(&node), resolve_doubt(&node)) };
     tokio::select! {
         biased;
         () = node.ending.begun() => {}
-        Err(error) = writing => node.fatal.set(format!("cannot write the raft log: {error}")),
+        Err(error) = resolve_doubt(&node) => node.fatal.set(format!("cannot write the raft log: {error}")),
+        () = keep_lacked_commit(&node) => {}
         () = find_missing_writes(&node) => {}
     }
 }
 
-/// Stores a committed entry that the log has lacked for a whole interval. Shorter lags are normal, and must cost no sync. Returns only
-/// after an error.
-async fn keep_lacked_commit(node: &Node) -> io::Result<()> {
+/// Never returns. A full disk is a common reason to lag, and must not stop the node: the rules hold without the file until a restart.
+async fn keep_lacked_commit(node: &Node) {
+    let mut has_failed = false;
     loop {
         let lacked_before = node.votes.lacked_commit();
         tokio::time::sleep(LOOK_EVERY).await;
-        let (lacked, stored) = (node.votes.lacked_commit(), node.log.lacked_commit());
-        let last = node.log.state().last;
-        if lacked_before > last && lacked > stored {
-            node.store_lacked_commit(lacked).await?;
-        } else if stored.is_some() && stored <= last {
-            flushed(|done| node.log.flush(done)).await?;
-            node.store_lacked_commit(None).await?;
+        let updated = update_lacked_commit(node, lacked_before).await;
+        if let Err(error) = &updated
+            && !has_failed
+        {
+            tracing::warn!(%error, "cannot store which committed writes this member lacks");
         }
+        has_failed = updated.is_err();
     }
+}
+
+/// Stores a committed entry that the log has lacked for a whole interval. Shorter lags are normal, and must cost no sync.
+async fn update_lacked_commit(node: &Node, lacked_before: Option<Position>) -> io::Result<()> {
+    let (lacked, stored) = (node.votes.lacked_commit(), node.log.lacked_commit());
+    let last = node.log.state().last;
+    if lacked_before > last && lacked > stored {
+        return node.store_lacked_commit(lacked).await;
+    }
+    if stored.is_some() && stored <= last {
+        flushed(|done| node.log.flush(done)).await?;
+        return node.store_lacked_commit(None).await;
+    }
+    Ok(())
 }
 
 /// Looks for the reason while there is no leader. Never returns.

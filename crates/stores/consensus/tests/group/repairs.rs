@@ -270,3 +270,19 @@ async fn a_member_reports_the_loss_if_restored_disks_elect_a_leader_without_it()
     );
     cluster.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_member_that_lags_because_its_disk_is_full_keeps_running() {
+    let cluster = Cluster::started(3).await;
+    let [leader, lagging, _] = roles(&cluster).await;
+    cluster.settled().await;
+    sleep(LONG).await;
+    cluster.network.limit(MemberId(leader), MemberId(lagging), SMALL_BYTES);
+    cluster.disks[&lagging].fill_up_after(0);
+    cluster.propose(leader, &large()).await.unwrap();
+    sleep(Duration::from_secs(2)).await;
+    let status = cluster.status(lagging);
+    assert!(status.committed_index > status.last_log_index, "{status:?}");
+    assert_eq!(status.fatal, None);
+    cluster.stop().await;
+}
