@@ -54,18 +54,21 @@ struct Reader {
 }
 
 impl Reader {
-    fn read(&mut self, file: &dyn DiskFile, length: u64) -> Vec<u8> {
+    /// Also returns how many bytes come before the first unreadable one.
+    fn read(&mut self, file: &dyn DiskFile, length: u64) -> (Vec<u8>, usize) {
         let mut bytes = vec![0; length as usize];
+        let mut readable = bytes.len();
         if file.read_at(0, &mut bytes).is_ok() {
-            return bytes;
+            return (bytes, readable);
         }
         for (number, sector) in bytes.chunks_mut(SECTOR_BYTES).enumerate() {
             if let Err(error) = file.read_at((number * SECTOR_BYTES) as u64, sector) {
                 sector.fill(0);
+                readable = readable.min(number * SECTOR_BYTES);
                 self.error = Some(error);
             }
         }
-        bytes
+        (bytes, readable)
     }
 }
 
@@ -157,7 +160,7 @@ fn recover_with(
 fn is_unfinished(disk: &dyn Disk, path: &Path, reader: &mut Reader) -> Result<bool, LogError> {
     let file = disk.open(path)?;
     let length = file.length()?;
-    let head = reader.read(&*file, length.min(HEAD_BYTES_MAX));
+    let (head, _) = reader.read(&*file, length.min(HEAD_BYTES_MAX));
     if decode_headers(&head).is_some() {
         return Ok(false);
     }
@@ -177,13 +180,15 @@ fn replay(
 ) -> Result<(), LogError> {
     let memtable = &mut replayed.memtable;
     let file = disk.open(&path)?;
-    let bytes = Bytes::from(reader.read(&*file, file.length()?));
+    let (bytes, readable) = reader.read(&*file, file.length()?);
+    let bytes = Bytes::from(bytes);
     let Some((key, id, mut at)) = decode_headers(&bytes) else {
         return Err(damaged(path, 0, "the header is damaged"));
     };
     let decryptor = key.map(|key| disk.keys().decryptor(&key)).transpose()?;
-    while at < bytes.len() {
-        let Some((found, length)) = record::decode(id, &bytes.slice(at..)) else {
+    // A record that ends with zeros would pass its checksum, and fail at its next read.
+    while at < readable {
+        let Some((found, length)) = record::decode(id, &bytes.slice(at..readable)) else {
             break;
         };
         let place = Place {
