@@ -1,5 +1,6 @@
 //! Serves the calls of the Raft protocol that other members make.
 
+use crate::batcher::ask;
 use crate::disk_io::blocking;
 use crate::disk_space::{DiskSpace, Free};
 use crate::fatal::FatalError;
@@ -16,8 +17,9 @@ use crate::state::state_guard::StateGuard;
 use crate::types::{Types, Vote};
 use crate::votes::VoteGuard;
 use crate::wire::{
-    self, AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage,
-    TransferRequestMessage, TransferResponseMessage, VoteRequestMessage, VoteResponseMessage,
+    self, AppendRequestMessage, AppendResponseMessage, Operation, Outcome, SnapshotChunkMessage,
+    SnapshotResponseMessage, StateHash, TransferRequestMessage, TransferResponseMessage, VoteRequestMessage,
+    VoteResponseMessage,
 };
 use muster_model::MemberId;
 use muster_storage::{Position, RaftLog, SnapshotFile, SnapshotReceiver, Snapshots};
@@ -28,13 +30,19 @@ use prost::Message;
 use std::fmt::Display;
 use std::future::Future;
 use std::io;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 /// Ends the wait of a successor whose disk hangs, after 20 s by default.
 const TRANSFER_ATTEMPTS_MAX: u32 = 40;
 
+/// Timeout for the hash of the leader's state before a snapshot is installed.
+const HASH_WITHIN: Duration = Duration::from_secs(2);
+
 pub(crate) struct RaftServer {
+    /// Weak, because the transport holds the handlers.
+    transport: Weak<dyn Transport>,
     raft: Raft,
     leader: Arc<LeaderTracker>,
     elections: Arc<ElectionPacer>,
@@ -59,6 +67,7 @@ pub(crate) struct RaftServer {
 impl RaftServer {
     pub(crate) fn new(node: &Node, snapshots: Arc<Snapshots>) -> Self {
         Self {
+            transport: Arc::downgrade(&node.transport),
             raft: node.raft.clone(),
             leader: node.leader.clone(),
             elections: node.elections.clone(),
@@ -294,11 +303,31 @@ impl RaftServer {
         };
         tracing::info!(bytes = file.length(), position = ?file.meta.position, "snapshot received");
         self.check_history(&vote, file.meta.position.into_iter(), file.meta.position)?;
+        self.check_state_is_earlier(from).await?;
         let snapshot = to_raft(file).map_err(failed)?;
         let response = self.raft.install_full_snapshot(vote, snapshot).await.map_err(failed)?;
         Ok(SnapshotResponseMessage {
             vote: Some((&response.vote).into()),
         })
+    }
+
+    /// Checks that the state which a snapshot replaces was once that of `leader`. The position of the snapshot cannot show that, and
+    /// writes that only this member has would be gone without a word. A leader that has no hash for that time any more is trusted.
+    async fn check_state_is_earlier(&self, leader: MemberId) -> Result<(), HandlerError> {
+        let index = self.guard.applied().map_or(0, |applied| applied.index);
+        let own = self.guard.hash_at(index).filter(|_| index > 0);
+        let (Some(hash), Some(transport)) = (own, self.transport.upgrade()) else {
+            return Ok(());
+        };
+        let question = Operation::CompareState(StateHash { index, hash });
+        match ask(&*transport, leader, question, 1, HASH_WITHIN).await[..] {
+            [Outcome::StateHash(theirs)] if theirs != hash => {
+                self.guard
+                    .diverge(&format!("the leader had another state at index {index}"));
+                Err(HandlerError::NotReady)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns the complete snapshot after the last chunk.
