@@ -410,11 +410,15 @@ fn follow_members(mut book: AddressBook, membership: &Membership, consensus: &Co
     tasks.spawn_until_shutdown("members", TaskKind::Critical, async move {
         let mut last = Vec::new();
         loop {
-            let replicated: Vec<Member> = {
+            let (replicated, unconfirmed_leader): (Vec<Member>, _) = {
                 let status = status.borrow_and_update();
-                status.members.iter().map(|seen| seen.member.clone()).collect()
+                let stays_behind = status.health.is_behind && !status.health.is_returning;
+                let members = status.members.iter().map(|seen| seen.member.clone());
+                (members.collect(), status.leader.filter(|_| stays_behind))
             };
-            let alive: BTreeSet<_> = membership.view().living_peers().map(|member| member.id).collect();
+            let mut alive: BTreeSet<_> = membership.view().living_peers().map(|member| member.id).collect();
+            // What answers at the leader's address can be a retired machine with its id. So the other address gets its turn.
+            alive.retain(|id| Some(*id) != unconfirmed_leader);
             let members = book.members(&replicated, |id| alive.contains(&id), clock.now());
             // Empty while this node belongs to no group.
             if !members.is_empty() && members != last {
