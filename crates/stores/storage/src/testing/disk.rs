@@ -50,7 +50,9 @@ struct Content {
     synced: Vec<u8>,
     /// The sectors of failed syncs. As in Linux, they can still be read, but no sync writes them until they are changed again.
     unwritten: BTreeSet<usize>,
-    /// The first of those sectors, if it is new and its page was dropped. ext4 may fail to read it until the next mount.
+    /// The first of those sectors that the disk has never had.
+    first_new: Option<usize>,
+    /// That sector after its page was dropped. ext4 may fail to read it until the next mount.
     unreadable: Option<usize>,
     /// Whether the power failed after the file was opened.
     detached: bool,
@@ -293,6 +295,7 @@ impl Content {
             synced: bytes.clone(),
             now: bytes,
             unwritten: BTreeSet::new(),
+            first_new: None,
             unreadable: None,
             detached: false,
         }
@@ -310,6 +313,7 @@ impl Content {
     }
 
     fn fail_sync(&mut self) {
+        self.first_new.get_or_insert(self.synced.len().div_ceil(SECTOR_BYTES));
         let mut synced = self.synced.chunks(SECTOR_BYTES);
         for (sector, now) in self.now.chunks(SECTOR_BYTES).enumerate() {
             if synced.next() != Some(now) {
@@ -433,11 +437,8 @@ impl DiskFile for FaultyFile {
         self.sync()?;
         let mut content = self.content()?;
         let on_disk = content.written_back();
-        let is_new = |sector: &usize| {
-            let bytes = on_disk.chunks(SECTOR_BYTES).nth(*sector);
-            bytes.is_some_and(|bytes| bytes.iter().all(|byte| *byte == 0))
-        };
-        let unreadable = content.unreadable.or(content.unwritten.iter().copied().find(is_new));
+        let first_new = content.first_new.filter(|sector| content.unwritten.contains(sector));
+        let unreadable = content.unreadable.or(first_new);
         *content = Content {
             unreadable,
             ..Content::all_synced(on_disk)
