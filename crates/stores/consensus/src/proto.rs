@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: d7657a452cdf6915
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 530c9d91c02e2e1f
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
