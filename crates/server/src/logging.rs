@@ -1,5 +1,6 @@
 //! Sets up the log, and the recording of traces.
 
+use crate::log_queue::STDERR;
 use crate::metrics;
 use crate::settings::{LogFormat, LogSettings, log_filter};
 use anyhow::Context;
@@ -7,13 +8,17 @@ use muster_runtime::panic_text;
 use muster_telemetry::Recorder;
 use std::io::{IsTerminal, stderr};
 use std::mem;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use tracing::Subscriber;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::reload::{self, Handle};
 use tracing_subscriber::{Layer, Registry, fmt};
+
+/// How long a thread that has panicked waits for its line. A second panic can end the process at once.
+const PANIC_LINE_WITHIN: Duration = Duration::from_millis(200);
 
 /// The log levels of the process.
 static LEVELS: OnceLock<LogLevels> = OnceLock::new();
@@ -80,12 +85,20 @@ pub(crate) fn start(settings: &LogSettings, recorder: Option<Recorder>) -> anyho
     Ok(LEVELS.get_or_init(|| LogLevels(handle)).clone())
 }
 
+/// Keeps the metric of a blocked log up to date. Never returns.
+pub(crate) async fn watch() {
+    loop {
+        metrics::LOG_BLOCKED.set(STDERR.state().blocked_for.is_some().into());
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
 /// Writes events as lines to standard error.
 fn lines<S>(format: LogFormat) -> Box<dyn Layer<S> + Send + Sync>
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
 {
-    let lines = fmt::layer().with_writer(stderr);
+    let lines = fmt::layer().with_writer(Arc::clone(&STDERR));
     match format {
         LogFormat::Text => lines.with_ansi(stderr().is_terminal()).boxed(),
         LogFormat::Json => lines.json().flatten_event(true).with_ansi(false).boxed(),
@@ -100,6 +113,9 @@ fn log_panics() {
         let place = panic.location().map(ToString::to_string).unwrap_or_default();
         let thread = std::thread::current().name().unwrap_or("(unnamed)").to_owned();
         tracing::error!(text, place, thread, "thread panicked");
+        if STDERR.state().blocked_for.is_none() {
+            STDERR.flush(PANIC_LINE_WITHIN);
+        }
     }));
 }
 

@@ -113,7 +113,7 @@ fn run() -> ExitCode {
         }
     };
     match line.command {
-        Top::Server(flags) => in_runtime(async { code_of(server_command::run(flags).await) }),
+        Top::Server(flags) => in_runtime(server_command::run(flags)),
         Top::Dev(flags) => in_runtime(async { code_of(dev::run(flags).await) }),
         Top::Key(KeyCommand::New) => code_of(print_new_key()),
         Top::Operator(command) => in_runtime(muster_cli::run(command, muster_server::saved_configs::read)),

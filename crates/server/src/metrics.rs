@@ -21,6 +21,18 @@ metric!(pub(crate) PANICS: IntCounter = register_int_counter!(
     "muster_panics_total",
     "Panics in any thread, including those of requests"
 ));
+metric!(pub(crate) LOG_DROPPED: IntCounter = register_int_counter!(
+    "muster_log_dropped_lines_total",
+    "Lines that are missing in the log, because its reader was too slow or writing failed"
+));
+metric!(pub(crate) LOG_BLOCKED: IntGauge = register_int_gauge!(
+    "muster_log_blocked",
+    "1 while no line has reached the reader of the log for 2 s"
+));
+metric!(pub(crate) NAMES_TROUBLED: IntGauge = register_int_gauge!(
+    "muster_lookups_troubled_names",
+    "Host names of members and other servers whose lookups fail, take over 1 s, or give a wrong address"
+));
 metric!(pub(crate) OPEN_FILES_MAX: IntGauge = register_int_gauge!(
     "muster_open_files_max",
     "The limit of open files and sockets of the process"
@@ -75,7 +87,10 @@ pub(crate) static CONNECTIONS_MAX: LazyLock<[[IntGauge; 2]; 2]> = LazyLock::new(
 /// Registers the counter of panics, and the metrics of crates that do not register them on their own.
 pub(crate) fn register() {
     LazyLock::force(&PANICS);
-    LazyLock::force(&HIDDEN_FROM_MEMBERS);
+    LazyLock::force(&LOG_DROPPED);
+    for gauge in [&LOG_BLOCKED, &NAMES_TROUBLED, &HIDDEN_FROM_MEMBERS] {
+        LazyLock::force(gauge);
+    }
     UNUSABLE_FILES.with_label_values(&["", ""]);
     for gauge in [&BACKUP_INTERVAL, &BACKUP_NEWEST, &BACKUP_FAILING, &BACKUP_PLAIN] {
         LazyLock::force(gauge);

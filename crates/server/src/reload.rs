@@ -1,8 +1,10 @@
 //! Reads the settings again when the process receives SIGHUP.
 
 use crate::logging::LogLevels;
-use crate::settings::{LoadError, Settings, changed_keys};
+use crate::next_start::Load;
+use crate::settings::{Settings, changed_keys};
 use crate::systemd;
+use muster_runtime::background;
 use muster_runtime::system::ReloadSignals;
 
 /// The only setting that a running node can change. The listeners read the certificate files again on their own.
@@ -29,11 +31,14 @@ impl Reload {
     }
 
     /// Applies changed settings after each signal, and logs which ones need a restart. Never returns.
-    pub(crate) async fn run(mut self, load: impl Fn() -> Result<Settings, LoadError>) {
+    pub(crate) async fn run(mut self, load: Load) {
         while self.signals.next().await.is_some() {
             systemd::notify_reload();
-            match load() {
-                Ok(settings) => self.apply(&settings),
+            let load = load.clone();
+            // The file or a lookup may hang, and this task also waits for the signal to stop.
+            match background(move || load()).await {
+                Ok(Ok(settings)) => self.apply(&settings),
+                Ok(Err(error)) => tracing::error!(%error, "cannot reload the settings, keeping the old ones"),
                 Err(error) => tracing::error!(%error, "cannot reload the settings, keeping the old ones"),
             }
             systemd::notify_reloaded();

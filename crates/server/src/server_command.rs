@@ -1,11 +1,12 @@
 //! `muster server`: reads the flags, runs a node, and stops it after a signal.
 
+use crate::log_queue::STDERR;
 use crate::next_start::{self, Load};
 use crate::node::AfterStop;
 use crate::reload::Reload;
 use crate::settings::{Layers, LoadError, Settings, print_effective};
 use crate::signals::StopRequests;
-use crate::{logging, node};
+use crate::{logging, names, node};
 use anyhow::Context;
 use clap::Args;
 use muster_outbound::{Connector, Options};
@@ -14,7 +15,7 @@ use muster_telemetry::Exporters;
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, ExitCode};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,6 +23,10 @@ use std::time::Duration;
 const EXIT_INTERRUPTED: i32 = 130;
 /// The longest time for sending the last traces.
 const LAST_TRACES_WITHIN: Duration = Duration::from_secs(2);
+/// The longest time for writing the last lines of the log. A blocked reader must not keep the process from ending.
+const LAST_LINES_WITHIN: Duration = Duration::from_secs(3);
+/// The same after the second request to stop.
+const LAST_LINES_IN_A_HURRY: Duration = Duration::from_millis(300);
 
 /// The flags of `muster server`. They override the file and the environment.
 #[derive(Clone, Debug, Default, Args)]
@@ -136,16 +141,35 @@ impl ServerFlags {
     }
 }
 
-/// Runs a node until a signal stops it.
-///
-/// # Errors
-/// A setting is wrong, the node cannot start, or a required part has failed.
-pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
+/// Runs a node until a signal stops it. Fails if a setting is wrong, the node cannot start, or a required part has failed.
+pub async fn run(flags: ServerFlags) -> ExitCode {
+    let _last_lines = LastLines;
+    let Err(error) = run_node(flags).await else {
+        return ExitCode::SUCCESS;
+    };
+    STDERR.push(format!("muster: {error:#}\n").into_bytes());
+    ExitCode::FAILURE
+}
+
+/// Waits for the log when it is dropped, so also during a panic.
+struct LastLines;
+
+impl Drop for LastLines {
+    fn drop(&mut self) {
+        STDERR.flush(LAST_LINES_WITHIN);
+    }
+}
+
+async fn run_node(flags: ServerFlags) -> anyhow::Result<()> {
     let layers = flags.layers(std::env::vars_os())?;
     if flags.print_config {
         use std::io::Write;
         muster_cli::Stdout.write_all(print_effective(&layers.load()?, &layers).as_bytes())?;
         return Ok(());
+    }
+    // Before the other settings, in which the addresses to listen at can be names.
+    if let Some(data_dir) = layers.data_dir() {
+        names::restore(&data_dir);
     }
     let settings = layers.load_to_run()?;
     muster_egress::restrict(settings.egress.allowlist()?);
@@ -167,7 +191,7 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
     let watching = next_start::watch(settings.clone(), settings_file, load.clone());
     let ended = tokio::select! {
         ended = run_until_stopped(settings, end_with_stdin) => ended,
-        () = reload.run(&*load) => unreachable!("this future never ends"),
+        () = reload.run(load) => unreachable!("this future never ends"),
         () = watching => unreachable!("this future never ends"),
         () = export(exporters.as_mut()) => unreachable!("this future never ends"),
     };
@@ -185,6 +209,7 @@ pub async fn run(flags: ServerFlags) -> anyhow::Result<()> {
 /// Replaces this process by a new one with the same id and arguments, so that a node heals with any supervisor and without
 /// one. Returns only if that fails.
 fn restart(program: &Path) -> io::Error {
+    STDERR.flush(LAST_LINES_WITHIN);
     system::replace_process(Command::new(program).args(std::env::args_os().skip(1)))
 }
 
@@ -204,6 +229,7 @@ async fn run_until_stopped(settings: Settings, end_with_stdin: bool) -> anyhow::
         }
         () = async move { second.wait_for(2).await } => {
             tracing::warn!("second request to stop, exiting at once");
+            STDERR.flush(LAST_LINES_IN_A_HURRY);
             std::process::exit(EXIT_INTERRUPTED);
         }
         () = counting => unreachable!("this future never ends"),

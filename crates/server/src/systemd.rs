@@ -1,6 +1,7 @@
 //! Tells systemd the state of the node, if it runs as a unit with `Type=notify`.
 
-use muster_runtime::system;
+use muster_naming::Naming;
+use muster_runtime::{blocking, system};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -63,11 +64,14 @@ pub(crate) fn watchdog_interval() -> Option<Duration> {
     Some(Duration::from_micros(us / 2)).filter(|interval| !interval.is_zero())
 }
 
-/// Says in each interval that the node works. Never returns.
-pub(crate) async fn feed_watchdog(interval: Duration) {
+/// Says in each interval that the node works, unless some of its threads are stuck. Never returns.
+pub(crate) async fn feed_watchdog(interval: Duration, naming: Naming) {
     let mut ticks = tokio::time::interval(interval);
     loop {
         ticks.tick().await;
-        notify("WATCHDOG=1");
+        if !naming.standing().is_stuck() {
+            // The socket of a busy systemd blocks.
+            let _ = blocking(|| notify("WATCHDOG=1")).await;
+        }
     }
 }

@@ -7,6 +7,7 @@ use crate::filters::{self, Members};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Fuse, join_all};
 use ldap3::{Ldap, LdapConnAsync, LdapConnSettings, Scope, SearchEntry, SearchOptions, SearchResult, StdStream};
+use muster_resolver::{ConnectError, Resolver};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -45,15 +46,20 @@ impl<'d> Connection<'d> {
         server: &Server,
         has_failed: &'d AtomicBool,
     ) -> Result<Self, Error> {
-        let opening = async {
-            muster_egress::check(&server.host)?;
-            let stream = TcpStream::connect((server.host.as_str(), server.port)).await?;
-            stream.set_nodelay(true)?;
+        let resolver = Resolver::shared();
+        // The lookup does not count against the timeout.
+        let answer = resolver.addresses(&server.host).await;
+        let handshake = |stream: TcpStream| async {
             let settings = LdapConnSettings::new()
                 .set_std_stream(StdStream::Tcp(stream.into_std()?))
                 .set_config(Arc::clone(tls))
                 .set_starttls(!config.plaintext);
-            let (driver, ldap) = LdapConnAsync::with_settings(settings, &server.to_string()).await?;
+            Ok::<_, Error>(LdapConnAsync::with_settings(settings, &server.to_string()).await?)
+        };
+        let opening = async {
+            let answer = answer.map_err(ConnectError::Lookup)?;
+            let connecting = resolver.connect_at(&server.host, &answer, server.port, config.timeout, handshake);
+            let (driver, ldap) = connecting.await?;
             let mut connection = Self {
                 config,
                 has_failed,

@@ -1,6 +1,7 @@
 //! Why the directory gives no answer.
 
 use ldap3::{LdapError, LdapResult};
+use muster_resolver::ConnectError;
 use std::io;
 
 /// The most characters of a server's message that are repeated.
@@ -45,6 +46,16 @@ impl Error {
 impl From<io::Error> for Error {
     fn from(error: io::Error) -> Self {
         Self::Other(muster_certificates::explain(&error))
+    }
+}
+
+impl From<ConnectError<Self>> for Error {
+    fn from(error: ConnectError<Self>) -> Self {
+        match error {
+            ConnectError::Lookup(error) => Self::Other(error.to_string()),
+            ConnectError::Connect(error) => error.into(),
+            ConnectError::Handshake(error) => error,
+        }
     }
 }
 

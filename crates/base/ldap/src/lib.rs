@@ -7,7 +7,7 @@
 //! - An empty password is never sent. Servers can answer such a bind with success (RFC 4513, 5.1.2).
 //! - Names are escaped in filters (RFC 4515, 3). No DN is built from a name: the DN of a bind is the one that the server has sent.
 //! - Referrals and aliases are not followed.
-//! - Each operation ends within [`Config::timeout`].
+//! - Each operation ends within [`Config::timeout`]. The lookup of a server's name does not count.
 
 mod config;
 mod connection;

@@ -1,14 +1,13 @@
 //! The clients' long-lived connections, as other listeners see them.
 
 use muster_model::ConnectionId;
+use muster_resolver::{Resolver, split_port};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 /// The shortest time between two requests of [`ConnectionList::ask_to_move`] to one client.
 pub const ASK_AGAIN_AFTER: Duration = Duration::from_secs(600);
-/// The longest time for one DNS lookup.
-const LOOKUP_WAIT: Duration = Duration::from_millis(500);
 
 /// An open client connection.
 #[derive(Clone, Debug)]
@@ -51,18 +50,19 @@ pub trait ConnectionList: Send + Sync {
     fn close(&self, id: ConnectionId);
 }
 
-/// Resolves the address of a member that clients are sent to.
+/// Returns the address of a member that clients are sent to: where this node reaches it, or else what DNS says.
 pub async fn resolve(address: &str) -> Option<SocketAddr> {
-    let lookup = async {
-        muster_egress::check_authority(address)?;
-        tokio::net::lookup_host(address).await
-    };
-    match tokio::time::timeout(LOOKUP_WAIT, lookup).await {
-        Ok(Ok(mut addresses)) => return addresses.next(),
-        Ok(Err(error)) => tracing::warn!(address, %error, "cannot resolve the address of a member"),
-        Err(_) => tracing::warn!(address, "timeout while resolving the address of a member"),
+    let (resolver, (host, port)) = (Resolver::shared(), split_port(address)?);
+    if let Some(working) = resolver.working_address(host) {
+        return Some((working, port).into());
     }
-    None
+    match resolver.cached_addresses(host, Duration::ZERO).await {
+        Ok(found) => Some((*found.first()?, port).into()),
+        Err(error) => {
+            tracing::warn!(address, %error, "cannot resolve the address of a member");
+            None
+        }
+    }
 }
 
 /// Whether clients can tell `server` from the rest of `all`. Java and Go ignore the port when they look it up in their own list. If

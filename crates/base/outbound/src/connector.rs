@@ -4,12 +4,14 @@ use crate::proxies::Proxies;
 use hyper::header::{HeaderValue, PROXY_AUTHORIZATION, USER_AGENT};
 use hyper::{HeaderMap, Uri};
 use hyper_rustls::{HttpsConnector, MaybeHttpsStream};
-use hyper_util::client::legacy::connect::dns::GaiResolver;
 use hyper_util::client::legacy::connect::proxy::Tunnel;
-use hyper_util::client::legacy::connect::{Connected, Connection, HttpConnector};
+use hyper_util::client::legacy::connect::{Connected, Connection};
 use hyper_util::client::proxy::matcher::Intercept;
 use hyper_util::rt::TokioIo;
 use muster_certificates::{client_config_with, explain};
+use muster_resolver::{ConnectError, Resolver};
+use std::future::{Ready, ready};
+use std::io;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -22,6 +24,7 @@ use tower::Service;
 const AGENT: &str = concat!("muster/", env!("CARGO_PKG_VERSION"));
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
+type Tcp = TokioIo<TcpStream>;
 type Opening = Pin<Box<dyn Future<Output = Result<Stream, BoxError>> + Send>>;
 
 /// How to connect.
@@ -31,7 +34,7 @@ pub struct Options<'a> {
     /// The files with the client's certificate and its key, for servers that require one.
     pub identity: Option<(&'a Path, &'a Path)>,
     pub proxies: Proxies,
-    /// The longest time for opening a TCP connection. The proxy and TLS get the same time again.
+    /// The longest time for opening a TCP connection. The proxy and TLS get the same time again. The lookup does not count.
     pub connect_timeout: Duration,
 }
 
@@ -50,7 +53,6 @@ impl<'a> Options<'a> {
     pub fn external(authority: Option<&'a Path>) -> Self {
         Self {
             proxies: Proxies::from_env(),
-            // The addresses of a name share this time.
             connect_timeout: Duration::from_secs(4),
             ..Self::direct(authority)
         }
@@ -104,28 +106,41 @@ impl Connector {
         headers_for(proxy.as_ref())
     }
 
-    fn open(&self, url: Uri) -> Opening {
-        let mut tcp = tcp(GaiResolver::new(), self.timeout);
-        let check = |hop: &Uri| muster_egress::check(hop.host().unwrap_or_default());
+    async fn open(self, url: Uri) -> Result<Stream, BoxError> {
         // Also with a proxy, which would pass the request on.
-        if let Err(denied) = check(&url) {
-            return failed(denied);
-        }
-        let proxy = match self.proxies.of(&url) {
-            Ok(Some(proxy)) => proxy,
-            Ok(None) => return boxed(HttpsConnector::from((tcp, self.tls.clone())).call(url), String::new()),
-            Err(reason) => return failed(reason),
+        muster_egress::check(url.host().unwrap_or_default())?;
+        let proxy = self.proxies.of(&url)?;
+        let hop = proxy.as_ref().map_or(&url, Intercept::uri);
+        let (host, port) = (hop.host().unwrap_or_default(), port_of(hop));
+        let handshake = |tcp| async {
+            let begun = tokio::time::timeout(self.timeout, self.handshake(tcp, &url, proxy.as_ref())).await;
+            begun.unwrap_or_else(|_| Err(format!("no connection within {:.1?}", self.timeout).into()))
         };
-        let route = format!("through the proxy {}: ", proxy.uri());
-        if let Err(denied) = check(proxy.uri()) {
-            return failed(format!("{route}{denied}"));
-        }
-        if is_secure(&url) {
-            let tunnel = Tunnel::new(proxy.uri().clone(), tcp).with_headers(headers_for(Some(&proxy)));
-            boxed(HttpsConnector::from((tunnel, self.tls.clone())).call(url), route)
-        } else {
-            boxed(tcp.call(proxy.uri().clone()), route)
-        }
+        let reason = match Resolver::shared().connect(host, port, self.timeout, handshake).await {
+            Ok(stream) => return Ok(stream),
+            Err(ConnectError::Lookup(error)) => error.to_string(),
+            Err(ConnectError::Connect(error)) => error.to_string(),
+            Err(ConnectError::Handshake(error)) => explain(&*error),
+        };
+        Err(match proxy {
+            Some(proxy) => format!("through the proxy {}: {reason}", proxy.uri()).into(),
+            None => reason.into(),
+        })
+    }
+
+    /// Makes a connection for `url` of `tcp`, which leads to the proxy if there is one.
+    async fn handshake(&self, tcp: TcpStream, url: &Uri, proxy: Option<&Intercept>) -> Result<Stream, BoxError> {
+        let tcp = TokioIo::new(tcp);
+        let tcp = match proxy {
+            None => tcp,
+            Some(_) if !is_secure(url) => return Ok(Box::new(tcp)),
+            Some(proxy) => {
+                let mut tunnel = Tunnel::new(proxy.uri().clone(), once(tcp)).with_headers(headers_for(Some(proxy)));
+                tunnel.call(url.clone()).await?
+            }
+        };
+        let mut https = HttpsConnector::from((once(tcp), self.tls.clone()));
+        Ok(Box::new(https.call(url.clone()).await?))
     }
 }
 
@@ -139,21 +154,18 @@ impl Service<Uri> for Connector {
     }
 
     fn call(&mut self, url: Uri) -> Opening {
-        let limit = 2 * self.timeout;
-        let opening = self.open(url);
-        Box::pin(async move {
-            let opened = tokio::time::timeout(limit, opening).await;
-            opened.unwrap_or_else(|_| Err(format!("no connection within {limit:.1?}").into()))
-        })
+        Box::pin(self.clone().open(url))
     }
 }
 
-pub(crate) fn tcp<R>(resolver: R, timeout: Duration) -> HttpConnector<R> {
-    let mut tcp = HttpConnector::new_with_resolver(resolver);
-    tcp.set_connect_timeout(Some(timeout));
-    tcp.set_nodelay(true);
-    tcp.enforce_http(false);
-    tcp
+/// Returns a connector for hyper that gives the connection `tcp`, which is open already.
+fn once(tcp: Tcp) -> impl Service<Uri, Response = Tcp, Error = io::Error, Future = Ready<io::Result<Tcp>>> {
+    let mut unused = Some(tcp);
+    tower::service_fn(move |_: Uri| ready(unused.take().ok_or(io::Error::from(io::ErrorKind::NotConnected))))
+}
+
+fn port_of(url: &Uri) -> u16 {
+    url.port_u16().unwrap_or(if is_secure(url) { 443 } else { 80 })
 }
 
 fn is_secure(url: &Uri) -> bool {
@@ -167,24 +179,6 @@ fn headers_for(proxy: Option<&Intercept>) -> HeaderMap {
         .into_iter()
         .chain([(USER_AGENT, HeaderValue::from_static(AGENT))])
         .collect()
-}
-
-fn failed(error: impl Into<BoxError>) -> Opening {
-    Box::pin(std::future::ready(Err(error.into())))
-}
-
-/// Gives all kinds of connections one type. The text of an error begins with `route`.
-fn boxed<T, E>(opening: impl Future<Output = Result<T, E>> + Send + 'static, route: String) -> Opening
-where
-    T: Transport + 'static,
-    E: Into<BoxError>,
-{
-    Box::pin(async move {
-        match opening.await {
-            Ok(stream) => Ok(Box::new(stream) as Stream),
-            Err(error) => Err((route + &explain(&*error.into())).into()),
-        }
-    })
 }
 
 /// An open connection.

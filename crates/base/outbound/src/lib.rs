@@ -4,7 +4,7 @@
 //! - It trusts the certificate authorities in a given file. Without a file, it trusts those of this machine, which `SSL_CERT_FILE` and
 //!   `SSL_CERT_DIR` can replace.
 //! - It uses a proxy only if its owner passes [`Proxies`].
-//! - If a host name has both IPv6 and IPv4 addresses, it also tries the second address family after 300 ms (Happy Eyeballs, RFC 8305).
+//! - It finds and tries the addresses of a host with `muster_resolver`, so it outlasts faults of DNS.
 //! - In a node, it connects only to the servers and proxies that the egress allowlist contains.
 //! - It follows no redirect, so a server cannot choose where a node connects to.
 //!

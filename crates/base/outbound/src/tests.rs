@@ -3,7 +3,6 @@
 use crate::{Client, Options, Proxies, explain};
 use http_body_util::Full;
 use hyper::Request;
-use hyper_util::client::legacy::connect::dns::Name;
 use rcgen::{
     BasicConstraints, Certificate, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair,
 };
@@ -12,7 +11,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
@@ -251,22 +250,4 @@ async fn https_to_a_port_without_tls_says_so() {
     };
     let (outcome, _open) = tokio::join!(get(&url, None, None), serve);
     assert_outcome(outcome, Some("does not speak TLS"));
-}
-
-#[tokio::test]
-async fn ipv4_is_tried_while_the_first_address_of_ipv6_is_silent() {
-    // Linux drops the packets for a port whose queue is full.
-    let silent =
-        TcpSocket::new_v6().and_then(|socket| socket.bind("[::1]:0".parse().unwrap()).and_then(|()| socket.listen(0)));
-    let Ok(silent) = silent else {
-        return eprintln!("this machine has no IPv6");
-    };
-    let _queued = TcpStream::connect(silent.local_addr().unwrap()).await.unwrap();
-    let (_server, address) = listen().await;
-    let addresses = [silent.local_addr().unwrap(), address];
-    let resolver = tower::service_fn(move |_: Name| std::future::ready(io::Result::Ok(addresses.into_iter())));
-    // Trying one after the other would take an hour.
-    let mut tcp = crate::connector::tcp(resolver, Duration::from_secs(7_200));
-    let opened = tokio::time::timeout(Duration::from_secs(60), tcp.call("http://both.test".parse().unwrap())).await;
-    assert_eq!(opened.unwrap().unwrap().inner().peer_addr().unwrap(), address);
 }

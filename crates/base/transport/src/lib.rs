@@ -10,6 +10,7 @@
 //! So a node that reuses the address of a former member does not get that member's calls. The [`Gate`] keeps clusters apart.
 
 mod error;
+mod failure;
 mod gate;
 pub mod grpc;
 #[cfg(any(test, feature = "testing"))]
@@ -18,6 +19,7 @@ mod route;
 mod rpc;
 
 pub use error::Error;
+pub use failure::{Failure, FailureKind};
 pub use gate::{Affiliation, Gate};
 pub use route::{Lane, Route};
 pub use rpc::{Rpc, RpcError};
@@ -85,6 +87,12 @@ pub trait Transport: Send + Sync + 'static {
     fn probe(&self, member: MemberId, address: String, within: Duration) -> Boxed<Result<(), Error>> {
         let _ = address;
         is_there(self.call(member, Route::RaftForward, Bytes::new(), within))
+    }
+
+    /// Returns the last failed call to `member` at its current address.
+    fn last_failure(&self, member: MemberId) -> Option<Failure> {
+        let _ = member;
+        None
     }
 
     /// Replaces the list of members that can be called, with their peer addresses. Connections to changed addresses are

@@ -93,6 +93,7 @@ mod health;
 mod histories;
 mod instance;
 mod latency;
+mod names;
 mod options;
 mod outliers;
 mod plan;

@@ -2,6 +2,7 @@
 
 use crate::body::Body;
 use crate::error::CallError;
+use crate::names::Names;
 use futures_util::future::BoxFuture;
 use http::uri::Authority;
 use http::{Request, Response, Uri, Version};
@@ -15,6 +16,8 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 use std::time::Duration;
 use tower::{Service, ServiceExt};
+
+type Connector = HttpConnector<Names>;
 
 /// Open connections that nobody uses are closed after this time. Shorter than the 60 s after which common servers close
 /// them, so that a request rarely meets a connection that is just being closed.
@@ -64,7 +67,7 @@ impl Transport {
                 }
             })
         });
-        let mut connector = HttpConnector::new();
+        let mut connector = Connector::new_with_resolver(Names);
         connector.set_connect_timeout(Some(connect_timeout / 2));
         let reaches: Reaches =
             Arc::new(move |instance: Authority| Box::pin(can_be_reached(connector.clone(), instance)));
@@ -123,7 +126,7 @@ impl SharedConnection {
 /// Says whether the host of `instance` answers when `connector` opens a connection. If it refuses the connection, it can be reached, too.
 ///
 /// This finds and tries the addresses of a name as calls do. A name that is not found says nothing about the host.
-async fn can_be_reached(connector: HttpConnector, instance: Authority) -> bool {
+async fn can_be_reached(connector: Connector, instance: Authority) -> bool {
     let Ok(url) = format!("http://{instance}").parse::<Uri>() else {
         return true;
     };
@@ -139,8 +142,8 @@ async fn can_be_reached(connector: HttpConnector, instance: Authority) -> bool {
     cause.is_none_or(|cause| !lost.contains(&cause.kind()))
 }
 
-fn client(connect_timeout: Duration, http2: bool) -> Client<HttpConnector, Body> {
-    let mut connector = HttpConnector::new();
+fn client(connect_timeout: Duration, http2: bool) -> Client<Connector, Body> {
+    let mut connector = Connector::new_with_resolver(Names);
     connector.set_connect_timeout(Some(connect_timeout));
     connector.set_nodelay(true);
     if http2 {
@@ -158,7 +161,7 @@ fn client(connect_timeout: Duration, http2: bool) -> Client<HttpConnector, Body>
 ///
 /// HTTP/2's pings could do that, too. But by default, gRPC servers close a connection whose pings come more often than every
 /// 5 minutes.
-fn notice_loss(connector: &mut HttpConnector) {
+fn notice_loss(connector: &mut Connector) {
     connector.set_keepalive(Some(QUIET));
     connector.set_keepalive_interval(Some(CHECK_EVERY));
     connector.set_keepalive_retries(Some(CHECKS));
@@ -205,8 +208,8 @@ mod tests {
     async fn an_instance_that_accepts_or_refuses_connections_can_be_reached() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let instance: Authority = listener.local_addr().unwrap().to_string().parse().unwrap();
-        assert!(can_be_reached(HttpConnector::new(), instance.clone()).await);
+        assert!(can_be_reached(Connector::new_with_resolver(Names), instance.clone()).await);
         drop(listener);
-        assert!(can_be_reached(HttpConnector::new(), instance).await);
+        assert!(can_be_reached(Connector::new_with_resolver(Names), instance).await);
     }
 }

@@ -5,6 +5,7 @@ use crate::error::Error;
 use crate::naming::{Listed, Subscribed, comma_separated, grouped_name};
 use crate::notice::{self, Notice};
 use muster_model::{ClusterName, ServiceKey};
+use muster_resolver::{Resolver, split_port};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use tokio::net::UdpSocket;
@@ -154,12 +155,16 @@ impl Watch {
 
     /// Opens a socket on the local address that routes to `server`, unless there is one. Returns whether it opened one.
     async fn open_socket(&mut self, server: &str) -> bool {
-        let Ok(found) = tokio::net::lookup_host(server).await else {
+        let Some((host, port)) = split_port(server) else {
             return false;
         };
-        let found: Vec<SocketAddr> = found.collect();
-        self.pushers = found.iter().map(|address| address.ip()).collect();
-        for address in found {
+        let resolver = Resolver::shared();
+        let Ok(answer) = resolver.addresses(host).await else {
+            return false;
+        };
+        let found: Vec<IpAddr> = resolver.working_address(host).into_iter().chain(answer).collect();
+        self.pushers.clone_from(&found);
+        for address in found.into_iter().map(|ip| SocketAddr::new(ip, port)) {
             let Some(own) = local_address_to(address).await else {
                 continue;
             };

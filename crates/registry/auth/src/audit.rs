@@ -3,6 +3,7 @@
 //! The newest events are in memory, and `audit_store` keeps them for the next start. With a file, each event is also written to it as one
 //! line of JSON. Anybody can cause refusals, so the file gets few lines for many of them.
 
+use crate::metrics::AUDIT_DROPPED;
 use muster_model::Principal;
 use muster_runtime::{Source, TaskKind, Tasks, blocking};
 use parking_lot::Mutex;
@@ -316,6 +317,7 @@ impl Audit {
         if let Some(lines) = &self.lines
             && lines.try_send(line(entry)).is_err()
         {
+            AUDIT_DROPPED.inc();
             tracing::warn!("the audit file is too slow, an event is missing in it");
         }
     }
@@ -370,11 +372,13 @@ fn write_lines(path: PathBuf, tasks: &Tasks) -> mpsc::Sender<String> {
                 () = shutdown.begun() => return,
             }
             let (path, text): (_, String) = (path.clone(), lines.concat());
+            let count = lines.len() as u64;
             lines.clear();
             let Ok(written) = blocking(move || append(&path, &text)).await else {
                 return;
             };
             if let Err(error) = written {
+                AUDIT_DROPPED.inc_by(count);
                 tracing::error!(%error, "cannot write to the audit file");
             }
         }

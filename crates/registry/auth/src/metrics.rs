@@ -2,13 +2,18 @@
 
 use muster_runtime::metric;
 use prometheus::{
-    IntCounterVec, IntGauge, IntGaugeVec, register_int_counter_vec, register_int_gauge, register_int_gauge_vec,
+    IntCounter, IntCounterVec, IntGauge, IntGaugeVec, register_int_counter, register_int_counter_vec,
+    register_int_gauge, register_int_gauge_vec,
 };
 
 metric!(pub(crate) EVENTS: IntCounterVec = register_int_counter_vec!(
     "muster_auth_events_total",
     "Events that `muster audit` lists, by outcome.",
     &["outcome"]
+));
+metric!(pub(crate) AUDIT_DROPPED: IntCounter = register_int_counter!(
+    "muster_auth_audit_dropped_lines_total",
+    "Lines that are missing in `access.audit_file`, because the file was too slow or writing failed."
 ));
 metric!(pub(crate) UNSAFE_KEY: IntGauge = register_int_gauge!(
     "muster_auth_unsafe_key_accepted",
@@ -43,6 +48,7 @@ metric!(pub(crate) LDAP_CHECK_FAILED: IntGauge = register_int_gauge!(
 
 /// Registers all metrics, so that they are exported as 0 from the start.
 pub(crate) fn init() {
+    AUDIT_DROPPED.inc_by(0);
     LDAP_CHECK_FAILED.add(0);
     OLD_LOGINS_END.add(0);
     for login in ["old", "ended"] {

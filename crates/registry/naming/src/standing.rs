@@ -27,6 +27,7 @@ pub struct StandingTracker {
     is_stopping: AtomicBool,
     has_left_majority: AtomicBool,
     is_forced_open: AtomicBool,
+    is_stuck: AtomicBool,
     cache: Cache,
     published: Mutex<Published>,
 }
@@ -50,6 +51,7 @@ impl StandingTracker {
             is_stopping: AtomicBool::new(false),
             has_left_majority: AtomicBool::new(false),
             is_forced_open: AtomicBool::new(false),
+            is_stuck: AtomicBool::new(false),
             published: Mutex::default(),
         }
     }
@@ -74,6 +76,16 @@ impl StandingTracker {
     /// Notes that the operator has set `force_open`.
     pub fn note_forced_open(&self) {
         self.is_forced_open.store(true, Ordering::Release);
+    }
+
+    /// Notes whether the threads for the other members are stuck.
+    pub fn note_stuck(&self, is_stuck: bool) {
+        self.is_stuck.store(is_stuck, Ordering::Release);
+        self.publish();
+    }
+
+    pub fn is_stuck(&self) -> bool {
+        self.is_stuck.load(Ordering::Acquire)
     }
 
     /// Whether this node has found no majority since its start, and must not be ready without one.
@@ -246,6 +258,7 @@ impl StandingTracker {
         }
         defects.extend(self.model.has_wrong_times().then_some(Defect::WrongListTimes));
         defects.extend(self.group_defect(status));
+        defects.extend(self.is_stuck().then_some(Defect::StuckThreads));
         defects.extend(status.disputed.then_some(Defect::Disputed));
         defects.extend(status.fatal.clone().map(|error| Defect::RaftStopped { error }));
         if let Some(set) = self

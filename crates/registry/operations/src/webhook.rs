@@ -136,6 +136,7 @@ impl Webhook {
         if !is_clean || !matches!(url.scheme_str(), Some("http" | "https")) {
             return Err(WebhookError::NotAUrl);
         }
+        muster_resolver::Resolver::shared().conceal(url.host().unwrap_or_default());
         let server = Server {
             url,
             key: key.map(<[u8]>::to_vec),

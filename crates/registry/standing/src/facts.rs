@@ -53,6 +53,8 @@ pub enum Defect {
     Removed,
     Excluded(Exclusion),
     Disputed,
+    /// The threads for the other members do not run.
+    StuckThreads,
     RaftStopped {
         error: String,
     },
@@ -147,6 +149,7 @@ impl fmt::Display for Defect {
             Self::Removed => f.write_str("this node is not a member of the cluster any more"),
             Self::Excluded(exclusion) => exclusion.fmt(f),
             Self::Disputed => f.write_str("other members hold different data, and no majority agrees yet"),
+            Self::StuckThreads => f.write_str("the threads for the other members are stuck: restart this node"),
             Self::RaftStopped { error } => write!(f, "raft has stopped: {error}"),
             Self::Overridden { status } => write!(f, "overriddenServerStatus is {status}"),
         }

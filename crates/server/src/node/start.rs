@@ -9,7 +9,7 @@ use crate::listeners::Listeners;
 use crate::settings::Settings;
 use crate::shutdown::Deadlines;
 use crate::sink_router::SinkRouter;
-use crate::{first_admin, limits, metrics, systemd};
+use crate::{first_admin, limits, logging, metrics, names, stuck_threads, systemd};
 use anyhow::Context;
 use muster_auth::Mode;
 use muster_eureka::{LazyEureka, Server};
@@ -173,9 +173,12 @@ impl Node {
             )),
             connections: Some(Arc::new(listeners.connections.clone())),
             tasks: tasks.clone(),
-            peer_tasks,
+            peer_tasks: peer_tasks.clone(),
         };
         let core = Core::start(settings, world).await?;
+        stuck_threads::watch(core.naming.clone(), clock.clone(), &tasks, &peer_tasks);
+        names::start(&settings.data_dir, core.membership.clone(), &tasks);
+        tasks.spawn_until_shutdown("log", TaskKind::Contained, logging::watch());
         let last_stop = LastStop::in_folder(&settings.data_dir);
         // A node that has never been in a cluster has left none.
         if last_stop.may_have_left_majority() && !is_first_start && core.consensus.status().has_had_leader() {
@@ -210,7 +213,7 @@ impl Node {
         };
         node.log_start(settings, &udp);
         if let Some(interval) = systemd::watchdog_interval() {
-            let feeding = systemd::feed_watchdog(interval);
+            let feeding = systemd::feed_watchdog(interval, node.core.naming.clone());
             node.tasks
                 .spawn_until_shutdown("watchdog", TaskKind::Contained, feeding);
         }

@@ -181,6 +181,11 @@ impl Layers {
         }
     }
 
+    /// Returns the setting `data_dir` alone, if it is a path.
+    pub(crate) fn data_dir(&self) -> Option<PathBuf> {
+        self.figment.extract_inner("data_dir").ok()
+    }
+
     /// Returns the settings.
     ///
     /// # Errors

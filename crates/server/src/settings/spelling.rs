@@ -1,24 +1,26 @@
 //! Other spellings of values, for all settings: any letter case for choices and truth values, and host names in addresses.
 
+use crate::names::own_address;
 use figment::error::Kind;
 use figment::value::Value;
+use muster_resolver::Resolver;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
+use std::net::{Ipv4Addr, SocketAddr};
 
 pub(super) const NO_ADDRESS: &str = "must be HOST:PORT, such as localhost:8848, 0.0.0.0:8848 or [::]:8848";
 
-/// Returns the addresses of a host name with a port.
-pub(super) type Resolve = fn(&str, u16) -> io::Result<Vec<SocketAddr>>;
+/// Returns the address of a host name with a port.
+pub(super) type Resolve = fn(&str, u16) -> io::Result<SocketAddr>;
 
-pub(super) fn resolve_localhost(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
+pub(super) fn resolve_localhost(host: &str, port: u16) -> io::Result<SocketAddr> {
     match host.eq_ignore_ascii_case("localhost") {
-        true => Ok(vec![(Ipv4Addr::LOCALHOST, port).into()]),
+        true => Ok((Ipv4Addr::LOCALHOST, port).into()),
         false => Err(io::ErrorKind::NotFound.into()),
     }
 }
 
-pub(super) fn resolve_by_system(host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
-    resolve_localhost(host, port).or_else(|_| Ok((host, port).to_socket_addrs()?.collect()))
+pub(super) fn resolve_by_system(host: &str, port: u16) -> io::Result<SocketAddr> {
+    resolve_localhost(host, port).or_else(|_| Ok((own_address(Resolver::shared(), host)?, port).into()))
 }
 
 /// Returns the usual spelling of a value that deserialization has refused, or why there is none. `None`: `refusal` says why.
@@ -54,10 +56,7 @@ fn address(text: &str, resolve: Resolve) -> Result<SocketAddr, String> {
     let last_label = host.trim_end_matches('.').rsplit('.').next();
     let is_name = last_label.is_some_and(|label| label.contains(char::is_alphabetic) && !label.starts_with("0x"));
     let port = port.parse().ok().filter(|_| is_name).ok_or(NO_ADDRESS)?;
-    let found = resolve(host, port).map_err(|error| format!("the host name cannot be resolved: {error}"))?;
-    // Most clients try IPv4 first. The order of the others can change with each answer.
-    let first = found.into_iter().min_by_key(|address| (address.is_ipv6(), *address));
-    first.ok_or_else(|| "the host name has no address".to_owned())
+    resolve(host, port).map_err(|error| format!("the host name cannot be resolved: {error}"))
 }
 
 #[cfg(test)]
@@ -85,8 +84,8 @@ mod tests {
     }
 
     #[test]
-    fn a_name_gives_its_ipv4_address_and_a_mistyped_address_is_no_name() {
-        let resolve: Resolve = |_, _| Ok(["[::1]:1", "10.0.0.2:1"].map(|it| it.parse().unwrap()).into());
+    fn a_name_gives_its_address_and_a_mistyped_address_is_no_name() {
+        let resolve: Resolve = |_, _| Ok("10.0.0.2:1".parse().unwrap());
         assert_eq!(address("node-1.example:1", resolve).unwrap().to_string(), "10.0.0.2:1");
         for text in ["10.0.1:1", "0:1", ":1", "node", "node:http", "::1:1", "http://node:1"] {
             assert_eq!(address(text, resolve).unwrap_err(), NO_ADDRESS, "{text}");

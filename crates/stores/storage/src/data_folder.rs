@@ -8,7 +8,7 @@ use std::mem;
 use std::path::Path;
 
 /// What a node creates in its data folder.
-const OWN_NAMES: [&str; 12] = [
+const OWN_NAMES: [&str; 13] = [
     "lock",
     "raft",
     "state",
@@ -21,6 +21,7 @@ const OWN_NAMES: [&str; 12] = [
     "recovery-token",
     "leave",
     "running",
+    "addresses",
 ];
 
 /// Creates the data folder if it does not exist, and locks it until the process ends. Only the user that runs the process

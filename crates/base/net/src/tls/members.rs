@@ -14,7 +14,7 @@ use super::renewed::{Reloadable, Source, check};
 use muster_certificates::{Flaw, explain};
 use muster_runtime::Tasks;
 use muster_transport::Boxed;
-use muster_transport::grpc::{ACCESS_DENIED, Connection, Handshake, connect_tcp};
+use muster_transport::grpc::{ACCESS_DENIED, Connection, Handshake};
 use parking_lot::Mutex;
 use std::io::{self, ErrorKind};
 use std::net::IpAddr;
@@ -271,11 +271,15 @@ impl Inner {
         }
     }
 
-    async fn connect(&self, address: &str) -> io::Result<Connection> {
-        let stream = connect_tcp(address).await?;
+    async fn connect(&self, stream: TcpStream) -> io::Result<Connection> {
+        let address = stream.peer_addr()?;
         match self.ends.current().connector.connect(self.name.clone(), stream).await {
             Ok(stream) => Ok(Box::new(stream)),
-            Err(error) if self.plaintext_too && speaks_no_tls(&error) => Ok(Box::new(connect_tcp(address).await?)),
+            Err(error) if self.plaintext_too && speaks_no_tls(&error) => {
+                let stream = TcpStream::connect(address).await?;
+                stream.set_nodelay(true)?;
+                Ok(Box::new(stream))
+            }
             Err(error) => Err(io::Error::new(
                 error.kind(),
                 format!(
@@ -311,8 +315,8 @@ impl Handshake for Members {
         Box::pin(async move { members.accept(stream).await })
     }
 
-    fn connect(&self, address: String) -> Boxed<io::Result<Connection>> {
+    fn connect(&self, stream: TcpStream) -> Boxed<io::Result<Connection>> {
         let members = Arc::clone(&self.0);
-        Box::pin(async move { members.connect(&address).await })
+        Box::pin(async move { members.connect(stream).await })
     }
 }

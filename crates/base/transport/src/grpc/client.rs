@@ -1,46 +1,28 @@
-//! The client side: one peer and the connections to it.
+//! The client side: one peer, with a channel for each lane.
 
-use super::handshake::{Handshake, check_accepted};
-use super::limits::{
-    BODY_BYTES_MAX, CONNECT_TIMEOUT, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT, RENEW_AFTER, WRONG_PEER_PAUSE,
-    WRONG_PEER_WARN_EVERY,
-};
-use super::proto::peer_client::PeerClient;
-use super::proto::{self, refusal, reply};
-use crate::{Error, Lane};
-use bytes::Bytes;
-use http::Uri;
-use hyper_util::rt::TokioIo;
+use super::dialer::{Answer, Dialer, Failed, Link, wrong_node};
+use super::limits::{RENEW_AFTER, RENEW_EVERY, RENEW_LATEST, WRONG_PEER_PAUSE, WRONG_PEER_WARN_EVERY};
+use super::local::Local;
+use super::proto;
+use crate::{Error, Failure, FailureKind, Lane};
 use muster_model::MemberId;
+use muster_runtime::{Shutdown, TaskKind, Tasks};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tokio::runtime::Handle;
 use tokio::time::Instant;
-use tonic::transport::{Channel, Endpoint};
-use tonic::{Code, ConnectError, Request, Status};
-
-/// How releases before 0.4.0 refuse another name, and so also the calls of a cluster with an id.
-const OLD_REFUSAL: &str = "this node belongs to another cluster";
 
 /// Another member at one address.
 pub(super) struct Peer {
-    member: MemberId,
-    address: String,
-    /// Drives the connections, whichever runtime the first call comes from.
-    runtime: Handle,
-    handshake: Arc<dyn Handshake>,
+    dialer: Arc<Dialer>,
     connections: Mutex<Connections>,
-    /// Whether a connection has broken, and [`check_accepted`] has not passed since.
-    may_refuse: Arc<AtomicBool>,
+    last_failure: Mutex<Option<LastFailure>>,
 }
 
 #[derive(Default)]
 struct Connections {
-    /// Opened by the first call of a lane. A channel reconnects by itself when its connection breaks.
+    /// Opened by the first call of a lane.
     channels: BTreeMap<Lane, OpenChannel>,
     /// When the channels were last dropped because they led to the wrong node, and what that node said.
     dropped: Option<(Instant, String)>,
@@ -49,64 +31,121 @@ struct Connections {
 
 #[derive(Clone)]
 struct OpenChannel {
-    channel: Channel,
+    link: Link,
     at: Instant,
+    /// The first call after this time starts an attempt to replace the channel.
+    renew_at: Instant,
+}
+
+struct LastFailure {
+    failed: Failed,
+    at: Instant,
+    has_answered_since: bool,
 }
 
 impl Peer {
-    pub(super) fn new(member: MemberId, address: String, runtime: Handle, handshake: Arc<dyn Handshake>) -> Self {
-        Self {
-            member,
-            address,
-            runtime,
-            handshake,
+    pub(super) fn new(local: Arc<Local>, member: MemberId, address: String) -> Arc<Self> {
+        Arc::new(Self {
+            dialer: Dialer::new(local, member, address),
             connections: Mutex::default(),
-            may_refuse: Arc::default(),
-        }
+            last_failure: Mutex::default(),
+        })
     }
 
     pub(super) fn address(&self) -> &str {
-        &self.address
+        &self.dialer.address
     }
 
-    pub(super) async fn call(&self, lane: Lane, request: proto::Request, within: Duration) -> Result<Bytes, Error> {
+    pub(super) fn last_failure(&self) -> Option<Failure> {
+        self.last_failure.lock().as_ref().map(|last| Failure {
+            kind: last.failed.kind,
+            reason: last.failed.error.to_string(),
+            age: last.at.elapsed(),
+            has_answered_since: last.has_answered_since,
+        })
+    }
+
+    pub(super) async fn call(self: Arc<Self>, lane: Lane, request: proto::Request, within: Duration) -> Answer {
+        let outcome = self.try_call(lane, request, within).await;
+        let mut last_failure = self.last_failure.lock();
+        match outcome {
+            Ok(answer) => {
+                if let Some(last) = &mut *last_failure {
+                    last.has_answered_since = true;
+                }
+                answer
+            }
+            Err(failed) => {
+                let error = failed.error.clone();
+                *last_failure = Some(LastFailure {
+                    failed,
+                    at: Instant::now(),
+                    has_answered_since: false,
+                });
+                Err(error)
+            }
+        }
+    }
+
+    async fn try_call(
+        self: &Arc<Self>,
+        lane: Lane,
+        request: proto::Request,
+        within: Duration,
+    ) -> Result<Answer, Failed> {
         let opened = self.channel(lane)?;
-        let mut client = PeerClient::new(opened.channel)
-            .max_decoding_message_size(BODY_BYTES_MAX)
-            .max_encoding_message_size(BODY_BYTES_MAX);
-        let outcome = match tokio::time::timeout(within, client.call(Request::new(request))).await {
-            Ok(Ok(reply)) => self.outcome(reply.into_inner()),
-            Ok(Err(status)) => Err(self.broken(&status)),
-            Err(_) => Err(Error::NoAnswer {
-                member: self.member,
-                reason: format!("none in {within:.1?}"),
-            }),
-        };
-        if let Err(Error::WrongPeer(text)) = &outcome {
+        let outcome = self.dialer.call(&opened.link, request, within).await;
+        if let Err(Error::WrongPeer(text)) = outcome.as_ref().map_err(|failed| &failed.error) {
             self.drop_channels(opened.at, text);
         }
         outcome
     }
 
-    /// Returns the channel of a lane, and replaces an old one. The running calls of the old one finish there.
-    fn channel(&self, lane: Lane) -> Result<OpenChannel, Error> {
+    /// Returns the channel of a lane. An old one serves until its successor stands, and its running calls finish there.
+    fn channel(self: &Arc<Self>, lane: Lane) -> Result<OpenChannel, Failed> {
         let (mut connections, now) = (self.connections.lock(), Instant::now());
-        if let Some(opened) = connections.channels.get(&lane)
-            && now < opened.at + RENEW_AFTER
+        if let Some(opened) = connections.channels.get_mut(&lane)
+            && now < opened.at + RENEW_LATEST
         {
+            if now >= opened.renew_at {
+                opened.renew_at = now + RENEW_EVERY;
+                let tasks = Tasks::new(Shutdown::new()).on(self.dialer.local.runtime.clone());
+                let renewing = Arc::clone(self).renew(lane, opened.at);
+                tasks.spawn("peer-renewal", TaskKind::Contained, renewing);
+            }
             return Ok(opened.clone());
         }
         if let Some((at, text)) = &connections.dropped
             && now < *at + WRONG_PEER_PAUSE
         {
-            return Err(Error::WrongPeer(text.clone()));
+            return Err(wrong_node(text.clone()));
         }
-        let opened = OpenChannel {
-            channel: self.open()?,
-            at: now,
-        };
+        let opened = self.open(now)?;
         connections.channels.insert(lane, opened.clone());
         Ok(opened)
+    }
+
+    fn open(&self, now: Instant) -> Result<OpenChannel, Failed> {
+        Ok(OpenChannel {
+            link: self.dialer.open()?,
+            at: now,
+            renew_at: now + RENEW_AFTER,
+        })
+    }
+
+    /// Replaces the channel that was opened at `old_at`, if the member answers on a new one.
+    async fn renew(self: Arc<Self>, lane: Lane, old_at: Instant) {
+        let Ok(new) = self.open(Instant::now()) else { return };
+        match self.dialer.greet(&new.link, RENEW_EVERY).await {
+            Ok(()) => {}
+            // The old connection must not outlast the proof of membership.
+            Err(failed) if failed.kind == FailureKind::Untrusted => {}
+            Err(_) => return,
+        }
+        let mut connections = self.connections.lock();
+        if let Some(old) = connections.channels.get_mut(&lane).filter(|old| old.at == old_at) {
+            *old = new;
+        }
     }
 
     /// Drops the channels of all lanes, because the one that was opened at `opened_at` leads to the wrong node.
@@ -121,104 +160,11 @@ impl Peer {
         if connections.warned_at.is_none_or(|at| now >= at + WRONG_PEER_WARN_EVERY) {
             connections.warned_at = Some(now);
             tracing::warn!(
-                member = %self.member,
-                address = self.address,
+                member = %self.dialer.member,
+                address = self.address(),
                 answer = text,
                 "the address of a member leads to another node; dropping the connections and resolving it again"
             );
         }
     }
-
-    fn open(&self) -> Result<Channel, Error> {
-        let (handshake, address) = (Arc::clone(&self.handshake), self.address.clone());
-        let may_refuse = Arc::clone(&self.may_refuse);
-        let connector = tower::service_fn(move |_: Uri| {
-            let (handshake, address, may_refuse) = (handshake.clone(), address.clone(), may_refuse.clone());
-            async move {
-                if may_refuse.load(Ordering::Relaxed) {
-                    in_time(check_accepted(&*handshake, address.clone())).await?;
-                    may_refuse.store(false, Ordering::Relaxed);
-                }
-                in_time(handshake.connect(address)).await.map(TokioIo::new)
-            }
-        });
-        let _in_runtime = self.runtime.enter();
-        let endpoint = Endpoint::from_shared(format!("http://{}", self.address))
-            .map_err(|error| self.unreachable(error.to_string()))?
-            .http2_keep_alive_interval(KEEPALIVE_INTERVAL)
-            .keep_alive_timeout(KEEPALIVE_TIMEOUT)
-            .keep_alive_while_idle(true)
-            .initial_stream_window_size(4 << 20)
-            .initial_connection_window_size(16 << 20);
-        Ok(endpoint.connect_with_connector_lazy(connector))
-    }
-
-    fn outcome(&self, reply: proto::Reply) -> Result<Bytes, Error> {
-        match reply.outcome {
-            Some(reply::Outcome::Body(body)) => Ok(body),
-            Some(reply::Outcome::Refusal(refusal)) => Err(match refusal.reason() {
-                refusal::Reason::WrongCluster if refusal.text == OLD_REFUSAL => Error::WrongPeer(
-                    "it runs a release before 0.4.0, and is too old or belongs to another cluster".into(),
-                ),
-                refusal::Reason::WrongCluster | refusal::Reason::WrongMember => Error::WrongPeer(refusal.text),
-                refusal::Reason::NotReady => Error::NotReady(self.member),
-                refusal::Reason::UnknownRoute | refusal::Reason::Failed | refusal::Reason::Unspecified => {
-                    Error::Failed {
-                        member: self.member,
-                        text: refusal.text,
-                    }
-                }
-            }),
-            None => Err(Error::Failed {
-                member: self.member,
-                text: "empty reply".into(),
-            }),
-        }
-    }
-
-    /// The error of a call that ended without a reply. Only a connection that could not be opened, or a server of
-    /// another kind, proves that the call was not delivered.
-    fn broken(&self, status: &Status) -> Error {
-        if causes(status).any(|cause| cause.is::<ConnectError>()) {
-            let (member, reason) = (self.member, status.message().to_owned());
-            let mut kinds = causes(status).filter_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind()));
-            return match kinds.next() {
-                Some(io::ErrorKind::PermissionDenied | io::ErrorKind::InvalidData) => {
-                    Error::Forbidden { member, reason }
-                }
-                _ => self.unreachable(reason),
-            };
-        }
-        let reason = format!("{:?}: {}", status.code(), status.message());
-        match status.code() {
-            Code::Unimplemented => Error::WrongPeer("it does not know the calls between members".into()),
-            Code::OutOfRange | Code::ResourceExhausted => Error::Failed {
-                member: self.member,
-                text: reason,
-            },
-            _ => {
-                self.may_refuse.store(true, Ordering::Relaxed);
-                Error::NoAnswer {
-                    member: self.member,
-                    reason,
-                }
-            }
-        }
-    }
-
-    fn unreachable(&self, reason: String) -> Error {
-        Error::Unreachable {
-            member: self.member,
-            reason,
-        }
-    }
-}
-
-async fn in_time<T>(connecting: impl Future<Output = io::Result<T>>) -> io::Result<T> {
-    let connected = tokio::time::timeout(CONNECT_TIMEOUT, connecting).await;
-    connected.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))?
-}
-
-fn causes(status: &Status) -> impl Iterator<Item = &(dyn std::error::Error + 'static)> {
-    std::iter::successors(std::error::Error::source(status), |cause| cause.source())
 }

@@ -1,13 +1,9 @@
 //! How the connections between members are opened and accepted.
 
-use super::limits::CONNECT_TIMEOUT;
 use crate::Boxed;
-use http::Uri;
-use hyper_util::client::legacy::connect::HttpConnector;
 use std::io;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
-use tower::Service;
 
 /// What a node writes before it closes the connection of a caller that is no member, unless TLS has told the caller already. It is TLS's
 /// alert `access_denied`. No answer of HTTP/2 begins with its first byte.
@@ -31,8 +27,8 @@ pub trait Handshake: Send + Sync + 'static {
     /// Accepts a connection. Fails if the caller does not prove that it is a member.
     fn accept(&self, stream: TcpStream) -> Boxed<io::Result<Connection>>;
 
-    /// Connects to `address`, which is `host:port`. Fails if the node there does not prove that it is a member.
-    fn connect(&self, address: String) -> Boxed<io::Result<Connection>>;
+    /// Begins a connection that this node has opened. Fails if the other node does not prove that it is a member.
+    fn connect(&self, stream: TcpStream) -> Boxed<io::Result<Connection>>;
 }
 
 /// Plaintext without any proof, for members on one machine and for trusted networks.
@@ -43,19 +39,18 @@ impl Handshake for Plaintext {
         Box::pin(async move { Ok(Box::new(stream) as Connection) })
     }
 
-    fn connect(&self, address: String) -> Boxed<io::Result<Connection>> {
-        Box::pin(async move { Ok(Box::new(connect_tcp(&address).await?) as Connection) })
+    fn connect(&self, stream: TcpStream) -> Boxed<io::Result<Connection>> {
+        self.accept(stream)
     }
 }
 
-/// Asks the node at `address` whether it accepts this one, on a connection that carries no call.
+/// Asks the other node whether it accepts this one, on a connection that carries no call.
 ///
 /// In TLS 1.3, the caller's handshake ends before the other end has checked the caller. So a refusal only shows as a broken call.
 ///
 /// # Errors
-/// Those of [`Handshake::connect`], and [`io::ErrorKind::PermissionDenied`] for a refusal.
-pub(super) async fn check_accepted(handshake: &dyn Handshake, address: String) -> io::Result<()> {
-    let mut connection = handshake.connect(address).await?;
+/// [`io::ErrorKind::PermissionDenied`] for a refusal.
+pub(super) async fn check_accepted(mut connection: Connection) -> io::Result<()> {
     // A refusal can be read also if the connection is closed already.
     let _ = connection.write_all(PREFACE).await;
     let why = match connection.read_u8().await {
@@ -68,18 +63,4 @@ pub(super) async fn check_accepted(handshake: &dyn Handshake, address: String) -
         io::ErrorKind::PermissionDenied,
         format!("it does not accept this node as a member{why}: check the cluster key or the certificate of this node"),
     ))
-}
-
-/// Opens a TCP connection to `address`, which is `host:port`. If the host has several addresses, it tries all of them.
-///
-/// # Errors
-/// The address is wrong or not in the egress allowlist, or nobody accepts the connection.
-pub async fn connect_tcp(address: &str) -> io::Result<TcpStream> {
-    let uri: Uri = format!("http://{address}").parse().map_err(io::Error::other)?;
-    muster_egress::check(uri.host().unwrap_or_default())?;
-    let mut connector = HttpConnector::new();
-    connector.set_nodelay(true);
-    connector.set_connect_timeout(Some(CONNECT_TIMEOUT));
-    let connected = connector.call(uri).await;
-    Ok(connected.map_err(io::Error::other)?.into_inner())
 }

@@ -6,11 +6,16 @@ use std::time::Duration;
 pub const KEEPALIVE_INTERVAL: Duration = Duration::from_millis(1_000);
 /// How long a ping may take before the connection is closed.
 pub const KEEPALIVE_TIMEOUT: Duration = Duration::from_millis(1_500);
-/// How long it may take to open a connection. With TLS it takes two round trips, and a second more if its first packet is lost.
+/// How long it may take to open a TCP connection, and then to make the handshake. Each is a round trip, and a second more if a packet is
+/// lost. The lookup of the name does not count.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(2_000);
 /// The age at which a member replaces a connection by a new one. So both ends prove again that they are members, with
 /// their current keys.
 pub(super) const RENEW_AFTER: Duration = Duration::from_secs(10 * 60);
+/// The time for one attempt to replace a connection, and so the pause between two attempts.
+pub(super) const RENEW_EVERY: Duration = Duration::from_secs(15);
+/// The age at which a member gives up a connection that it could not replace.
+pub(super) const RENEW_LATEST: Duration = CONNECTION_AGE_MAX.saturating_sub(Duration::from_secs(60));
 /// After a connection has reached the wrong node, calls fail for this time without a new connection. Otherwise each call would
 /// ask the name server and make a handshake.
 pub(super) const WRONG_PEER_PAUSE: Duration = Duration::from_millis(250);

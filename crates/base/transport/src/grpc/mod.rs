@@ -5,7 +5,8 @@
 //! instead of waiting for TCP to retransmit with growing delays.
 //!
 //! A name can lead to another node for a while, for example after all pods of a cluster have got new addresses. A
-//! connection that reaches the wrong node is dropped, so that a later call resolves the name again.
+//! connection that reaches the wrong node is dropped, so that a later call resolves the name again. A name gets a new address only if
+//! the member answers there, and an old connection is given up only when its successor stands.
 //!
 //! Everybody who reaches the peer port can connect to it. The [`Handshake`] decides who may send calls. A connection
 //! counts as unidentified until a call on it has named this cluster and this member. The number of unidentified
@@ -13,21 +14,25 @@
 
 mod client;
 mod counted_body;
+mod dialer;
 mod handshake;
 mod limits;
+mod local;
 mod peer_connections;
 mod proto;
 mod server;
 #[cfg(test)]
 mod tests;
 
-pub use handshake::{ACCESS_DENIED, Connection, Handshake, Plaintext, Stream, connect_tcp};
+pub use handshake::{ACCESS_DENIED, Connection, Handshake, Plaintext, Stream};
 pub use limits::{BODY_BYTES_MAX, CONNECT_TIMEOUT, KEEPALIVE_INTERVAL, KEEPALIVE_TIMEOUT};
 
-use crate::{Affiliation, Boxed, Error, Gate, Handler, Route, Transport, is_there};
+use crate::{Boxed, Error, Failure, Gate, Handler, Route, Transport, is_there};
 use bytes::Bytes;
 use client::Peer;
+use local::Local;
 use muster_model::MemberId;
+use muster_resolver::Resolver;
 use muster_runtime::{TaskKind, Tasks};
 use parking_lot::{Mutex, RwLock};
 use server::Routes;
@@ -41,14 +46,9 @@ use tokio::runtime::Handle;
 
 /// A [`Transport`] that calls other processes and serves their calls.
 pub struct GrpcTransport {
-    local: MemberId,
-    cluster: u64,
-    gate: Arc<Gate>,
+    local: Arc<Local>,
     local_addr: SocketAddr,
-    /// The runtime that [`GrpcTransport::bind`] was called in. It drives all connections.
-    runtime: Handle,
     listener: Mutex<Option<TcpListener>>,
-    handshake: Arc<dyn Handshake>,
     routes: Arc<Routes>,
     peers: RwLock<HashMap<MemberId, Arc<Peer>>>,
 }
@@ -67,15 +67,32 @@ impl GrpcTransport {
         listen: SocketAddr,
         handshake: Arc<dyn Handshake>,
     ) -> io::Result<Arc<Self>> {
+        Self::bind_with(local, cluster, listen, handshake, Resolver::shared().clone()).await
+    }
+
+    /// As [`GrpcTransport::bind`], with another resolver than that of the process.
+    ///
+    /// # Errors
+    /// The address cannot be bound.
+    pub async fn bind_with(
+        local: MemberId,
+        cluster: u64,
+        listen: SocketAddr,
+        handshake: Arc<dyn Handshake>,
+        resolver: Resolver,
+    ) -> io::Result<Arc<Self>> {
         let listener = TcpListener::bind(listen).await?;
         Ok(Arc::new(Self {
-            local,
-            cluster,
-            gate: Arc::default(),
+            local: Arc::new(Local {
+                id: local,
+                cluster,
+                gate: Arc::default(),
+                handshake,
+                resolver,
+                runtime: Handle::current(),
+            }),
             local_addr: listener.local_addr()?,
-            runtime: Handle::current(),
             listener: Mutex::new(Some(listener)),
-            handshake,
             routes: Arc::default(),
             peers: RwLock::default(),
         }))
@@ -92,18 +109,18 @@ impl GrpcTransport {
         };
         let serving = server::serve(
             listener,
-            Arc::clone(&self.handshake),
-            self.local,
-            self.cluster,
-            Arc::clone(&self.gate),
+            Arc::clone(&self.local.handshake),
+            self.local.id,
+            self.local.cluster,
+            Arc::clone(&self.local.gate),
             Arc::clone(&self.routes),
             tasks.shutdown().clone(),
         );
         tasks.spawn("peer-server", TaskKind::Critical, serving);
     }
 
-    fn peer(&self, member: MemberId, address: String) -> Peer {
-        Peer::new(member, address, self.runtime.clone(), Arc::clone(&self.handshake))
+    fn peer(&self, member: MemberId, address: String) -> Arc<Peer> {
+        Peer::new(Arc::clone(&self.local), member, address)
     }
 
     fn call_peer(
@@ -114,30 +131,20 @@ impl GrpcTransport {
         body: Bytes,
         within: Duration,
     ) -> Boxed<Result<Bytes, Error>> {
-        let own = match self.gate.check_outgoing(to, route) {
-            Ok(own) => own,
-            Err(error) => return Box::pin(std::future::ready(Err(error))),
-        };
-        let request = proto::Request {
-            cluster: self.cluster ^ own.id().filter(|_| own.is_strict()).unwrap_or(0),
-            cluster_id: own.id(),
-            is_pending: own == Affiliation::Pending,
-            from: self.local.0,
-            to: to.0,
-            route: route as u32,
-            body,
-        };
-        Box::pin(async move { peer.call(route.lane(), request, within).await })
+        match self.local.request(to, route, body) {
+            Ok(request) => Box::pin(peer.call(route.lane(), request, within)),
+            Err(error) => Box::pin(std::future::ready(Err(error))),
+        }
     }
 }
 
 impl Transport for GrpcTransport {
     fn local(&self) -> MemberId {
-        self.local
+        self.local.id
     }
 
     fn gate(&self) -> &Gate {
-        &self.gate
+        &self.local.gate
     }
 
     fn call(&self, to: MemberId, route: Route, body: Bytes, within: Duration) -> Boxed<Result<Bytes, Error>> {
@@ -148,7 +155,7 @@ impl Transport for GrpcTransport {
     }
 
     fn probe(&self, member: MemberId, address: String, within: Duration) -> Boxed<Result<(), Error>> {
-        let peer = Arc::new(self.peer(member, address));
+        let peer = self.peer(member, address);
         is_there(self.call_peer(peer, member, Route::RaftForward, Bytes::new(), within))
     }
 
@@ -156,17 +163,21 @@ impl Transport for GrpcTransport {
         self.routes.write().insert(route, handler);
     }
 
+    fn last_failure(&self, member: MemberId) -> Option<Failure> {
+        self.peers.read().get(&member)?.last_failure()
+    }
+
     fn set_peers(&self, peers: Vec<(MemberId, String)>) {
         let mut known = self.peers.write();
         let mut next = HashMap::with_capacity(peers.len());
-        for (id, address) in peers.into_iter().filter(|(id, _)| *id != self.local) {
+        for (id, address) in peers.into_iter().filter(|(id, _)| *id != self.local.id) {
             let kept = known.remove(&id).filter(|peer| peer.address() == address);
             if kept.is_none()
                 && let Err(error) = muster_egress::check_authority(&address)
             {
                 tracing::warn!(member = %id, address, %error, "this node cannot call a member");
             }
-            next.insert(id, kept.unwrap_or_else(|| Arc::new(self.peer(id, address))));
+            next.insert(id, kept.unwrap_or_else(|| self.peer(id, address)));
         }
         *known = next;
     }

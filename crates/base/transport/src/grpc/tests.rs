@@ -1,10 +1,13 @@
 use super::*;
-use crate::HandlerError;
+use crate::{Affiliation, FailureKind, HandlerError};
 use limits::CALLS_PER_CONNECTION_MAX;
 use muster_runtime::Shutdown;
 use peer_connections::UNIDENTIFIED_MAX;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+
+#[cfg(target_os = "linux")]
+mod names;
 
 const WITHIN: Duration = Duration::from_secs(5);
 
@@ -15,7 +18,11 @@ struct Node {
 
 async fn node(id: u64, cluster: u64) -> Node {
     let listen = "127.0.0.1:0".parse().unwrap();
-    let transport = GrpcTransport::bind(MemberId(id), cluster, listen, Arc::new(Plaintext))
+    node_at(id, cluster, listen, Resolver::shared().clone()).await
+}
+
+async fn node_at(id: u64, cluster: u64, listen: SocketAddr, resolver: Resolver) -> Node {
+    let transport = GrpcTransport::bind_with(MemberId(id), cluster, listen, Arc::new(Plaintext), resolver)
         .await
         .unwrap();
     let tasks = Tasks::new(Shutdown::new());
@@ -37,7 +44,11 @@ fn echo(id: u64) -> Arc<dyn Handler> {
 impl Node {
     fn knows(&self, other: &Node) {
         self.transport
-            .set_peers(vec![(other.transport.local, other.transport.local_addr.to_string())]);
+            .set_peers(vec![(other.transport.local(), other.transport.local_addr.to_string())]);
+    }
+
+    fn failure_of(&self, member: u64) -> FailureKind {
+        self.transport.last_failure(MemberId(member)).unwrap().kind
     }
 
     async fn ping(&self, to: u64) -> Result<Bytes, Error> {
@@ -67,6 +78,7 @@ async fn a_node_of_another_cluster_or_under_another_id_refuses() {
     one.transport
         .set_peers(vec![(MemberId(3), two.transport.local_addr.to_string())]);
     assert!(matches!(one.ping(3).await, Err(Error::WrongPeer(_))));
+    assert_eq!(one.failure_of(3), FailureKind::WrongNode);
 }
 
 #[tokio::test]
@@ -111,6 +123,7 @@ async fn a_closed_port_is_unreachable_so_the_call_was_not_delivered() {
     let error = one.ping(2).await.unwrap_err();
     assert!(matches!(error, Error::Unreachable { .. }), "{error:?}");
     assert!(error.is_not_delivered());
+    assert_eq!(one.failure_of(2), FailureKind::Refused);
 }
 
 #[tokio::test]
@@ -127,6 +140,25 @@ async fn after_a_timeout_the_outcome_of_a_call_is_unknown() {
         .await
         .unwrap_err();
     assert!(matches!(error, Error::NoAnswer { .. }) && !error.is_not_delivered());
+    assert_eq!(one.failure_of(2), FailureKind::NoAnswer);
+    one.ping(2).await.unwrap();
+    assert!(one.transport.last_failure(MemberId(2)).unwrap().has_answered_since);
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_silent_machine_is_told_from_a_silent_process() {
+    let one = node(1, 7).await;
+    // Linux accepts one connection for this port, and then drops the packets.
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let silent = socket.listen(0).unwrap();
+    for (id, kind) in [(2, FailureKind::NoAnswer), (3, FailureKind::ConnectTimeout)] {
+        let address = silent.local_addr().unwrap().to_string();
+        one.transport.set_peers(vec![(MemberId(id), address)]);
+        one.ping(id).await.unwrap_err();
+        assert_eq!(one.failure_of(id), kind);
+    }
 }
 
 #[tokio::test]

@@ -17,6 +17,8 @@ pub(crate) enum ProbeOutcome {
     Refused,
     /// The address must not be probed.
     Forbidden,
+    /// The name servers have not told the address, which says nothing about the instance.
+    Unknown,
 }
 
 /// Why a probe has failed, in words. The console translates them.
@@ -81,6 +83,7 @@ impl Pace {
     pub(crate) fn next(&self, interval: Duration, found: ProbeOutcome) -> Duration {
         let sample = match found {
             ProbeOutcome::Passed { round_trip } => round_trip,
+            ProbeOutcome::Unknown => interval,
             ProbeOutcome::Slow => interval * 2,
             ProbeOutcome::Broken | ProbeOutcome::Refused | ProbeOutcome::Forbidden => self.max,
         };
@@ -152,6 +155,7 @@ impl Streak {
                 self.failed = self.failed.saturating_add(1);
                 Some(false)
             }
+            ProbeOutcome::Unknown => None,
         }
     }
 }

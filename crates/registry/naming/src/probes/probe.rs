@@ -10,6 +10,7 @@ use hyper_util::rt::TokioIo;
 use muster_model::HealthChecker;
 use muster_runtime::Clock;
 use std::io::ErrorKind;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -36,15 +37,19 @@ pub(crate) struct HttpProbe {
 type Failure = (ProbeOutcome, ProbeError);
 
 impl Probe {
-    /// Runs the probe for at most `timeout`.
+    /// Runs the probe for at most `timeout`. The lookup of a name does not count.
     pub(crate) async fn run(
         &self,
         hosts: &Arc<Hosts>,
         clock: &Clock,
         timeout: Duration,
     ) -> (ProbeOutcome, Option<ProbeError>) {
+        let address = match self.address(hosts).await {
+            Ok(address) => address,
+            Err((found, error)) => return (found, Some(error)),
+        };
         let started = clock.now();
-        let checked = tokio::time::timeout(timeout, self.check(hosts)).await;
+        let checked = tokio::time::timeout(timeout, self.check(address)).await;
         let timed_out = (ProbeOutcome::Slow, ProbeError::Connection(ErrorKind::TimedOut));
         match checked.unwrap_or(Err(timed_out)) {
             Ok(()) => {
@@ -55,12 +60,15 @@ impl Probe {
         }
     }
 
-    async fn check(&self, hosts: &Arc<Hosts>) -> Result<(), Failure> {
+    async fn address(&self, hosts: &Hosts) -> Result<IpAddr, Failure> {
         muster_egress::check(&self.host).map_err(|_| (ProbeOutcome::Forbidden, ProbeError::Egress))?;
-        let address = hosts.find(&self.host).await.map_err(|found| match found {
+        hosts.find(&self.host).await.map_err(|found| match found {
             ProbeOutcome::Forbidden => (found, ProbeError::Forbidden),
             _ => (found, ProbeError::NoAddress),
-        })?;
+        })
+    }
+
+    async fn check(&self, address: IpAddr) -> Result<(), Failure> {
         let connected = TcpStream::connect((address, self.port)).await;
         match (&self.http, connected) {
             (None, Ok(_stream)) => Ok(()),
@@ -140,14 +148,13 @@ impl HttpProbe {
 mod tests {
     use super::*;
     use crate::ProbeTargets;
-    use muster_runtime::{Shutdown, Tasks};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 
     const DEADLINE: Duration = Duration::from_secs(5);
 
     fn hosts() -> Arc<Hosts> {
-        Hosts::new(ProbeTargets::default(), Clock::system(), Tasks::new(Shutdown::new()))
+        Hosts::new(ProbeTargets::default(), muster_resolver::Resolver::for_instances())
     }
 
     fn probe(port: u16, http: Option<(&str, &str)>) -> Probe {

@@ -11,6 +11,7 @@ use crate::switches::SwitchCache;
 use muster_membership::{Membership, Responsibility};
 use muster_model::{ClientId, HealthChecker, Instance, InstanceEdit, InstanceKey, ServiceKey, ServiceSettings};
 use muster_persistent::{Persistent, PersistentService};
+use muster_resolver::Resolver;
 use muster_runtime::{TaskKind, Tasks};
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -90,11 +91,7 @@ impl Prober {
             enabled: false,
             schedule: Schedule::new(self.limits),
             services: HashMap::new(),
-            hosts: Hosts::new(
-                self.model.config().probe_targets.clone(),
-                self.model.hybrid.clock().clone(),
-                tasks.clone(),
-            ),
+            hosts: Hosts::new(self.model.config().probe_targets.clone(), Resolver::for_instances()),
             prober: self,
             tasks: tasks.clone(),
             probing: 0,
@@ -318,7 +315,7 @@ fn label(found: ProbeOutcome) -> &'static str {
     match found {
         ProbeOutcome::Passed { .. } => "passed",
         ProbeOutcome::Slow => "slow",
-        ProbeOutcome::Broken => "error",
+        ProbeOutcome::Broken | ProbeOutcome::Unknown => "error",
         ProbeOutcome::Refused => "refused",
         ProbeOutcome::Forbidden => "forbidden",
     }

@@ -4,9 +4,11 @@ use crate::testing::{Authority, Issued};
 use crate::tls::{Members, MembersConfig, Proof, new_cluster_key};
 use bytes::Bytes;
 use muster_model::MemberId;
+use muster_resolver::Resolver;
 use muster_runtime::{Shutdown, Tasks};
-use muster_transport::grpc::{Connection, GrpcTransport, Handshake, Plaintext};
-use muster_transport::{Boxed, Error, Route, Transport};
+use muster_transport::grpc::{GrpcTransport, Handshake, Plaintext};
+use muster_transport::{Error, FailureKind, Route, Transport};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -25,7 +27,11 @@ struct Node {
 
 async fn node(id: u64, handshake: impl Handshake) -> Node {
     let listen = "127.0.0.1:0".parse().unwrap();
-    let transport = GrpcTransport::bind(MemberId(id), 7, listen, Arc::new(handshake))
+    node_at(id, handshake, listen, Resolver::shared().clone()).await
+}
+
+async fn node_at(id: u64, handshake: impl Handshake, listen: SocketAddr, resolver: Resolver) -> Node {
+    let transport = GrpcTransport::bind_with(MemberId(id), 7, listen, Arc::new(handshake), resolver)
         .await
         .unwrap();
     let (tasks, heard) = (Tasks::new(Shutdown::new()), Arc::<AtomicUsize>::default());
@@ -131,6 +137,8 @@ async fn a_node_sends_nothing_to_a_stranger_at_the_address_of_a_member() {
     let error = member.call(&stranger).await.unwrap_err();
     assert!(matches!(error, Error::Forbidden { .. }), "{error:?}");
     assert!(error.to_string().ends_with("the same cluster key"), "{error}");
+    let failure = member.transport.last_failure(MemberId(2)).unwrap();
+    assert_eq!(failure.kind, FailureKind::Untrusted);
 }
 
 #[tokio::test]
@@ -255,47 +263,26 @@ async fn a_proxy_that_closes_each_connection_is_no_refusal() {
     }
 }
 
-/// A name server for one name.
-struct Name {
-    /// The port on this machine that the name leads to.
-    port: AtomicUsize,
-    lookups: AtomicUsize,
-}
-
-/// Resolves every address with a [`Name`].
-struct Resolving<H>(H, Arc<Name>);
-
-impl<H: Handshake> Handshake for Resolving<H> {
-    fn accept(&self, stream: tokio::net::TcpStream) -> Boxed<std::io::Result<Connection>> {
-        self.0.accept(stream)
-    }
-
-    fn connect(&self, _address: String) -> Boxed<std::io::Result<Connection>> {
-        self.1.lookups.fetch_add(1, Ordering::Relaxed);
-        let port = self.1.port.load(Ordering::Relaxed);
-        self.0.connect(format!("127.0.0.1:{port}"))
-    }
-}
-
 /// The name of member 2 leads to member 3 and is then corrected.
+#[cfg(target_os = "linux")]
 async fn follows_a_corrected_name<H: Handshake>(handshake: impl Fn() -> H) {
-    let (two, three) = (node(2, handshake()).await, node(3, handshake()).await);
-    let port_of = |node: &Node| usize::from(node.transport.local_addr().port());
-    let name = Arc::new(Name {
-        port: port_of(&three).into(),
-        lookups: 0.into(),
-    });
-    let one = node(1, Resolving(handshake(), name.clone())).await;
+    let (server, resolver) = muster_resolver::testing::NameServer::start();
+    let two = node(2, handshake()).await;
+    let right = two.transport.local_addr();
+    let wrong = SocketAddr::new([127, 0, 0, 2].into(), right.port());
+    let three = node_at(3, handshake(), wrong, resolver.clone()).await;
+    let one = node_at(1, handshake(), "127.0.0.1:0".parse().unwrap(), resolver).await;
     one.transport
-        .set_peers(vec![(MemberId(2), "two.example:9849".to_owned())]);
+        .set_peers(vec![(MemberId(2), format!("two.example:{}", right.port()))]);
     let call = || one.transport.call(MemberId(2), Route::RaftAppend, Bytes::new(), WITHIN);
+    server.answer(&[wrong.ip()]);
     let started = tokio::time::Instant::now();
     for _ in 0..100 {
         assert!(matches!(call().await, Err(Error::WrongPeer(_))));
     }
     let lookups_max = 1 + started.elapsed().as_millis() as usize / 250;
-    assert!(name.lookups.load(Ordering::Relaxed) <= lookups_max);
-    name.port.store(port_of(&two), Ordering::Relaxed);
+    assert!(server.lookups() <= lookups_max);
+    server.answer(&[right.ip()]);
     let reached = async {
         while call().await.is_err() {
             tokio::time::sleep(Duration::from_millis(20)).await;
@@ -307,6 +294,7 @@ async fn follows_a_corrected_name<H: Handshake>(handshake: impl Fn() -> H) {
     assert_eq!((two.heard(), three.heard()), (1, 0));
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_name_that_has_led_to_another_member_is_resolved_again_with_and_without_tls() {
     follows_a_corrected_name(|| Plaintext).await;
