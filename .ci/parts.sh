@@ -179,6 +179,7 @@ part_infra() {
   build
   step languages install_java_and_go
   step infra tests/integrations/infra/run.sh "$muster"
+  step dead-dns tests/packaging/reference/dead_dns.py "$muster"
   step sites tests/compat/sites/run.py "$muster"
   step drains tests/compat/drains/run.py "$muster"
 }

@@ -188,6 +188,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "events of {{ $labels.instance }} have not reached the webhook or chat; see its log"
+      # The name of a pod is missing while the pod is replaced.
+      - alert: MusterLookupsFail
+        expr: muster_lookups_troubled_names > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "DNS fails, is slow or is wrong for {{ $labels.instance }}, which uses the last good addresses; see its log"
+      - alert: MusterLogBlocked
+        expr: muster_log_blocked > 0 or increase(muster_log_dropped_lines_total[10m]) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "the log of {{ $labels.instance }} is blocked or has lost lines; check the program that reads it"
+      - alert: MusterAuditLoses
+        expr: increase(muster_auth_audit_dropped_lines_total[30m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "events of {{ $labels.instance }} are missing in its audit file; see its log"
       - alert: MusterPanic
         expr: increase(muster_panics_total[10m]) > 0
         labels: { severity: warning }

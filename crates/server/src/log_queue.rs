@@ -14,7 +14,9 @@ use std::time::{Duration, Instant};
 const BYTES_MAX: usize = 4 << 20;
 /// The log counts as blocked when one line has taken this long.
 const BLOCKED_AFTER: Duration = Duration::from_secs(2);
-/// The pause before the next attempt, if the parent process has made the pipe non-blocking.
+/// The errors that pass: the parent process has made the pipe non-blocking, or the disk is full.
+const PASSING: [ErrorKind; 3] = [ErrorKind::WouldBlock, ErrorKind::StorageFull, ErrorKind::QuotaExceeded];
+/// The pause after such an error.
 const RETRY_AFTER: Duration = Duration::from_millis(10);
 
 /// The queue to the standard error of this process.
@@ -162,7 +164,7 @@ fn write_line(output: &mut impl Write, mut rest: &[u8]) -> io::Result<()> {
             Ok(0) => return Err(ErrorKind::WriteZero.into()),
             Ok(count) => rest = &rest[count..],
             Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            Err(error) if error.kind() == ErrorKind::WouldBlock => std::thread::sleep(RETRY_AFTER),
+            Err(error) if PASSING.contains(&error.kind()) => std::thread::sleep(RETRY_AFTER),
             Err(error) => return Err(error),
         }
     }
@@ -222,15 +224,15 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_repeated_for_a_full_pipe_and_dropped_for_a_full_disk() {
+    fn a_line_is_repeated_for_a_full_pipe_or_disk_and_dropped_if_the_reader_has_gone() {
         let (queue, shown, outcomes) = stalled();
         queue.push(vec![1]);
-        for kind in [ErrorKind::WouldBlock, ErrorKind::StorageFull] {
+        for kind in [ErrorKind::WouldBlock, ErrorKind::StorageFull, ErrorKind::BrokenPipe] {
             outcomes.send(Some(kind)).unwrap();
         }
         drop(outcomes);
         queue.flush(PATIENCE);
-        assert_eq!(shown.try_iter().flatten().collect::<Vec<_>>(), [0, 1]);
+        assert_eq!(shown.try_iter().flatten().collect::<Vec<_>>(), [0, 0, 1]);
         assert_eq!(queue.state().dropped_lines, 1);
     }
 }

@@ -41,6 +41,10 @@ tests:
       - { series: 'muster_pods_instances{effect="kept"}', values: 1x30 }
       - { series: 'muster_backup_failing', values: 1x30 }
       - { series: 'muster_webhook_events_total{outcome="lost"}', values: 0+1x30 }
+      - { series: 'muster_lookups_troubled_names', values: 2x30 }
+      - { series: 'muster_log_blocked{instance="blocked"}', values: 1x30 }
+      - { series: 'muster_log_dropped_lines_total{instance="slow"}', values: 0+1x30 }
+      - { series: 'muster_auth_audit_dropped_lines_total', values: 0+1x30 }
       - { series: 'muster_panics_total', values: 0+1x30 }
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[6m]) == 6)
@@ -77,4 +81,7 @@ tests:
           - { labels: '{alertname="MusterBackupFails"}', value: 1 }
           - { labels: '{alertname="MusterRestoreUnfinished"}', value: 1 }
           - { labels: '{alertname="MusterWebhookLoses"}', value: 1 }
+          - { labels: '{alertname="MusterLookupsFail"}', value: 1 }
+          - { labels: '{alertname="MusterLogBlocked"}', value: 2 }
+          - { labels: '{alertname="MusterAuditLoses"}', value: 1 }
           - { labels: '{alertname="MusterPanic"}', value: 1 }

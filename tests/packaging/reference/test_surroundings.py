@@ -87,7 +87,8 @@ class Surroundings(ReferenceCase):
         node, other, _ = self.nodes
         node.pipe.block()
         # The threads for the other members log that this one is lost and back.
-        other.stop()
+        other.kill()
+        self.until(2, lambda: self.metric(node, "muster_members_alive"))
         other.start()
         self.until(True, other.is_ready)
         self.assert_copied("blocked-log", node)

@@ -17,7 +17,6 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
-use tower::Service;
 
 const OK: &str = "HTTP/1.1 200 OK\r\n\r\n";
 /// `ann:p@ss`, in lower case as [`answer`] returns it.

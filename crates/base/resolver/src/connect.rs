@@ -12,6 +12,8 @@ use tokio::net::TcpStream;
 const NEXT_AFTER: Duration = Duration::from_millis(300);
 /// The same before the address that has worked. It is longer than a round trip, or a nearer old address would always beat the new one.
 const FALLBACK_AFTER: Duration = Duration::from_millis(800);
+/// How often the name is looked up again while its addresses are silent.
+const ASK_AGAIN_EVERY: Duration = Duration::from_millis(500);
 
 /// The step at which opening a connection has failed.
 #[derive(Debug, thiserror::Error)]
@@ -61,10 +63,19 @@ impl Resolver {
         timeout: Duration,
         handshake: impl Fn(TcpStream) -> F,
     ) -> Result<T, ConnectError<E>> {
-        let mut candidates = candidates(answer, self.working_address(host), port);
-        let mut first_refusal = None;
+        let mut remaining = candidates(answer, self.working_address(host), port);
+        let (mut first_refusal, mut has_restarted) = (None, false);
         loop {
-            let (address, stream) = match first_to_accept(&candidates, timeout).await {
+            let accepted = tokio::select! {
+                accepted = first_to_accept(&remaining, timeout) => accepted,
+                // The old address of a host that has moved is often silent. Only once, because answers can rotate.
+                newer = self.newer_answer(host, answer), if !has_restarted => {
+                    remaining = candidates(&newer, self.working_address(host), port);
+                    has_restarted = true;
+                    continue;
+                }
+            };
+            let (address, stream) = match accepted {
                 Ok(accepted) => accepted,
                 Err(error) => return Err(first_refusal.map_or(ConnectError::Connect(error), ConnectError::Handshake)),
             };
@@ -75,7 +86,18 @@ impl Resolver {
                 }
                 Err(error) => first_refusal = first_refusal.or(Some(error)),
             }
-            candidates.retain(|candidate| candidate.address != address);
+            remaining.retain(|candidate| candidate.address != address);
+        }
+    }
+
+    /// Repeats the lookup until it brings an address that `answer` lacks.
+    async fn newer_answer(&self, host: &str, answer: &[IpAddr]) -> Vec<IpAddr> {
+        loop {
+            tokio::time::sleep(ASK_AGAIN_EVERY).await;
+            let newer = self.addresses(host).await.unwrap_or_default();
+            if newer.iter().any(|address| !answer.contains(address)) {
+                return newer;
+            }
         }
     }
 }

@@ -158,6 +158,28 @@ async fn the_address_that_has_worked_is_used_while_that_of_the_answer_refuses_is
 
 #[cfg(target_os = "linux")]
 #[tokio::test]
+async fn a_silent_old_address_does_not_delay_the_new_one() {
+    let new = TcpListener::bind((NEW, 0)).await.unwrap();
+    let port = new.local_addr().unwrap().port();
+    let socket = TcpSocket::new_v4().unwrap();
+    socket.bind((OLD, port).into()).unwrap();
+    let _old = socket.listen(0).unwrap();
+    let _queued = TcpStream::connect((OLD, port)).await.unwrap();
+    let (server, resolver) = NameServer::start();
+    resolver.note_working(NAME, OLD);
+    server.fail(Cause::NoSuchName);
+    let reaching = tokio::time::timeout(Duration::from_secs(60), reach(&resolver, port, None));
+    let moving = async {
+        while server.lookups() == 0 {
+            tokio::task::yield_now().await;
+        }
+        server.answer(&[NEW]);
+    };
+    assert_eq!(tokio::join!(reaching, moving).0.unwrap().unwrap(), NEW);
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
 async fn the_error_is_that_of_the_address_that_got_furthest() {
     let (server, resolver) = NameServer::start();
     let old = TcpListener::bind((OLD, 0)).await.unwrap();

@@ -59,8 +59,8 @@ section! {
         id: u64 = 1,
         /// The name of the cluster. Members refuse calls from members of a cluster with another name.
         cluster_name: String = "muster".to_owned(),
-        /// The folder for all data: `raft` (log, vote, snapshots), `state` (the replicated state), `audit.segments` and
-        /// `warm` (a copy of the ephemeral instances, for a restart of the whole cluster).
+        /// The folder for all data: `raft` (log, vote, snapshots), `state` (the replicated state), `audit.segments`,
+        /// `warm` (a copy of the ephemeral instances, for a restart of the whole cluster) and `addresses` (for a start without DNS).
         data_dir: PathBuf = PathBuf::from("data"),
         /// The address for HTTP clients. By default only this machine can connect.
         listen: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), MAIN_PORT),

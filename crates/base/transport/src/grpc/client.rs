@@ -95,8 +95,10 @@ impl Peer {
     ) -> Result<Answer, Failed> {
         let opened = self.channel(lane)?;
         let outcome = self.dialer.call(&opened.link, request, within).await;
-        if let Err(Error::WrongPeer(text)) = outcome.as_ref().map_err(|failed| &failed.error) {
-            self.drop_channels(opened.at, text);
+        if let Err(failed) = &outcome
+            && let Error::WrongPeer(text) = &failed.error
+        {
+            self.drop_channels(lane, opened.at, failed.was_connecting, text);
         }
         outcome
     }
@@ -148,14 +150,15 @@ impl Peer {
         }
     }
 
-    /// Drops the channels of all lanes, because the one that was opened at `opened_at` leads to the wrong node.
-    fn drop_channels(&self, opened_at: Instant, text: &str) {
+    /// Drops the channel of `lane` that was opened at `opened_at`, because it leads to the wrong node. The other lanes have the same address,
+    /// unless the wrong node was found while connecting.
+    fn drop_channels(&self, lane: Lane, opened_at: Instant, was_connecting: bool, text: &str) {
         let (mut connections, now) = (self.connections.lock(), Instant::now());
         // A late answer on a channel that is dropped already says nothing about the new ones.
-        if connections.dropped.as_ref().is_some_and(|(at, _)| opened_at <= *at) {
+        if connections.channels.get(&lane).is_none_or(|open| open.at != opened_at) {
             return;
         }
-        connections.channels.clear();
+        connections.channels.retain(|other, _| was_connecting && *other != lane);
         connections.dropped = Some((now, text.to_owned()));
         if connections.warned_at.is_none_or(|at| now >= at + WRONG_PEER_WARN_EVERY) {
             connections.warned_at = Some(now);

@@ -30,6 +30,18 @@ const OLD_REFUSAL: &str = "this node belongs to another cluster";
 pub(super) struct Failed {
     pub(super) kind: FailureKind,
     pub(super) error: Error,
+    /// Whether opening a connection has failed. That says nothing about the connections that are open.
+    pub(super) was_connecting: bool,
+}
+
+impl Failed {
+    fn new(kind: FailureKind, error: Error) -> Self {
+        Self {
+            kind,
+            error,
+            was_connecting: false,
+        }
+    }
 }
 
 /// What the member has answered.
@@ -149,8 +161,7 @@ impl Dialer {
     /// Checks that the member answers on `link`, with a call that has no effect.
     pub(super) async fn greet(&self, link: &Link, within: Duration) -> Result<(), Failed> {
         let request = self.local.request(self.member, Route::RaftForward, Bytes::new());
-        let kind = FailureKind::Other;
-        let request = request.map_err(|error| Failed { kind, error })?;
+        let request = request.map_err(|error| Failed::new(FailureKind::Other, error))?;
         self.call(link, request, within).await.map(drop)
     }
 
@@ -196,7 +207,10 @@ impl Dialer {
     /// another kind, proves that the call was not delivered.
     fn broken(&self, status: &Status) -> Result<Answer, Failed> {
         if let Some(failed) = causes(status).find_map(|cause| cause.downcast_ref::<Failed>()) {
-            return Err(failed.clone());
+            return Err(Failed {
+                was_connecting: true,
+                ..failed.clone()
+            });
         }
         if causes(status).any(|cause| cause.is::<tonic::ConnectError>()) {
             return Err(self.not_connected(FailureKind::Other, status.message().to_owned()));
@@ -254,13 +268,12 @@ impl Dialer {
             FailureKind::Egress | FailureKind::Untrusted => Error::Forbidden { member, reason },
             _ => Error::Unreachable { member, reason },
         };
-        Failed { kind, error }
+        Failed::new(kind, error)
     }
 
     fn no_answer(&self, kind: FailureKind, reason: String) -> Failed {
         let member = self.member;
-        let error = Error::NoAnswer { member, reason };
-        Failed { kind, error }
+        Failed::new(kind, Error::NoAnswer { member, reason })
     }
 
     fn handler_failed(&self, text: String) -> Error {
@@ -270,10 +283,7 @@ impl Dialer {
 }
 
 pub(super) fn wrong_node(text: String) -> Failed {
-    Failed {
-        kind: FailureKind::WrongNode,
-        error: Error::WrongPeer(text),
-    }
+    Failed::new(FailureKind::WrongNode, Error::WrongPeer(text))
 }
 
 fn causes(status: &Status) -> impl Iterator<Item = &(dyn std::error::Error + 'static)> {

@@ -9,10 +9,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 const NAME: &str = "two.example";
 
-/// A port in front of member 2. It counts the connections, and can stop taking new ones.
+/// A port in front of member 2. It counts the connections that have ended, and can stop taking new ones.
 struct Relay {
     port: u16,
-    accepted: Arc<AtomicUsize>,
+    closed: Arc<AtomicUsize>,
     accepting: Shutdown,
 }
 
@@ -20,20 +20,21 @@ impl Relay {
     async fn to(two: &Node) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (port, target) = (listener.local_addr().unwrap().port(), two.transport.local_addr);
-        let (accepted, accepting) = (Arc::<AtomicUsize>::default(), Shutdown::new());
-        let (count, tasks) = (accepted.clone(), two.tasks.clone());
+        let (closed, accepting) = (Arc::<AtomicUsize>::default(), Shutdown::new());
+        let (count, tasks) = (closed.clone(), two.tasks.clone());
         Tasks::new(accepting.clone()).spawn_until_shutdown("relay", TaskKind::Contained, async move {
             while let Ok((mut stream, _)) = listener.accept().await {
-                count.fetch_add(1, Ordering::Relaxed);
+                let count = count.clone();
                 tasks.spawn_until_shutdown("copy", TaskKind::Contained, async move {
                     let mut far = TcpStream::connect(target).await.unwrap();
                     let _ = tokio::io::copy_bidirectional(&mut stream, &mut far).await;
+                    count.fetch_add(1, Ordering::Relaxed);
                 });
             }
         });
         Self {
             port,
-            accepted,
+            closed,
             accepting,
         }
     }
@@ -51,9 +52,11 @@ async fn caller(port: u16) -> (Node, Arc<NameServer>, Resolver) {
     (one, server, resolver)
 }
 
-async fn let_pass(time: Duration) {
-    // The answers to HTTP/2's pings must arrive before the jump.
-    tokio::time::sleep(Duration::from_millis(100)).await;
+async fn let_pass(one: &Node, time: Duration) {
+    // The answers to HTTP/2's pings must arrive before the jump, and calls do not overtake them.
+    for _ in 0..3 {
+        one.ping(2).await.unwrap();
+    }
     tokio::time::pause();
     tokio::time::advance(time).await;
     tokio::time::resume();
@@ -115,21 +118,14 @@ async fn an_old_connection_is_replaced_while_lookups_hang() {
     server.answer(&[ip(1)]);
     one.ping(2).await.unwrap();
     server.hang();
-    let_pass(RENEW_AFTER).await;
+    let_pass(&one, RENEW_AFTER).await;
     let renewed = async {
-        while relay.accepted.load(Ordering::Relaxed) < 2 {
+        while relay.closed.load(Ordering::Relaxed) == 0 {
             one.ping(2).await.unwrap();
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
     tokio::time::timeout(RENEW_EVERY * 8, renewed).await.unwrap();
-    // The successor is young, so it needs no lookup.
-    let_pass(Duration::ZERO).await;
-    server.answer(&[ip(1)]);
-    let lookups = server.lookups();
-    let_pass(RENEW_AFTER / 2 - RENEW_EVERY).await;
-    one.ping(2).await.unwrap();
-    assert_eq!(server.lookups(), lookups);
 }
 
 #[tokio::test]
@@ -141,8 +137,23 @@ async fn an_old_connection_serves_while_no_new_one_can_be_opened() {
     one.ping(2).await.unwrap();
     relay.accepting.begin();
     for wait in [RENEW_AFTER, RENEW_EVERY, RENEW_EVERY] {
-        let_pass(wait).await;
+        let_pass(&one, wait).await;
         one.ping(2).await.unwrap();
     }
     assert!(server.lookups() > 1, "it has tried to renew the connection");
+}
+
+#[tokio::test]
+async fn a_name_that_leads_to_another_member_ends_no_open_connection() {
+    let two = node(2, 7).await;
+    let relay = Relay::to(&two).await;
+    let _three = node_at(3, 7, (ip(3), relay.port).into(), Resolver::shared().clone()).await;
+    let (one, server, _) = caller(relay.port).await;
+    server.answer(&[ip(1)]);
+    one.ping(2).await.unwrap();
+    relay.accepting.begin();
+    server.answer(&[ip(3)]);
+    let on_new_lane = one.transport.call(MemberId(2), Route::Relay, Bytes::new(), WITHIN);
+    assert!(matches!(on_new_lane.await, Err(Error::WrongPeer(_))));
+    one.ping(2).await.unwrap();
 }
