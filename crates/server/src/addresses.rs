@@ -4,15 +4,21 @@
 //! can be the old one. If one member moves, the settings of the others are old. If the whole cluster moves while it is
 //! stopped, the log is old. So a node calls the address from the log first. While the member does not answer, it
 //! alternates between the two.
+//!
+//! The address from the log wins as soon as the member answers there. What answers at the other one can be a retired machine with the same id.
 
+use futures_util::future::join_all;
 use muster_membership::View;
 use muster_model::{Member, MemberId};
+use muster_transport::Transport;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 /// The time after which the other address is tried: four pings.
 const TRY_FOR: Duration = Duration::from_secs(2);
+/// The timeout for a probe of the address that is not in use.
+const PROBE_WITHIN: Duration = Duration::from_secs(1);
 
 /// The addresses of the members.
 pub(crate) struct AddressBook {
@@ -28,6 +34,16 @@ struct Choice {
     as_configured: bool,
     /// The last time when the member answered there, or the time of the choice.
     since: Instant,
+}
+
+/// Returns the members that answer at their address in `candidates`.
+pub(crate) async fn answering(candidates: Vec<Member>, transport: &dyn Transport) -> Vec<MemberId> {
+    let probe = async |member: Member| {
+        let probed = transport.probe(member.id, member.peer_address, PROBE_WITHIN).await;
+        probed.is_ok().then_some(member.id)
+    };
+    let probed = join_all(candidates.into_iter().map(probe)).await;
+    probed.into_iter().flatten().collect()
 }
 
 impl AddressBook {
@@ -55,6 +71,17 @@ impl AddressBook {
             .collect();
         members.sort();
         members
+    }
+
+    /// Returns the members that are called at their configured address, each with its address from the log.
+    pub(crate) fn passed_over(&self) -> Vec<Member> {
+        let choices = self.choices.values().filter(|choice| choice.as_configured);
+        choices.map(|choice| choice.replicated.clone()).collect()
+    }
+
+    /// Returns to the address from the log, at which `member` has answered.
+    pub(crate) fn prefer_replicated(&mut self, member: MemberId) {
+        self.choices.remove(&member);
     }
 
     fn choose(&mut self, replicated: &Member, is_alive: bool, now: Instant) -> Member {
@@ -157,6 +184,19 @@ mod tests {
             .map(|turn| host_of(&book.members(&replicated, |_| false, begun + turn * TRY_FOR), 2).to_owned())
             .collect();
         assert_eq!(hosts, ["y", "x", "y", "x"]);
+    }
+
+    #[test]
+    fn the_replicated_address_wins_when_a_member_answers_at_both() {
+        let mut book = AddressBook::new(member(1, "a"), vec![member(1, "a"), member(2, "retired")]);
+        let (replicated, begun) = ([member(2, "successor")], start());
+        book.members(&replicated, |_| false, begun);
+        assert_eq!(book.passed_over(), []);
+        let members = book.members(&replicated, |_| false, begun + TRY_FOR);
+        assert_eq!(host_of(&members, 2), "retired");
+        assert_eq!(book.passed_over(), replicated);
+        book.prefer_replicated(MemberId(2));
+        assert_eq!(book.members(&replicated, |_| true, begun + 2 * TRY_FOR), replicated);
     }
 
     #[test]

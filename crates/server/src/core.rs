@@ -2,7 +2,7 @@
 //! simulation on its own.
 
 use crate::access::AccessRights;
-use crate::addresses::AddressBook;
+use crate::addresses::{AddressBook, answering};
 use crate::settings::Settings;
 use anyhow::Context;
 use muster_auth::Auth;
@@ -142,6 +142,7 @@ impl Core {
             .context("cannot open `access.audit_file`")?;
         follow_members(
             AddressBook::new(local, configured),
+            world.transport.clone(),
             &membership,
             &consensus,
             &clock,
@@ -405,20 +406,29 @@ fn follow_health(consensus: &Consensus, naming: &Naming, tasks: &Tasks) {
 }
 
 /// Passes the members of the Raft group to `membership`, which passes their addresses to the transport.
-fn follow_members(mut book: AddressBook, membership: &Membership, consensus: &Consensus, clock: &Clock, tasks: &Tasks) {
+fn follow_members(
+    mut book: AddressBook,
+    transport: Arc<dyn Transport>,
+    membership: &Membership,
+    consensus: &Consensus,
+    clock: &Clock,
+    tasks: &Tasks,
+) {
     let (membership, mut status, clock) = (membership.clone(), consensus.watch(), clock.clone());
     tasks.spawn_until_shutdown("members", TaskKind::Critical, async move {
-        let mut last = Vec::new();
+        let (mut last, mut probe_at) = (Vec::new(), clock.now());
         loop {
-            let (replicated, unconfirmed_leader): (Vec<Member>, _) = {
+            if clock.now() >= probe_at {
+                for member in answering(book.passed_over(), &*transport).await {
+                    book.prefer_replicated(member);
+                }
+                probe_at = clock.now() + FOLLOW_EVERY;
+            }
+            let replicated: Vec<Member> = {
                 let status = status.borrow_and_update();
-                let stays_behind = status.health.is_behind && !status.health.is_returning;
-                let members = status.members.iter().map(|seen| seen.member.clone());
-                (members.collect(), status.leader.filter(|_| stays_behind))
+                status.members.iter().map(|seen| seen.member.clone()).collect()
             };
-            let mut alive: BTreeSet<_> = membership.view().living_peers().map(|member| member.id).collect();
-            // What answers at the leader's address can be a retired machine with its id. So the other address gets its turn.
-            alive.retain(|id| Some(*id) != unconfirmed_leader);
+            let alive: BTreeSet<_> = membership.view().living_peers().map(|member| member.id).collect();
             let members = book.members(&replicated, |id| alive.contains(&id), clock.now());
             // Empty while this node belongs to no group.
             if !members.is_empty() && members != last {

@@ -135,14 +135,7 @@ impl Consensus {
     /// The disk fails or is full. The member has kept its log.
     pub async fn prepare_reload(&self) -> std::io::Result<()> {
         self.node.forget_given_up_writes().await?;
-        if let Some(path) = self.node.guard.keep_aside(self.node.clock.wall_ms()).await? {
-            tracing::error!(
-                file = %path.display(),
-                "the different data is kept aside, and may contain writes that the cluster has lost; see \"A node had different \
-                 data\" in the runbook"
-            );
-        }
-        Ok(())
+        self.node.guard.keep_aside(self.node.clock.wall_ms()).await
     }
 
     /// Adds a member. It starts as a learner and becomes a voter when it has caught up. If the member exists with other

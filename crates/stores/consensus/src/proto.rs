@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 530c9d91c02e2e1f
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: e06306f6fa008c19
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -274,7 +274,8 @@ pub mod request {
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct CheckMembership {
-    /// The marker of the caller's data folder. If another folder has replaced it, any member answers `taken`. Since 0.7.0.
+    /// The marker of the caller's data folder. If another folder has replaced it, any member says so. A caller that sends a marker
+    /// gets `admission` instead of `not_a_member`. Since 0.7.0.
     #[prost(fixed64, tag = "90")]
     pub marker: u64,
 }
@@ -406,12 +407,12 @@ pub mod result_message {
         /// Not done, because another process answers as this member: its address.
         #[prost(string, tag = "50")]
         Taken(::prost::alloc::string::String),
-        /// The result of `readmit`, instead of `member` and `not_a_member`.
+        /// The result of `readmit`, instead of `member` and `not_a_member`. Also that of `check_membership` for a caller that is no member.
         #[prost(message, tag = "90")]
         Admission(super::Admission),
     }
 }
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct Admission {
     /// The caller was added again. Otherwise the group does not know it.
     #[prost(bool, tag = "1")]
@@ -419,6 +420,9 @@ pub(crate) struct Admission {
     /// A committed entry at which the caller is no voter.
     #[prost(message, optional, tag = "2")]
     pub committed: ::core::option::Option<LogIdMessage>,
+    /// The address of the member with the caller's id, if another data folder has replaced that of the caller.
+    #[prost(string, tag = "3")]
+    pub successor: ::prost::alloc::string::String,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct CommittedMessage {

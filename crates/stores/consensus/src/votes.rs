@@ -10,6 +10,7 @@
 //! | --- | --- | --- |
 //! | has an empty folder | help a machine that was removed long ago | serves no call until the leader has named a committed entry at which it is no voter (`bootstrap.rs`) |
 //! | lacks an entry that it knows to be committed | elect a leader without it | refuses shorter logs, its own too, and earlier leaders. The entry is stored, so a restart changes nothing |
+//! | was removed or replaced | win with the voters of its old log | learns a committed entry with that news, so that the rule above holds (`membership_check.rs`) |
 //! | has an earlier folder than the one that was added last | vote in the place of that folder | refuses calls for another folder's marker |
 //! | may have lost the end of its log | elect a leader without that end | asks the other voters first: see [`required`] |
 //! | hears of a leader with its own id | take that leadership for its own | adopts only the term: see [`VoteGuard::adoptable`] |
@@ -186,6 +187,15 @@ impl VoteGuard {
     /// Begins anew for a member with an empty log. What it has known before may be of another cluster.
     pub(crate) fn enter(&self, committed: Option<Position>) {
         *self.committed.lock() = committed;
+    }
+
+    /// Learns of a committed entry that no leader will send, because this node is no member.
+    pub(crate) fn note_committed(&self, committed: Option<Position>) {
+        let mut known = self.committed.lock();
+        // The first one is enough, and each later one would cost a sync.
+        if *known <= self.log.state().last {
+            *known = known.max(committed);
+        }
     }
 
     /// Learns from a message of a leader. Other members can have elected a leader that lacks a committed entry, if their disks

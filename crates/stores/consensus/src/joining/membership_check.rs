@@ -6,7 +6,7 @@
 use crate::node::Node;
 use crate::raft::current;
 use crate::status::Status;
-use crate::wire::{CheckMembership, Operation, Outcome};
+use crate::wire::{self, Admission, CheckMembership, Operation, Outcome};
 use muster_model::MemberId;
 use muster_transport::Affiliation;
 use std::sync::atomic::Ordering;
@@ -33,21 +33,9 @@ impl Node {
         for other in others.filter(|id| *id != local) {
             let deadline = self.clock.now() + ANSWER_WITHIN;
             match self.ask_for_membership(other, deadline).await {
-                Outcome::NotAMember(()) => {
-                    if !self.participation.is_removed.swap(true, Ordering::AcqRel) {
-                        tracing::warn!(leader = other.0, "the cluster has removed this member");
-                    }
-                    return;
-                }
-                Outcome::Taken(address) => {
-                    tracing::error!(
-                        address,
-                        "the cluster has replaced the data folder of this node with another one"
-                    );
-                    self.participation.is_removed.store(true, Ordering::Release);
-                    // A member that still has this address in its settings would take this node for its successor.
-                    return self.transport.gate().set(Affiliation::Withdrawn);
-                }
+                Outcome::Admission(exclusion) => return self.note_exclusion(other, exclusion),
+                // A leader before 0.7.0 names no entry.
+                Outcome::NotAMember(()) => return self.note_exclusion(other, Admission::default()),
                 Outcome::Member(_) => {
                     self.participation.is_removed.store(false, Ordering::Release);
                     // The leader may send its entries to another process.
@@ -55,6 +43,24 @@ impl Node {
                 }
                 _ => {}
             }
+        }
+    }
+
+    /// Takes note that this node is no member, as `other` has said.
+    fn note_exclusion(&self, other: MemberId, exclusion: Admission) {
+        // Otherwise this node would go on with the voters of its own log, and a restored disk could elect it.
+        let committed = exclusion.committed.map(|id| wire::position(&id.into()));
+        self.votes.note_committed(committed);
+        let was_removed = self.participation.is_removed.swap(true, Ordering::AcqRel);
+        if !exclusion.successor.is_empty() {
+            tracing::error!(
+                address = exclusion.successor,
+                "the cluster has replaced the data folder of this node with another one"
+            );
+            // A member that still has this address in its settings would take this node for its successor.
+            self.transport.gate().set(Affiliation::Withdrawn);
+        } else if !was_removed {
+            tracing::warn!(leader = other.0, "the cluster has removed this member");
         }
     }
 
@@ -78,19 +84,27 @@ impl Node {
         if self.read_barrier(deadline).await.is_err() {
             return Outcome::NotDone(());
         }
-        self.successor_of(member, marker)
-            .map_or(Outcome::NotDone(()), Outcome::Taken)
+        let Some(successor) = self.successor_of(member, marker) else {
+            return Outcome::NotDone(());
+        };
+        Outcome::Admission(Admission {
+            is_member: false,
+            committed: self.guard.applied().map(|applied| (&wire::log_id(applied)).into()),
+            successor,
+        })
     }
 
-    /// As the leader: returns whether `member` belongs to the group.
-    pub(crate) async fn is_member(&self, member: MemberId, deadline: Instant) -> Outcome {
-        if !matches!(self.read_index(deadline).await, Outcome::Index(_)) {
+    /// As the leader: returns whether `member`, which has sent `marker`, belongs to the group.
+    pub(crate) async fn is_member(&self, member: MemberId, marker: u64, deadline: Instant) -> Outcome {
+        let Outcome::Index(confirmed_index) = self.read_index(deadline).await else {
             return Outcome::NotDone(());
-        }
+        };
         let metrics = current(&self.raft);
         match metrics.membership_config.membership().get_node(&member.0) {
             Some(_) => Outcome::Member(member.0),
-            None => Outcome::NotAMember(()),
+            // A member before 0.7.0 sends no marker, and knows only this answer.
+            None if marker == 0 => Outcome::NotAMember(()),
+            None => self.admission(false, confirmed_index, deadline).await,
         }
     }
 }

@@ -22,6 +22,7 @@ use crate::wire::{
     VoteResponseMessage,
 };
 use muster_model::MemberId;
+use muster_runtime::Clock;
 use muster_storage::{Position, RaftLog, SnapshotFile, SnapshotReceiver, Snapshots};
 use muster_transport::{HandlerError, Route, Transport};
 use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderError, TransferLeaderRequest, VoteRequest};
@@ -43,6 +44,7 @@ const HASH_WITHIN: Duration = Duration::from_secs(2);
 pub(crate) struct RaftServer {
     /// Weak, because the transport holds the handlers.
     transport: Weak<dyn Transport>,
+    clock: Clock,
     raft: Raft,
     leader: Arc<LeaderTracker>,
     elections: Arc<ElectionPacer>,
@@ -68,6 +70,7 @@ impl RaftServer {
     pub(crate) fn new(node: &Node, snapshots: Arc<Snapshots>) -> Self {
         Self {
             transport: Arc::downgrade(&node.transport),
+            clock: node.clock.clone(),
             raft: node.raft.clone(),
             leader: node.leader.clone(),
             elections: node.elections.clone(),
@@ -303,7 +306,7 @@ impl RaftServer {
         };
         tracing::info!(bytes = file.length(), position = ?file.meta.position, "snapshot received");
         self.check_history(&vote, file.meta.position.into_iter(), file.meta.position)?;
-        self.check_state_is_earlier(from).await?;
+        self.keep_diverged_state(from).await.map_err(failed)?;
         let snapshot = to_raft(file).map_err(failed)?;
         let response = self.raft.install_full_snapshot(vote, snapshot).await.map_err(failed)?;
         Ok(SnapshotResponseMessage {
@@ -311,9 +314,11 @@ impl RaftServer {
         })
     }
 
-    /// Checks that the state which a snapshot replaces was once that of `leader`. The position of the snapshot cannot show that, and
-    /// writes that only this member has would be gone without a word. A leader that has no hash for that time any more is trusted.
-    async fn check_state_is_earlier(&self, leader: MemberId) -> Result<(), HandlerError> {
+    /// Saves the state that a snapshot is about to replace, if `leader` never had it. The position of the snapshot cannot show that, and
+    /// writes that only this member has would be gone without a word. A leader that names no hash for that time is trusted.
+    ///
+    /// This member keeps its log and its vote: the leader may need it for a majority.
+    async fn keep_diverged_state(&self, leader: MemberId) -> io::Result<()> {
         let index = self.guard.applied().map_or(0, |applied| applied.index);
         let own = self.guard.hash_at(index).filter(|_| index > 0);
         let (Some(hash), Some(transport)) = (own, self.transport.upgrade()) else {
@@ -321,11 +326,7 @@ impl RaftServer {
         };
         let question = Operation::CompareState(StateHash { index, hash });
         match ask(&*transport, leader, question, 1, HASH_WITHIN).await[..] {
-            [Outcome::StateHash(theirs)] if theirs != hash => {
-                self.guard
-                    .diverge(&format!("the leader had another state at index {index}"));
-                Err(HandlerError::NotReady)
-            }
+            [Outcome::StateHash(theirs)] if theirs != hash => self.guard.keep_copy(index, self.clock.wall_ms()).await,
             _ => Ok(()),
         }
     }

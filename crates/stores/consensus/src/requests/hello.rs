@@ -6,7 +6,7 @@ use muster_model::MemberId;
 use std::time::Duration;
 
 /// Timeout for the answer of a member.
-const HELLO_WITHIN: Duration = Duration::from_millis(500);
+pub(crate) const HELLO_WITHIN: Duration = Duration::from_millis(500);
 
 /// Asks other members whether they know of a group. Returns the answers that arrive in time.
 pub(crate) async fn say_hello(node: &Node, others: &[MemberId], founders_hash: u64) -> Vec<(u64, HelloResponse)> {

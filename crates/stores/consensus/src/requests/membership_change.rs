@@ -5,7 +5,7 @@ use crate::disk_io::blocking;
 use crate::leadership::successor::Cause;
 use crate::node::Node;
 use crate::raft::{CAUGHT_UP_ENTRIES, current, current_term, is_alone, is_voter, matched};
-use crate::requests::hello::say_hello;
+use crate::requests::hello::{HELLO_WITHIN, say_hello};
 use crate::types::{Metrics, Peer};
 use crate::wire::{self, Admission, NodeMessage, Operation, Outcome, Readmit};
 use muster_model::MemberId;
@@ -57,7 +57,7 @@ impl Node {
             return failed;
         }
         if is_voter(current(&self.raft).membership_config.membership(), node.id) {
-            return Outcome::Member(node.id);
+            return done(node.id, self.check_voter(&node).await);
         }
         // Do not hold the lock here: a member with an empty folder asks to be readmitted before it accepts entries.
         let caught_up = self.caught_up(node.id, deadline).await;
@@ -94,6 +94,31 @@ impl Node {
         }
         let change = ChangeMembers::AddVoterIds(BTreeSet::from([node.id]));
         done(node.id, self.change_membership(change, true, deadline).await)
+    }
+
+    /// Refuses to report a voter as added while another node runs in its place. A voter that is down passes, so that the command can
+    /// be repeated at any time.
+    async fn check_voter(&self, node: &NodeMessage) -> Result<(), Outcome> {
+        let member = MemberId(node.id);
+        if member == self.local() {
+            return Ok(());
+        }
+        let asked = [member];
+        let probing = self.transport.probe(member, node.peer_address.clone(), HELLO_WITHIN);
+        let (probed, mut answers) = tokio::join!(probing, say_hello(self, &asked, 0));
+        // A node with an empty folder asks to be added again by itself.
+        let folder = answers.pop().map(|(_, answer)| answer).filter(|it| !it.is_empty);
+        let is_replaced = folder.is_some_and(|folder| self.successor_of(member, folder.marker).is_some());
+        let reason = match probed {
+            _ if is_replaced => "it runs on a data folder that was replaced".to_owned(),
+            Err(Error::WrongPeer(reason)) => reason,
+            _ => return Ok(()),
+        };
+        Err(Outcome::Refused(format!(
+            "member {member} is a voter already, but the node at {} is not that member: {reason}. Start the node with the member's \
+             data folder, or with an empty one",
+            node.peer_address
+        )))
     }
 
     /// Records the marker of a learner that an operator has added, who does not know it. The caller holds the lock of the membership.
@@ -239,9 +264,9 @@ impl Node {
         }
     }
 
-    /// Names a committed entry for a member with an empty folder, which is no voter now. Each log with that entry knows that the earlier
-    /// votes and acknowledgements of the member do not count. The caller holds the lock of the membership.
-    async fn admission(&self, is_member: bool, confirmed_index: u64, deadline: Instant) -> Outcome {
+    /// Names a committed entry for a node that is no voter now. Each log with that entry knows that the earlier votes and
+    /// acknowledgements of the node do not count. For a node with an empty folder, the caller holds the lock of the membership.
+    pub(crate) async fn admission(&self, is_member: bool, confirmed_index: u64, deadline: Instant) -> Outcome {
         let term = current_term(&self.raft);
         let membership_index = current(&self.raft).membership_config.log_id().map_or(0, |id| id.index);
         if !self.wait_applied(confirmed_index.max(membership_index), deadline).await {
@@ -253,6 +278,7 @@ impl Node {
                 Outcome::Admission(Admission {
                     is_member,
                     committed: Some((&wire::log_id(applied)).into()),
+                    successor: String::new(),
                 })
             }
             _ => Outcome::NotDone(()),

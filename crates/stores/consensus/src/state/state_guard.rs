@@ -123,19 +123,35 @@ impl StateGuard {
         }
     }
 
-    /// If the state has diverged, writes it to a file, and makes the next start reload everything from the others. Returns
-    /// the file. After an error or a crash, the next start notices the divergence again.
-    pub(crate) async fn keep_aside(&self, wall_ms: u64) -> io::Result<Option<PathBuf>> {
+    /// If the state has diverged, writes it to a file, and makes the next start reload everything from the others. After an error or
+    /// a crash, the next start notices the divergence again.
+    pub(crate) async fn keep_aside(&self, wall_ms: u64) -> io::Result<()> {
         let Some(state) = self.diverged.lock().take() else {
-            return Ok(None);
+            return Ok(());
         };
+        self.save(state, wall_ms).await?;
         let (disk, data_dir) = (self.disk.clone(), self.data_dir.clone());
-        blocking(move || {
-            let path = write_state(&*disk, &data_dir.join(FOLDER), state, wall_ms)?;
-            discard_log_later(&*disk, &data_dir)?;
-            Ok(Some(path))
-        })
-        .await
+        blocking(move || discard_log_later(&*disk, &data_dir)).await
+    }
+
+    /// Writes the state to a file, because a snapshot will replace it, and the leader had another one at `index`.
+    pub(crate) async fn keep_copy(&self, index: u64, wall_ms: u64) -> io::Result<()> {
+        tracing::error!(index, "the data of this member differs from that of the leader");
+        metrics::STATE_CHECKS.with_label_values(&["different"]).inc();
+        self.save(self.machine.freeze(), wall_ms).await?;
+        self.recount_kept().await;
+        Ok(())
+    }
+
+    async fn save(&self, state: Box<dyn Frozen>, wall_ms: u64) -> io::Result<()> {
+        let (disk, folder) = (self.disk.clone(), self.data_dir.join(FOLDER));
+        let path = blocking(move || write_state(&*disk, &folder, state, wall_ms)).await?;
+        tracing::error!(
+            file = %path.display(),
+            "the different data is kept aside, and may contain writes that the cluster has lost; see \"A node had different \
+             data\" in the runbook"
+        );
+        Ok(())
     }
 
     /// The number of diverged states that an operator has not deleted yet.
@@ -143,11 +159,14 @@ impl StateGuard {
         self.kept.load(Ordering::Relaxed)
     }
 
-    /// Updates [`StateGuard::kept`]. While a member runs, the number can only fall.
+    /// Notices the states that an operator has deleted.
     pub(crate) async fn count_kept(&self) {
-        if self.kept() == 0 {
-            return;
+        if self.kept() > 0 {
+            self.recount_kept().await;
         }
+    }
+
+    async fn recount_kept(&self) {
         let (disk, folder) = (self.disk.clone(), self.data_dir.join(FOLDER));
         // A folder that cannot be read needs an operator, too.
         let kept = blocking(move || kept_in(&*disk, &folder))

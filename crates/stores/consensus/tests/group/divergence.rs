@@ -36,6 +36,11 @@ async fn reload(cluster: &mut Cluster, id: u64) -> String {
     stopped.prepare_reload().await.unwrap();
     drop(stopped);
     cluster.start(id).await;
+    kept_state(cluster, id)
+}
+
+/// Returns the only state that the member has kept aside.
+fn kept_state(cluster: &Cluster, id: u64) -> String {
     assert_eq!(cluster.status(id).diverged_states, 1);
     let (disk, folder) = (cluster.disk(id), cluster.data_dir(id).join("diverged"));
     let kept = disk.open(&folder.join(&disk.list(&folder).unwrap()[0])).unwrap();
@@ -140,6 +145,28 @@ async fn a_member_notices_at_once_that_the_leader_lacks_what_it_has_applied() {
     assert!(cluster.node(holder).read_barrier(cluster.soon()).await.is_err());
     assert!(reload(&mut cluster, holder).await.contains("lost"));
     cluster.holds(holder, &["first", "second"]).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_keeps_its_lost_writes_and_its_vote_when_a_snapshot_replaces_its_state() {
+    let mut cluster = Cluster::new(3);
+    cluster.configure = |config| config.snapshot_every_entries = 20;
+    cluster.start_all(3).await;
+    let [holder, ..] = lose_writes(&mut cluster, 0).await;
+    let leader = cluster.leader().await;
+    for _ in 0..60 {
+        cluster.propose(leader, "later").await.unwrap();
+    }
+    cluster.settled().await;
+    // The leader needs the holder for a majority. Without its log, the holder could not be added again.
+    cluster.crash(cluster.follower_of(leader)).await;
+    cluster.start(holder).await;
+    cluster.propose(holder, "last").await.unwrap();
+    assert!(kept_state(&cluster, holder).contains("lost"));
+    cluster.settled().await;
+    let [ours, theirs] = [holder, leader].map(|id| cluster.nodes[&id].journal.commands());
+    assert_eq!(ours, theirs);
     cluster.stop().await;
 }
 

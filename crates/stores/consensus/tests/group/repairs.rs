@@ -126,6 +126,24 @@ async fn a_removed_member_remembers_that_across_a_restart_until_it_is_added_agai
     cluster.stop().await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_member_that_knows_of_its_removal_is_not_elected_by_a_restored_disk() {
+    let mut cluster = Cluster::started(3).await;
+    cluster.settled().await;
+    let old_copies = [1, 2, 3].map(|id| cluster.disks[&id].copy());
+    let (removed, leader) = cluster.remove_crashed_follower().await;
+    let restored = cluster.follower_of(leader);
+    cluster.start(removed).await;
+    sleep(LONG).await;
+    cluster.crash_all().await;
+
+    cluster.disks.insert(restored, old_copies[restored as usize - 1].copy());
+    cluster.start(removed).await;
+    cluster.start(restored).await;
+    assert_no_write_at(&cluster, &[removed, restored]).await;
+    cluster.stop().await;
+}
+
 /// The second disk of a member has acknowledged a write. Then the first disk is back in its place.
 async fn first_disk_comes_back(is_added_by_operator: bool) {
     let mut cluster = Cluster::started(3).await;
@@ -158,6 +176,8 @@ async fn first_disk_comes_back(is_added_by_operator: bool) {
         members.iter().all(|it| it.member.id.0 != replaced).then_some(())
     })
     .await;
+    let added = cluster.node(other).add_member(member(replaced), cluster.soon()).await;
+    assert!(matches!(added, Err(MemberChangeError::Refused(_))), "{added:?}");
     cluster.stop().await;
 }
 
