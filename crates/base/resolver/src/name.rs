@@ -1,6 +1,5 @@
 //! What is known about one host name. The rules are pure.
 
-use crate::service::Answer;
 use std::net::IpAddr;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -29,6 +28,8 @@ pub enum Cause {
     #[error("the name servers give an address at which the host does not answer: {0:?}")]
     WrongAddress(Vec<IpAddr>),
 }
+
+pub(crate) type Answer = Result<Vec<IpAddr>, Cause>;
 
 pub(crate) struct Name {
     /// The last answer that had addresses, in the system's order.

@@ -1,10 +1,10 @@
 //! Asks the resolver of the operating system.
 
-use crate::name::Cause;
+use crate::name::{Answer, Cause};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::io;
-use std::net::{IpAddr, ToSocketAddrs};
+use std::net::ToSocketAddrs;
 use std::sync::Arc;
 
 /// What `getaddrinfo` says of a name without an address in glibc, musl and macOS. The standard library passes on only the text.
@@ -18,7 +18,6 @@ const NO_SUCH_NAME: [&str; 5] = [
 /// The same in Windows: `WSAHOST_NOT_FOUND` and `WSANO_DATA`.
 const NO_SUCH_NAME_CODES: [i32; 2] = [11_001, 11_004];
 
-pub(crate) type Answer = Result<Vec<IpAddr>, Cause>;
 pub(crate) type OnAnswer = Box<dyn FnOnce(Answer) + Send>;
 
 pub(crate) trait NameService: Send + Sync {

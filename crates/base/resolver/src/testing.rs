@@ -1,6 +1,7 @@
 //! A name service that a test controls.
 
-use crate::service::{Answer, NameService, OnAnswer};
+use crate::name::Answer;
+use crate::service::{NameService, OnAnswer};
 use crate::{Cause, Resolver};
 use parking_lot::Mutex;
 use std::net::IpAddr;
