@@ -8,6 +8,7 @@ metadata:
   annotations:
     nginx.ingress.kubernetes.io/proxy-read-timeout: "600"
     nginx.ingress.kubernetes.io/proxy-body-size: "0"
+    nginx.ingress.kubernetes.io/proxy-connect-timeout: "1"
 spec:
   tls:
     - { hosts: [registry.example], secretName: registry-tls }
@@ -17,5 +18,29 @@ spec:
         paths:
           - path: /
             pathType: Prefix
+            backend:
+              service: { name: muster, port: { name: http } }
+---
+# Only for ingress-nginx. A heartbeat on a pooled connection to a dead machine hangs until the timeout, and its instance would expire meanwhile.
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: muster-heartbeats
+  annotations:
+    nginx.ingress.kubernetes.io/proxy-read-timeout: "2"
+    nginx.ingress.kubernetes.io/proxy-connect-timeout: "1"
+spec:
+  tls:
+    - { hosts: [registry.example], secretName: registry-tls }
+  rules:
+    - host: registry.example
+      http:
+        paths:
+          - path: /nacos/v1/ns/instance/beat
+            pathType: Exact
+            backend:
+              service: { name: muster, port: { name: http } }
+          - path: /nacos/v2/ns/instance/beat
+            pathType: Exact
             backend:
               service: { name: muster, port: { name: http } }

@@ -7,6 +7,7 @@ mod address;
 mod certificates;
 mod contents;
 mod folder;
+mod lookups;
 pub(crate) mod nginx;
 mod plan;
 mod steps;
@@ -19,6 +20,7 @@ use address::{Address, Host};
 use anyhow::{Context, ensure};
 use clap::Args;
 use folder::Folder;
+use lookups::{Dns, SystemDns};
 use muster_runtime::Clock;
 use plan::{BackupDir, ClusterName, Plan};
 use serde::Serialize;
@@ -64,21 +66,22 @@ struct Report {
 
 pub(crate) fn run(arguments: &InitArguments, output: &mut Output) -> anyhow::Result<()> {
     let now = OffsetDateTime::UNIX_EPOCH + std::time::Duration::from_millis(Clock::system().wall_ms());
-    let report = init(arguments, now)?;
+    let report = init(arguments, now, &SystemDns)?;
     report.warnings.iter().for_each(crate::output::note);
     output.show(&report, |report, output| {
         Ok(report.steps.iter().try_for_each(|line| output.line(line))?)
     })
 }
 
-fn init(arguments: &InitArguments, now: OffsetDateTime) -> anyhow::Result<Report> {
+fn init(arguments: &InitArguments, now: OffsetDateTime, dns: &impl Dns) -> anyhow::Result<Report> {
     let mut folder = Folder::new(&arguments.out);
     let old = read_plan(&folder)?;
-    let new = match &old {
+    let mut new = match &old {
         None => first_plan(arguments)?,
         Some(old) => changed_plan(old, arguments)?,
     };
     new.check()?;
+    new.lookups = new.lookups.renewed(new.nodes.values().map(|node| &node.host), dns);
     contents::prepare(&mut folder, old.as_ref(), &new, arguments.renew, now)?;
     // The plan comes last, so the same command completes a change that was interrupted.
     folder.put(plan::FILE, serde_json::to_string_pretty(&new)? + "\n")?;

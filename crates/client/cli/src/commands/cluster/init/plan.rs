@@ -1,6 +1,7 @@
 //! What a cluster consists of. Only `muster cluster init` reads this record; a node reads its `muster.toml`.
 
 use super::address::{Address, GRPC_PORT_OFFSET, HTTP_PORT, Host, stored_as_text};
+use super::lookups::{Lookups, is_remote_name};
 use anyhow::{bail, ensure};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -13,7 +14,6 @@ pub(super) const FILE: &str = "cluster.json";
 pub(super) const SETTINGS_DIR: &str = "/etc/muster";
 pub(super) const DATA_DIR: &str = "/var/lib/muster";
 const WRITABLE_BACKUP_DIR: &str = "/var/backups/muster";
-/// nginx allows ten internal redirects. A write needs one, and one more for each node.
 const NODES_MAX: usize = 9;
 pub(super) const PROXY_TLS_PORT: u16 = 443;
 
@@ -28,6 +28,8 @@ pub(super) struct Plan {
     /// The addresses and names of nginx.
     pub(super) proxy: Vec<Host>,
     pub(super) backup_dir: Option<BackupDir>,
+    #[serde(default)]
+    pub(super) lookups: Lookups,
 }
 
 impl Plan {
@@ -38,6 +40,7 @@ impl Plan {
             last_id: 0,
             proxy: Vec::new(),
             backup_dir: None,
+            lookups: Lookups::default(),
         }
     }
 
@@ -110,7 +113,17 @@ impl Plan {
     pub(super) fn warnings(&self) -> Vec<String> {
         let count = self.nodes.len();
         let even = format!("{count} nodes tolerate no more failures than {} nodes do", count - 1);
-        Vec::from_iter(count.is_multiple_of(2).then_some(even))
+        let mut warnings = Vec::from_iter(count.is_multiple_of(2).then_some(even));
+        let hosts = self.nodes.values().map(|node| self.lookups.resolved(&node.host));
+        let names: Vec<_> = hosts.filter(is_remote_name).map(|host| host.to_string()).collect();
+        if !names.is_empty() && !self.proxy.is_empty() {
+            warnings.push(format!(
+                "this machine finds no private address for {}, so nginx will not start while DNS is down; to avoid that, \
+                 add the names to /etc/hosts on the machine of nginx",
+                names.join(", ")
+            ));
+        }
+        warnings
     }
 }
 

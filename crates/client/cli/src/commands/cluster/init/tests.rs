@@ -2,6 +2,7 @@ use super::*;
 use clap::Parser;
 use std::collections::BTreeMap;
 use std::fs;
+use std::net::IpAddr;
 use std::path::Path;
 use tempfile::TempDir;
 use time::Duration;
@@ -21,6 +22,22 @@ struct Line {
 struct Out {
     parent: TempDir,
     now: OffsetDateTime,
+    zone: Zone,
+}
+
+/// Names with their addresses.
+#[derive(Default)]
+struct Zone(Vec<(&'static str, &'static str)>);
+
+impl Dns for Zone {
+    fn addresses(&self, name: &str) -> Vec<IpAddr> {
+        let records = self.0.iter().filter(|(known, _)| *known == name);
+        records.map(|(_, ip)| ip.parse().unwrap()).collect()
+    }
+
+    fn name_servers(&self) -> Vec<IpAddr> {
+        vec![[10, 0, 0, 53].into()]
+    }
 }
 
 impl Out {
@@ -28,6 +45,7 @@ impl Out {
         Self {
             parent: tempfile::tempdir().unwrap(),
             now: OffsetDateTime::UNIX_EPOCH + Duration::days(20_000),
+            zone: Zone::default(),
         }
     }
 
@@ -45,7 +63,7 @@ impl Out {
         let folder = self.path("").display().to_string();
         let words = ["init", "--out", &folder].into_iter();
         let line = Line::try_parse_from(words.chain(line.split(' ').filter(|word| !word.is_empty())))?;
-        init(&line.arguments, self.now)
+        init(&line.arguments, self.now, &self.zone)
     }
 
     /// Returns why the command is refused, and checks that it has changed nothing.
@@ -308,4 +326,36 @@ fn nginx_tries_a_write_at_each_of_five_nodes() {
     }
     assert!(!text.contains("from_6") && !text.contains('%'));
     assert!(text.contains("server [fd00::5]:9848;") && text.contains("listen [::]:9848;"));
+}
+
+#[test]
+fn nginx_gets_the_private_addresses_of_names_and_keeps_them_while_dns_is_down() {
+    let mut out = Out::new();
+    out.zone = Zone(vec![
+        ("a", "fd00::1"),
+        ("a", "10.0.0.1"),
+        ("b", "127.0.1.1"),
+        ("c", "203.0.113.3"),
+    ]);
+    let warnings = out.init("a b c --proxy 10.0.0.9").unwrap().warnings;
+    assert!(
+        warnings.concat().contains("no private address for b, c,"),
+        "{warnings:?}"
+    );
+    let text = out.read("nginx.conf");
+    for line in [
+        "server 10.0.0.1:8848;",
+        "server b:8848;",
+        "server c:9848;",
+        "set $muster_node a:9848;",
+    ] {
+        assert!(text.contains(line), "{line}");
+    }
+    assert!(!text.contains("server a:"));
+
+    out.zone = Zone::default();
+    assert_eq!(out.changes(""), [""; 0]);
+    out.zone = Zone(vec![("a", "10.0.0.7")]);
+    assert_eq!(out.changes("").join(" "), "cluster.json nginx.conf");
+    assert!(out.read("nginx.conf").contains("server 10.0.0.7:8848;"));
 }
