@@ -26,7 +26,7 @@ pub(crate) fn after_renewal(request: &CheckedRequest<'_>, answer: Reply) -> Repl
         return answer;
     }
     request
-        .send_on(Dispensable::EurekaRenewal, request.uri.path())
+        .send_on(Dispensable::EurekaRenewal, library, request.uri.path())
         .unwrap_or(answer)
 }
 
@@ -41,10 +41,10 @@ impl RefusedDeltas {
             return answer;
         }
         let agent = request.agent_text();
-        if !Library::of(agent).fetches_deltas_apart {
+        let Some(library) = Library::of_eureka_delta(agent) else {
             return answer;
-        }
-        let Some(refusal) = request.send_on(Dispensable::EurekaDelta, agent) else {
+        };
+        let Some(refusal) = request.send_on(Dispensable::EurekaDelta, library, agent) else {
             return answer;
         };
         *self.0.lock() = Some(request.context.received);

@@ -1,10 +1,10 @@
 //! A request as the handlers for Nacos's and Eureka's clients see it. It borrows everything, so that a beat copies nothing.
 
-use crate::cut_off::Dispensable;
+use crate::cut_off::{self, Dispensable};
 use crate::endpoint::Endpoint;
 use crate::failure::Failure;
 use crate::login::Login;
-use crate::proxied::{Way, shows_proxy};
+use crate::proxied::{RefusedRequest, Way, shows_proxy};
 use crate::reply::Reply;
 use crate::sender::credentials;
 use crate::stage::Stage;
@@ -19,6 +19,10 @@ use muster_wire::{Form, Library, Refusal, agent_text, v1, v2};
 use std::hash::Hash;
 use std::net::SocketAddr;
 use std::ops::Deref;
+use std::time::Duration;
+
+/// Not zero, because a client without another node repeats the request at once until its time is over.
+const QUICK_REFUSAL: Duration = Duration::from_millis(500);
 
 /// A request that has passed the permission check of its endpoint.
 pub struct CheckedRequest<'a> {
@@ -108,6 +112,17 @@ impl CheckedRequest<'_> {
         v2::instance(&self.form, self.naming.switches().default_ephemeral)
     }
 
+    /// Shortens the wait for a leader if this node cannot get one, and the client would run out of time before it tries another node.
+    pub(crate) fn hasten_refusal(&mut self) {
+        // Every beat comes here, so the cheapest fact comes first.
+        if self.naming.has_quorum() || self.endpoint.timeout.is_some() || !self.library().needs_quick_refusal {
+            return;
+        }
+        if self.naming.raft_status().leader.is_none() {
+            self.context.deadline = self.context.deadline.min(self.server.clock.now() + QUICK_REFUSAL);
+        }
+    }
+
     /// Whether this node [asks its HTTP clients](crate::cut_off) to try another node.
     pub fn is_cut_off(&self) -> bool {
         self.server.cut_off.follow(self.naming.conduct())
@@ -115,17 +130,21 @@ impl CheckedRequest<'_> {
 
     /// Returns the reply that sends the client to another node, or `None` if the client gets `answer`. Call it only while the node
     /// [is cut off](Self::is_cut_off) or has no quorum. `description` tells the clients at one address apart.
-    pub fn send_on(&self, answer: Dispensable, description: impl Hash) -> Option<Reply> {
+    pub fn send_on(&self, answer: Dispensable, library: &Library, description: impl Hash) -> Option<Reply> {
         let cut_off = &self.server.cut_off;
         let is_withheld = cut_off.withholds(answer, self.peer.ip(), description, self.context.received);
-        is_withheld.then(|| self.substitute(answer))
+        is_withheld.then(|| self.substitute(answer, library)).flatten()
     }
 
-    /// Returns the reply that sends the client to another node in place of `answer`.
-    pub fn substitute(&self, answer: Dispensable) -> Reply {
-        // Libraries name the port of a node. Without further settings, nginx names its group of servers instead.
-        let names_port = self.header("host").is_some_and(|host| host.contains(':'));
-        answer.substitute(if names_port { self.way() } else { Way::Proxied })
+    /// Returns the reply that sends the client to another node in place of `answer`, if there is one that no proxy counts as a failure.
+    pub fn substitute(&self, answer: Dispensable, library: &Library) -> Option<Reply> {
+        cut_off::substitute(RefusedRequest {
+            way: self.way(),
+            is_post: answer == Dispensable::LongPoll,
+            // It matters only for scripts, and these always get their answers.
+            is_proxy_named: false,
+            client: library.after_misdirected,
+        })
     }
 
     /// Returns the redirect of a read, if another node may have newer data. `redirects.rs` has the reason.

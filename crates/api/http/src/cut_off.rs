@@ -9,9 +9,8 @@
 //!
 //! Handlers know when these hold, and then call [`send_on`](crate::call::CheckedRequest::send_on).
 
-use crate::proxied::Way;
+use crate::proxied::RefusedRequest;
 use crate::reply::Reply;
-use hyper::StatusCode;
 use hyper::header::{CONNECTION, HeaderValue};
 use muster_net::cut_off::{Pace, Round, Rounds};
 use muster_runtime::SourceShare;
@@ -80,27 +79,15 @@ impl Dispensable {
             ),
         }
     }
+}
 
-    /// What the client gets in place of the answer.
-    pub(crate) fn substitute(self, way: Way) -> Reply {
-        // Java's long poll and Node's renewal take the next address only after a server error. Behind a proxy, any repetition can reach
-        // another node.
-        let needs_server_error = match self {
-            // A long poll is a POST, which a hidden nginx does not count.
-            Self::LongPoll => way != Way::Proxied,
-            Self::EurekaRenewal => way == Way::Direct,
-            Self::Beat | Self::EurekaDelta => false,
-        };
-        let status = match needs_server_error {
-            true => StatusCode::SERVICE_UNAVAILABLE,
-            // nginx, HAProxy and Envoy do not count this status against a server.
-            false => StatusCode::MISDIRECTED_REQUEST,
-        };
-        let text = "this node reaches no majority of its cluster: try another node, and come back if none answers";
-        let reply = Reply::text(status, text).retry_after(Duration::ZERO);
-        // A balancer of TCP connections chooses another node only for a new connection.
-        reply.with_header(CONNECTION, HeaderValue::from_static("close"))
-    }
+/// What the client gets in place of a [`Dispensable`] answer. `None` if that would break the third invariant.
+pub(crate) fn substitute(request: RefusedRequest) -> Option<Reply> {
+    let text = "this node reaches no majority of its cluster: try another node, and come back if none answers";
+    let reply = Reply::text(request.status(), text).retry_after(Duration::ZERO);
+    // A balancer of TCP connections chooses another node only for a new connection.
+    let reply = reply.with_header(CONNECTION, HeaderValue::from_static("close"));
+    request.is_harmless().then_some(reply)
 }
 
 /// The requests of a round that get no answer.
@@ -183,13 +170,6 @@ mod tests {
     fn the_third_attempt_at_a_single_address_is_answered() {
         for answer in [Dispensable::Beat, Dispensable::LongPoll] {
             assert_eq!(withheld(answer, [0, 1, 2, 7, 8, 9]), [0, 1, 7, 8], "{answer:?}");
-        }
-    }
-
-    #[test]
-    fn no_proxy_gets_a_server_error() {
-        for answer in Dispensable::ALL {
-            assert_eq!(answer.substitute(Way::Proxied).status, 421, "{answer:?}");
         }
     }
 

@@ -3,9 +3,10 @@
 //! nginx with `proxy_next_upstream http_503` counts each 503 against the node, and by default stops using the node for 10 s. So one request
 //! that all running nodes refuse, for lack of a leader or because a limit is reached, would cost all applications their calls (G21).
 //!
-//! So a node that serves refuses with 421, which no proxy counts, unless the client may rely on 503 to reach another node.
+//! No proxy counts 421, but some clients reach another node only after 503. So a node that serves has one rule for all refusals:
+//! **421 if a proxy could count 503 and the client does not need 503, and otherwise 503.**
 
-use hyper::header::{HOST, HeaderMap, USER_AGENT};
+use hyper::header::{HOST, HeaderMap};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode, Version};
 use muster_naming::Naming;
@@ -51,28 +52,38 @@ impl Way {
 
 /// A request that a node refuses although it serves.
 #[derive(Clone, Copy, Debug)]
-struct RefusedRequest {
-    way: Way,
-    is_post: bool,
+pub(crate) struct RefusedRequest {
+    pub(crate) way: Way,
+    pub(crate) is_post: bool,
     /// The connection comes from one of `sources.proxies`.
-    is_proxy_named: bool,
-    client: AfterMisdirected,
+    pub(crate) is_proxy_named: bool,
+    pub(crate) client: AfterMisdirected,
 }
 
 impl RefusedRequest {
-    fn status(self) -> StatusCode {
-        let is_misdirected = match (self.way, self.client) {
-            (Way::Direct, _) => false,
-            // nginx does not repeat a POST unless it is told to, and so does not count it.
-            _ if self.is_post => false,
-            (_, AfterMisdirected::Repeats) => true,
-            (_, AfterMisdirected::GivesUp) | (Way::Unknown, _) => false,
-            // A named proxy is set up for muster, with `max_fails=0`. Scripts rely on it to try the next node after 503.
-            (Way::Proxied, AfterMisdirected::Unknown) => !self.is_proxy_named,
-        };
-        match is_misdirected {
+    pub(crate) fn status(self) -> StatusCode {
+        match self.proxy_could_count_503() && !self.client_needs_503() {
             true => StatusCode::MISDIRECTED_REQUEST,
             false => StatusCode::SERVICE_UNAVAILABLE,
+        }
+    }
+
+    /// Whether no proxy takes [`Self::status`] for a failure of the node.
+    pub(crate) fn is_harmless(self) -> bool {
+        !self.proxy_could_count_503() || !self.client_needs_503()
+    }
+
+    fn proxy_could_count_503(self) -> bool {
+        // nginx does not repeat a POST unless it is told to, and so does not count it.
+        self.way != Way::Direct && !self.is_post
+    }
+
+    fn client_needs_503(self) -> bool {
+        match self.client {
+            AfterMisdirected::Repeats => false,
+            AfterMisdirected::GivesUp => true,
+            // A script may test for 503, or rely on a proxy that is set up for muster to try the next node.
+            AfterMisdirected::Unknown => self.way != Way::Proxied || self.is_proxy_named,
         }
     }
 }
@@ -83,12 +94,12 @@ pub(crate) fn status_of_refusal(head: &Parts, is_proxy_named: bool, naming: &Nam
     if !conduct.serves() || conduct.is_leaving() {
         return StatusCode::SERVICE_UNAVAILABLE;
     }
-    let agent = head.headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok());
+    let header = |name| head.headers.get(name).and_then(|value| value.to_str().ok());
     let request = RefusedRequest {
         way: Way::of(head.version, &head.headers, naming),
         is_post: head.method == Method::POST,
         is_proxy_named,
-        client: Library::of_headers(agent, None).after_misdirected,
+        client: Library::of_headers(header("user-agent"), header("client-version")).after_misdirected,
     };
     request.status()
 }
@@ -97,29 +108,89 @@ pub(crate) fn status_of_refusal(head: &Parts, is_proxy_named: bool, naming: &Nam
 mod tests {
     use super::*;
 
+    /// A row of the manual's table: a library, and whether it tries again after 421 and after 503.
+    struct Row {
+        name: &'static str,
+        library: &'static Library,
+        repeats_421: bool,
+        repeats_503: bool,
+    }
+
+    fn table() -> Vec<Row> {
+        let page = include_str!("../../../../docs/reference/client-statuses.md");
+        let from_head = page
+            .lines()
+            .skip_while(|line| !line.starts_with("| library | sign | 421 | 503 |"));
+        let rows = from_head.skip(2).take_while(|line| line.starts_with('|')).map(|line| {
+            let cells: Vec<_> = line.split('|').map(str::trim).collect();
+            Row {
+                name: cells[1],
+                library: library_with(cells[2].trim_matches('`')),
+                repeats_421: cells[3] == "again",
+                repeats_503: cells[4] == "again",
+            }
+        });
+        let rows = Vec::from_iter(rows);
+        assert!(rows.len() > 10, "the table has moved");
+        rows
+    }
+
+    fn library_with(sign: &str) -> &'static Library {
+        match sign.split_once(": ") {
+            Some(("Client-Version", version)) => Library::of_headers(None, Some(version)),
+            Some(("Accept-Encoding", encodings)) => Library::of_eureka_renewal(false, None, Some(encodings)),
+            _ => match sign {
+                "lastDirtyTimestamp" => Library::of_eureka_renewal(true, None, None),
+                agent => Library::of(agent),
+            },
+        }
+    }
+
+    fn all_requests(client: AfterMisdirected) -> Vec<RefusedRequest> {
+        let mut requests = Vec::new();
+        for way in [Way::Direct, Way::Unknown, Way::Proxied] {
+            for (is_post, is_proxy_named) in [(false, false), (false, true), (true, false), (true, true)] {
+                requests.push(RefusedRequest {
+                    way,
+                    is_post,
+                    is_proxy_named,
+                    client,
+                });
+            }
+        }
+        requests
+    }
+
     #[test]
-    fn a_refusal_gets_421_where_a_proxy_could_count_it_and_nobody_relies_on_503() {
-        for (way, facts, status) in [
-            (Way::Direct, "repeats", 503),
-            (Way::Unknown, "", 503),
-            (Way::Unknown, "repeats", 421),
-            (Way::Proxied, "", 421),
-            (Way::Proxied, "gives up", 503),
-            (Way::Proxied, "post repeats", 503),
-            (Way::Proxied, "named", 503),
-            (Way::Proxied, "named repeats", 421),
-        ] {
-            let request = RefusedRequest {
-                way,
-                is_post: facts.contains("post"),
-                is_proxy_named: facts.contains("named"),
-                client: match facts {
-                    "gives up" => AfterMisdirected::GivesUp,
-                    _ if facts.contains("repeats") => AfterMisdirected::Repeats,
-                    _ => AfterMisdirected::Unknown,
-                },
-            };
-            assert_eq!(request.status(), status, "{request:?}");
+    fn no_library_that_tries_again_after_503_gets_a_status_that_makes_it_give_up() {
+        for row in table().iter().filter(|row| row.repeats_503 && !row.repeats_421) {
+            for request in all_requests(row.library.after_misdirected) {
+                assert_eq!(request.status(), 503, "{}: {request:?}", row.name);
+            }
+        }
+    }
+
+    #[test]
+    fn no_library_that_tries_again_after_421_gets_a_503_that_nginx_would_count() {
+        for row in table().iter().filter(|row| row.repeats_421) {
+            for request in all_requests(row.library.after_misdirected) {
+                let is_counted = request.way != Way::Direct && !request.is_post;
+                assert_eq!(
+                    request.status(),
+                    if is_counted { 421 } else { 503 },
+                    "{}: {request:?}",
+                    row.name
+                );
+                assert!(request.is_harmless());
+            }
+        }
+    }
+
+    #[test]
+    fn a_script_gets_421_only_through_a_visible_proxy_that_is_not_set_up_for_muster() {
+        for request in all_requests(AfterMisdirected::Unknown) {
+            let is_misdirected = request.way == Way::Proxied && !request.is_proxy_named && !request.is_post;
+            assert_eq!(request.status() == 421, is_misdirected, "{request:?}");
         }
     }
 }

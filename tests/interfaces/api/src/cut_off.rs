@@ -112,19 +112,19 @@ async fn a_node_that_has_started_alone_wipes_no_list_of_a_service_that_it_does_n
 }
 
 #[tokio::test]
-async fn a_long_poll_without_a_change_is_sent_on_and_no_proxy_gets_a_server_error() {
-    for (version_and_headers, status) in [
-        ("1.1\r\nHost: h:8848", 503),
-        ("1.0\r\nHost: h:8848", 421),
-        ("1.1\r\nHost: upstream", 421),
-        ("1.1\r\nHost: h:8848\r\nX-Real-IP: 10.0.0.1", 421),
+async fn a_long_poll_without_a_change_is_sent_on_with_the_status_after_which_java_polls_again() {
+    for version_and_headers in [
+        "1.1\r\nHost: h:8848",
+        "1.0\r\nHost: h:8848",
+        "1.1\r\nHost: upstream",
+        "1.1\r\nHost: h:8848\r\nX-Real-IP: 10.0.0.1",
     ] {
         let poll = format!(
             "POST /nacos/v1/cs/configs/listener?Listening-Configs=a%02G%02%01 HTTP/{version_and_headers}\r\n\
              User-Agent: Java/17.0.15\r\nLong-Pulling-Timeout: 30000\r\nContent-Length: 0\r\n\r\n"
         );
         let answer = cut_off().await.raw(poll.as_bytes()).await;
-        assert_eq!(answer.status, status, "{version_and_headers}");
+        assert_eq!(answer.status, 503, "{version_and_headers}");
     }
 }
 
@@ -139,6 +139,9 @@ async fn libraries_of_eureka_are_sent_on_and_scripts_are_not() {
     assert_eq!(eureka(&rig, "GET", "delta", "").await, 200);
     let of_node = b"PUT /eureka/apps/ORDERS/one HTTP/1.1\r\nHost: 127.0.0.1:8848\r\naccept-encoding: gzip, deflate\r\ncontent-length: 0\r\n\r\n";
     assert_eq!(rig.raw(of_node).await.status, 503);
+    // This library gives up after 421, and a proxy could count 503.
+    let proxied = String::from_utf8_lossy(of_node).replace("HTTP/1.1", "HTTP/1.0");
+    assert_eq!(rig.raw(proxied.as_bytes()).await.status, 200);
 }
 
 #[tokio::test]

@@ -60,9 +60,9 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             () = tokio::time::sleep_until(began + wait) => Default::default(),
             () = call.server.stopping.begun() => Default::default(),
             () = call.naming.standing().until_cut_off(), if call.library().repeats_long_polls => {
-                if !was_cut_off {
-                    // Replicas behind one address share their rounds. This reaches each of them.
-                    return Ok(call.substitute(Dispensable::LongPoll));
+                // Replicas behind one address share their rounds. This reaches each of them.
+                if !was_cut_off && let Some(reply) = call.substitute(Dispensable::LongPoll, call.library()) {
+                    return Ok(reply);
                 }
                 // The client's next poll can begin its next round.
                 Default::default()
@@ -84,6 +84,7 @@ fn send_on(call: &Call<'_>) -> Option<Reply> {
     }
     call.send_on(
         Dispensable::LongPoll,
+        call.library(),
         (call.agent_text(), LISTENING.value(&call.form).ok()),
     )
 }

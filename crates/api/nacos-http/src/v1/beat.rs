@@ -49,5 +49,5 @@ fn send_on(call: &Call<'_>, service: &ServiceKey) -> Option<Reply> {
         return None;
     }
     let instance = ["ip", "port", "clusterName", "beat"].map(|name| call.form.verbatim(name));
-    call.send_on(Dispensable::Beat, (service, instance))
+    call.send_on(Dispensable::Beat, call.library(), (service, instance))
 }

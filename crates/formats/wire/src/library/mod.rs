@@ -90,16 +90,20 @@ pub struct Library {
     // The admin API
     /// Expects an undo to delete a configuration that the last change has created again, and has no parameter to say so.
     pub expects_undo_to_delete: bool,
+
+    // All HTTP APIs
+    /// Has 3 s for all attempts of a write together, so it tries another node only after a quick refusal.
+    pub needs_quick_refusal: bool,
     pub after_misdirected: AfterMisdirected,
 }
 
-/// What a library does after the status 421.
+/// What a library does after the status 421. `docs/reference/client-statuses.md` has the table, from the source of each library.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AfterMisdirected {
     Unknown,
-    /// It tries its next server only after 503.
+    /// The call fails, although the library would try again after 503.
     GivesUp,
-    /// It repeats the request, and then treats the status as 503.
+    /// It tries again, as after 503.
     Repeats,
 }
 
@@ -131,6 +135,7 @@ const UNKNOWN: Library = Library {
     retries_renewals: false,
     fetches_deltas_apart: false,
     expects_undo_to_delete: false,
+    needs_quick_refusal: false,
     after_misdirected: AfterMisdirected::Unknown,
 };
 
@@ -153,6 +158,7 @@ const JAVA: Library = Library {
     moves: Moves::OncePerSignal,
     computes_instance_times: true,
     ignores_older_lists: true,
+    after_misdirected: AfterMisdirected::Repeats,
     ..NACOS
 };
 
@@ -161,6 +167,11 @@ const NODE: Library = Library {
     accepts_not_modified: false,
     follows_redirects: false,
     ..JAVA
+};
+
+const NODE_CONFIGS: Library = Library {
+    after_misdirected: AfterMisdirected::Repeats,
+    ..NACOS
 };
 
 const JAVA_BEFORE_1: Library = Library {
@@ -177,6 +188,7 @@ const GO: Library = Library {
     answers_probes: true,
     moves: Moves::AfterFailedCheck,
     ignores_same_time: true,
+    after_misdirected: AfterMisdirected::Repeats,
     ..NACOS
 };
 
@@ -185,6 +197,7 @@ const PYTHON: Library = Library {
     answers_probes: true,
     moves: Moves::AfterFailedIdleCheck,
     ignores_same_time: true,
+    after_misdirected: AfterMisdirected::GivesUp,
     ..NACOS
 };
 
@@ -199,6 +212,7 @@ const RUST: Library = Library {
 const C_SHARP: Library = Library {
     renews_on_time: true,
     answers_probes: true,
+    after_misdirected: AfterMisdirected::GivesUp,
     ..NACOS
 };
 
@@ -250,13 +264,21 @@ const EUREKA_JAVA: Library = Library {
 const JDK: Library = Library {
     follows_redirects: true,
     repeats_long_polls: true,
+    needs_quick_refusal: true,
+    after_misdirected: AfterMisdirected::GivesUp,
     ..EUREKA_JAVA
 };
 
-/// Eureka's libraries for Java, Python and Node, as far as a renewal shows them.
-const EUREKA_RENEWER: Library = Library {
+/// Eureka's libraries for Java and Python, where a renewal or a delta shows that the client is no other program with the same agent.
+const EUREKA_CLIENT: Library = Library {
     retries_renewals: true,
+    after_misdirected: AfterMisdirected::Repeats,
     ..MAYBE_SPRING
+};
+
+const EUREKA_NODE: Library = Library {
+    after_misdirected: AfterMisdirected::GivesUp,
+    ..EUREKA_CLIENT
 };
 
 impl Library {
@@ -309,7 +331,7 @@ impl Library {
     pub fn of_headers(user_agent: Option<&str>, client_version: Option<&str>) -> &'static Self {
         match client_version {
             // Node's library for configurations leaves `User-Agent` to its HTTP client.
-            Some(version) if version.starts_with("nodejs-") => &NACOS,
+            Some(version) if version.starts_with("nodejs-") => &NODE_CONFIGS,
             _ => Self::of(agent_text(user_agent, client_version)),
         }
     }
@@ -329,11 +351,16 @@ impl Library {
     ) -> &'static Self {
         // Java and Python send `lastDirtyTimestamp`. eureka-js-client 4.5 sends neither parameters nor an agent.
         let is_node = user_agent.is_none() && accept_encoding == Some("gzip, deflate");
-        if has_dirty_timestamp || is_node {
-            &EUREKA_RENEWER
-        } else {
-            &UNKNOWN
+        match (has_dirty_timestamp, is_node) {
+            (true, _) => &EUREKA_CLIENT,
+            (false, true) => &EUREKA_NODE,
+            (false, false) => &UNKNOWN,
         }
+    }
+
+    /// Returns the library that fetches a delta from Eureka, if it chooses the server for that apart from the server for renewals.
+    pub fn of_eureka_delta(agent: &str) -> Option<&'static Self> {
+        Self::of(agent).fetches_deltas_apart.then_some(&EUREKA_CLIENT)
     }
 }
 

@@ -12,7 +12,8 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["Nacos-Java-Client:v1.0.0"],
         "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls \
-         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
+         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
+         after_misdirected=Repeats",
     ),
     (
         &[
@@ -22,17 +23,19 @@ const AGENTS: &[(&[&str], &str)] = &[
             "Nacos-Java-Client:v3.2.1",
         ],
         "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls follows_redirects accepts_not_modified \
-         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
+         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
+         after_misdirected=Repeats",
     ),
     (
         &["Nacos-Java-Client:v0.9.9", "Nacos-Java-Client:v", "Nacos-Java-Client"],
         "may_cache_lists retries_in_background repeats_long_polls \
-         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
+         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
+         after_misdirected=Repeats",
     ),
     (
         &["Nacos-Go-Client:v1.1.4", "Nacos-Go-Client:v2.3.5"],
         "retries_in_background repeats_long_polls follows_redirects renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck \
-         ignores_same_time",
+         ignores_same_time after_misdirected=Repeats",
     ),
     (
         &[
@@ -40,7 +43,7 @@ const AGENTS: &[(&[&str], &str)] = &[
             "Nacos-Python-Client:v2.0.0",
             "Nacos-Python-Client:v3.2.0",
         ],
-        "repeats_long_polls answers_probes moves=AfterFailedIdleCheck ignores_same_time",
+        "repeats_long_polls answers_probes moves=AfterFailedIdleCheck ignores_same_time after_misdirected=GivesUp",
     ),
     (
         &["Nacos-Rust-Client:0.8.3"],
@@ -48,11 +51,12 @@ const AGENTS: &[(&[&str], &str)] = &[
     ),
     (
         &["Nacos-CSharp-Client:v0.9.0"],
-        "repeats_long_polls renews_on_time answers_probes",
+        "repeats_long_polls renews_on_time answers_probes after_misdirected=GivesUp",
     ),
     (
         &["Nacos-go-Client:v1.0.1"],
-        "repeats_long_polls follows_redirects renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck ignores_same_time",
+        "repeats_long_polls follows_redirects renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck ignores_same_time \
+         after_misdirected=Repeats",
     ),
     (&["Nacos-Hyperf-Client:v3.1"], "repeats_long_polls needs_nacos_2_lists"),
     (&["Nacos-SDK-Java:v2.0.0"], "may_cache_lists repeats_long_polls"),
@@ -67,7 +71,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     ),
     (
         &["Java/17.0.15"],
-        "may_cache_lists repeats_long_polls follows_redirects fetches_deltas_apart",
+        "may_cache_lists repeats_long_polls follows_redirects fetches_deltas_apart needs_quick_refusal after_misdirected=GivesUp",
     ),
     (
         &[
@@ -111,7 +115,7 @@ fn the_client_version_header_counts_only_without_a_user_agent_or_for_node() {
         (None, "Nacos-Java-Client:v1.0.0", NODE),
         (Some("  "), "Nacos-Java-Client:v1.0.0", NODE),
         (Some("curl/8.5.0"), "Nacos-Java-Client:v1.0.0", UNKNOWN),
-        (Some("node-urllib/2.44.0"), "nodejs-diamond-client/2.6.0", NACOS),
+        (Some("node-urllib/2.44.0"), "nodejs-diamond-client/2.6.0", NODE_CONFIGS),
     ] {
         assert_eq!(
             *Library::of_headers(user_agent, Some(client_version)),
