@@ -349,6 +349,7 @@ async fn start_raft(
     });
     let (persistent, machine) = opening.await.context("cannot open the replicated state")??;
     persistent.limit_level(level);
+    persistent.limit_leader_wait(Duration::from_millis(settings.http.write_timeout_ms));
     let (replicated, tasks) = (machine.clone(), peer_tasks.clone());
     // openraft spawns its tasks on the runtime that starts it.
     let starting = async move { Consensus::start(files, raft, transport, replicated, clock, &tasks).await };

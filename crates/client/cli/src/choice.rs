@@ -99,6 +99,7 @@ pub(crate) fn choose(
     let connection = Connection {
         prefix: prefix.to_owned(),
         server: cluster.addresses.servers,
+        responsive_server: None,
         origin: cluster.origin,
         sources: Sources {
             cluster: cluster.source,

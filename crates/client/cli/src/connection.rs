@@ -8,12 +8,15 @@ use futures_util::future::select_ok;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use muster_model::{GroupName, NamespaceId};
 use muster_runtime::Clock;
-use muster_sdk::Client;
+use muster_sdk::{Client, Error};
 use std::path::PathBuf;
 use std::time::Duration;
 
 /// The longest time that a command waits for the members of a cluster with a stored login.
 pub(crate) const MEMBERS_WAIT: Duration = Duration::from_secs(3);
+
+/// How long a server may take to answer before a command turns to the next one, or goes on without it.
+const HEAD_START: Duration = Duration::from_millis(500);
 
 /// Where the addresses of the servers come from.
 #[derive(Clone, PartialEq)]
@@ -75,6 +78,8 @@ pub(crate) struct Sources {
 pub struct Connection {
     /// At least one. Each is `host:port` or `https://host:port`.
     pub(crate) server: Vec<String>,
+    /// The server that has answered first. Requests begin there.
+    pub(crate) responsive_server: Option<String>,
     pub(crate) origin: Origin,
     pub(crate) sources: Sources,
     pub(crate) ca: Option<PathBuf>,
@@ -94,7 +99,44 @@ impl Connection {
     /// # Errors
     /// An option is wrong.
     pub fn client(&self) -> anyhow::Result<Client> {
-        self.client_of(self.server.clone())
+        let mut servers = self.server.clone();
+        let first = servers
+            .iter()
+            .position(|it| Some(it) == self.responsive_server.as_ref());
+        servers.rotate_left(first.unwrap_or(0));
+        self.client_of(servers)
+    }
+
+    /// Finds the first server that does not hang. A request to one that hangs would wait for its whole timeout, and a write could not
+    /// go on to the next server, because its outcome is unknown.
+    pub(crate) async fn find_responsive_server(&mut self) {
+        if self.server.len() > 1 {
+            self.responsive_server = tokio::time::timeout(MEMBERS_WAIT, self.race_servers())
+                .await
+                .ok()
+                .flatten();
+        }
+    }
+
+    /// Each server has a head start on the next one, so the order of the list counts among those that work.
+    async fn race_servers(&self) -> Option<String> {
+        let mut waiting = self.server.iter();
+        let mut asked = FuturesUnordered::new();
+        loop {
+            asked.extend(waiting.next().map(|server| self.answering(server)));
+            match tokio::time::timeout(HEAD_START, asked.next()).await {
+                Ok(Some(Some(server))) => return Some(server),
+                Ok(None) => return None,
+                Ok(Some(None)) | Err(_) => {}
+            }
+        }
+    }
+
+    /// Returns `server` if it answers, with whatever status.
+    async fn answering(&self, server: &str) -> Option<String> {
+        let client = self.client_of(vec![server.to_owned()]).ok()?;
+        let is_silent = matches!(client.server_version().await, Err(Error::Unreachable { .. }));
+        (!is_silent).then(|| server.to_owned())
     }
 
     /// Returns a client of a single member of the same cluster. `address` is `host:port`.
@@ -183,7 +225,17 @@ impl Connection {
         if self.context().is_some() || self.token.is_some() {
             return;
         }
-        let Some(login) = self.login_with_these_members(logins).await else {
+        let now_ms = Clock::system().wall_ms();
+        let mut candidates = logins.all;
+        candidates.retain(|it| it.context.is_none() && it.ends_ms > now_ms);
+        if candidates.is_empty() {
+            return;
+        }
+        let found = tokio::select! {
+            found = self.login_with_these_members(&candidates) => found,
+            () = self.until_no_login_is_worth_waiting_for(&candidates) => None,
+        };
+        let Some(login) = found else {
             return;
         };
         self.token = Some(login.token.clone());
@@ -193,17 +245,31 @@ impl Connection {
         }
     }
 
-    async fn login_with_these_members(&self, logins: Logins) -> Option<Login> {
-        let now_ms = Clock::system().wall_ms();
-        let valid = logins
-            .all
-            .into_iter()
-            .filter(|it| it.context.is_none() && it.ends_ms > now_ms);
+    /// The cluster of another login can hang. A command waits for it only if its own servers ask for a login, or belong to that cluster.
+    async fn until_no_login_is_worth_waiting_for(&self, logins: &[Login]) {
+        tokio::time::sleep(HEAD_START).await;
+        let Ok(client) = self.client() else {
+            return;
+        };
+        let has_login = |address: &str| {
+            let mut endpoints = logins.iter().flat_map(|login| &login.endpoints);
+            endpoints.any(|it| without_scheme(&it.server) == address)
+        };
+        let is_worth_waiting = match client.cluster_status().await {
+            Ok(status) => status.members.iter().any(|member| has_login(&member.client_address)),
+            Err(error) => error.is_denied(),
+        };
+        if is_worth_waiting {
+            std::future::pending::<()>().await;
+        }
+    }
+
+    async fn login_with_these_members(&self, logins: &[Login]) -> Option<Login> {
         let ask = |mut login| async move {
             self.add_members(&mut login).await;
             login
         };
-        let mut asked: FuturesUnordered<_> = valid.map(ask).collect();
+        let mut asked: FuturesUnordered<_> = logins.iter().cloned().map(ask).collect();
         while let Some(login) = asked.next().await {
             if self.endpoints().iter().all(|it| login.endpoints.contains(it)) {
                 return Some(login);

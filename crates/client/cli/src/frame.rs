@@ -72,6 +72,7 @@ pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Co
     tell_doubt(choice.cluster_doubt, usage != Usage::Reads)?;
     tell_doubt(choice.namespace_doubt, usage == Usage::Writes)?;
     let mut connection = choice.connection;
+    connection.find_responsive_server().await;
     if usage != Usage::LogsIn {
         connection.bind_released_login(&logins).await;
         connection.extend_login(logins).await;

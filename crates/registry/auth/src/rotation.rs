@@ -158,7 +158,7 @@ impl Auth {
             return Ok(NewPassword::ending(hash, inner.clock.trusted_ms()));
         }
         // A member that lags would take the present password for a new one, and end its logins.
-        inner.accounts.persistent.read_barrier(deadline).await?;
+        inner.accounts.persistent.request_barrier(deadline).await?;
         let (sent, valid) = (password.to_owned(), inner.accounts.valid_passwords(name));
         let wait = deadline.saturating_duration_since(inner.clock.now());
         let same_as = inner.hashing.run(wait, || None, move || find(&sent, &valid)).await;

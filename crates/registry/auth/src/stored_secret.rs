@@ -58,7 +58,7 @@ impl Auth {
             }
             let inner = &self.inner;
             inner.seal_keys.ensure(inner.clock.trusted_ms(), deadline).await?;
-            inner.accounts.persistent.read_barrier(deadline).await?;
+            inner.accounts.persistent.request_barrier(deadline).await?;
         }
     }
 

@@ -57,7 +57,7 @@ pub(crate) async fn change<T>(
     plan: impl Fn(&mut Draft<'_>) -> Result<T, AccountError>,
 ) -> Result<T, AccountError> {
     loop {
-        persistent.read_barrier(deadline).await?;
+        persistent.request_barrier(deadline).await?;
         let mut draft = Draft {
             persistent,
             transaction: Transaction::default(),

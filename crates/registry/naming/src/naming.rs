@@ -165,7 +165,7 @@ impl Naming {
     /// # Errors
     /// [`Error::Consensus`].
     pub async fn read_barrier(&self, context: &Context) -> Result<(), Error> {
-        let answer = self.persistent().read_barrier(context.deadline).await;
+        let answer = self.persistent().request_barrier(context.deadline).await;
         let answer = answer.map(|_index| self.refresh_switches()).map_err(Error::from);
         REQUESTS.read_barrier.count(answer)
     }

@@ -13,7 +13,7 @@ impl Naming {
     pub async fn saved_state(&self, context: &Context, newest: bool) -> Result<SavedState, Error> {
         self.check_administration(context)?;
         if newest {
-            self.read_barrier(context).await?;
+            self.persistent().read_barrier(context.deadline).await?;
         }
         Ok(self.persistent().saved())
     }

@@ -57,6 +57,8 @@ struct Inner {
     store: Arc<Store>,
     /// Set after Raft has started, which needs the state machine of this store.
     proposer: OnceLock<Arc<dyn Proposer>>,
+    /// See [`Persistent::limit_leader_wait`].
+    leader_wait: OnceLock<Duration>,
     /// Random, so that the command ids of two handles differ.
     origin: u64,
     sequence: AtomicU64,
@@ -114,6 +116,7 @@ impl Persistent {
         let inner = Inner {
             store: store.clone(),
             proposer: OnceLock::new(),
+            leader_wait: OnceLock::new(),
             origin: RandomState::new().hash_one(config.data_dir.as_os_str()),
             sequence: AtomicU64::new(0),
             checkpointer: Arc::new(Mutex::new(checkpointer)),
@@ -339,6 +342,23 @@ impl Persistent {
     /// Waits until this member has applied every write that was committed before the call (`consistency=strong`).
     pub async fn read_barrier(&self, deadline: Instant) -> Result<u64, ProposeError> {
         self.proposer()?.read_barrier(deadline).await
+    }
+
+    /// Sets how long [`Persistent::request_barrier`] waits for a leader: the timeout of an ordinary write.
+    pub fn limit_leader_wait(&self, wait: Duration) {
+        self.inner.leader_wait.get_or_init(|| wait);
+    }
+
+    /// The [read barrier](Persistent::read_barrier) with which a request begins. A request can have a late deadline for its own work,
+    /// such as a password hash or an import. Without a leader, it still fails as soon as any other write (G2).
+    pub async fn request_barrier(&self, deadline: Instant) -> Result<u64, ProposeError> {
+        let now = self.store().hybrid().clock().now();
+        let leader_by = self.inner.leader_wait.get().map_or(deadline, |wait| now + *wait);
+        match self.read_barrier(leader_by.min(deadline)).await {
+            // The cluster is only slow.
+            Err(_) if leader_by < deadline && self.has_leader() => self.read_barrier(deadline).await,
+            outcome => outcome,
+        }
     }
 
     /// Whether this node knows a Raft leader. Without one, a read barrier has to wait for an election.

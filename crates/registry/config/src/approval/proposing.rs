@@ -232,7 +232,7 @@ impl Store {
     async fn store_proposal(&self, context: &Context, record: &ProposalRecord, body: &[u8]) -> Result<String, Error> {
         // One at a time, so that concurrent requests exceed a quota by at most one proposal for each member.
         let _turn = self.proposal_turn().acquire().await;
-        self.persistent().read_barrier(context.deadline).await?;
+        self.persistent().request_barrier(context.deadline).await?;
         let table = self.persistent().table();
         let all = long_work(|| StoredProposal::all(&table));
         let (open, ended): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.end.is_none());

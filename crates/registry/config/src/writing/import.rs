@@ -144,7 +144,7 @@ impl Store {
         policy: Policy,
     ) -> Result<(Plan, Vec<Change<'i>>), Error> {
         items.iter().try_for_each(|(key, _)| self.check_write(context, key))?;
-        self.persistent().read_barrier(context.deadline).await?;
+        self.persistent().request_barrier(context.deadline).await?;
         long_work(|| self.compare(context, items, policy))
     }
 

@@ -153,7 +153,7 @@ impl Store {
 
     pub(crate) async fn gray_to_change(&self, context: &Context, key: &ConfigKey, name: &str) -> Result<Entry, Error> {
         self.check_write(context, key)?;
-        self.persistent().read_barrier(context.deadline).await?;
+        self.persistent().request_barrier(context.deadline).await?;
         let mut grays = self.read_current(key).grays().into_iter();
         grays.find(|entry| entry.is_gray(name)).ok_or_else(|| no_gray(key))
     }

@@ -1,0 +1,34 @@
+"""A command waits neither for a node that hangs nor for a leader longer than an ordinary write does."""
+
+import re
+import subprocess
+
+from case import ReferenceCase
+
+
+class Waiting(ReferenceCase):
+    def run_at(self, nodes, *words):
+        options = [f"--server={','.join(node.name for node in nodes)}", f"--token={self.deployment.token}"]
+        command = self.deployment.clients.inside(self.deployment.program, *words, *options)
+        return subprocess.run(command, env=self.deployment.environment, text=True, capture_output=True, check=False)
+
+    def test_a_write_succeeds_although_the_first_listed_node_hangs(self):
+        leader = self.deployment.leader()
+        hanging = next(node for node in self.nodes if node is not leader)
+        hanging.pause()
+        ended = self.run_at([hanging, leader], "user", "create", "past-a-hanging-node", "--generate")
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+
+    def test_requests_with_long_timeouts_wait_for_a_leader_only_as_long_as_other_writes(self):
+        folder = self.deployment.clients.folder / "import/G"
+        folder.mkdir(parents=True)
+        (folder / "a.txt").write_text("1")
+        last = self.deployment.leader()
+        for node in self.nodes:
+            if node is not last:
+                node.kill()
+        for words in (["user", "create", "without-a-leader", "--generate"], ["config", "import", folder.parent]):
+            said = self.run_at([last], *words).stderr
+            # The node names the time that it has waited. The timeouts of these requests are 30 and 60 s.
+            waited = re.search(r"[Ll]eader.*?(\d+)(\.\d+)? ?s\b", said)
+            self.assertTrue(waited and int(waited[1]) < 20, said)
