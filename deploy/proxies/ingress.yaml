@@ -21,7 +21,8 @@ spec:
             backend:
               service: { name: muster, port: { name: http } }
 ---
-# Only for ingress-nginx. A heartbeat on a pooled connection to a dead machine hangs until the timeout, and its instance would expire meanwhile.
+# Only for ingress-nginx: remove it for any other controller, also for F5's NGINX, which lets only one Ingress have a host.
+# A heartbeat on a pooled connection to a dead machine hangs until the timeout, and its instance would expire meanwhile.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

@@ -50,7 +50,7 @@ adminSecret: muster-admin
 generateSecrets: true
 pods: { mode: on, namespaces: [shop, bank] }
 service: { type: NodePort, annotations: { a: b } }
-ingress: { enabled: true, host: registry.example, className: nginx, tlsSecret: registry-tls }
+ingress: { enabled: true, host: registry.example, className: nginx, heartbeats: true, tlsSecret: registry-tls }
 settings: { MUSTER_DNS__LISTEN: "0.0.0.0:8600", MUSTER_EUREKA__LISTEN: "[::]:8761", MUSTER_COLLECTOR__GRPC_LISTEN: "0.0.0.0:11800" }
 extraEnv: [{ name: MUSTER_LOG__FORMAT, value: text }]
 extraVolumes: [{ name: ldap, secret: { secretName: ldap } }]
@@ -237,6 +237,13 @@ def check_numbers() -> None:
     expect("a variable", node_of(found)["env"][-1], {"name": "DAY", "value": "20261231"})
 
 
+def check_heartbeats() -> None:
+    """Checks that only its own value adds the Ingress for heartbeats. Several controllers use the class `nginx`."""
+    ingress = "--set=ingress.enabled=true,ingress.host=registry.example,ingress."
+    for value, is_added in [("className=nginx", False), ("heartbeats=null", False), ("heartbeats=true", True)]:
+        expect(f"the Ingress for heartbeats with {value}", ("Ingress", "muster-heartbeats") in rendered(ingress + value), is_added)
+
+
 def check_probes() -> None:
     """Checks that values change single fields of a probe, replace its handler, add a probe and remove one."""
     node = node_of(rendered(values=PROBES))
@@ -374,6 +381,7 @@ def main():
     check_ambient_mode()
     check_users()
     check_numbers()
+    check_heartbeats()
     check_probes()
     check_ip_versions()
     manifests.append(run("helm", "template", "muster", CHART, "--values", "-", text=PROBES))

@@ -240,6 +240,27 @@ async fn run_until_stopped(settings: Settings, end_with_stdin: bool) -> anyhow::
 mod tests {
     use super::*;
 
+    /// The test starts itself as a child process, which panics with a full queue and ends at once.
+    #[test]
+    fn the_last_lines_of_the_log_arrive_after_a_panic() {
+        const IS_CHILD: &str = "PANICKING_CHILD";
+        if std::env::var_os(IS_CHILD).is_some() {
+            let _ = muster_runtime::catch_panic(|| {
+                let _last_lines = LastLines;
+                STDERR.push(b"an earlier line\n".repeat(100_000));
+                STDERR.push(b"the last line\n".to_vec());
+                panic!("a defect");
+            });
+            std::process::exit(1);
+        }
+        let mut child = std::process::Command::new(std::env::current_exe().unwrap());
+        let ended = child
+            .arg("lines_of_the_log_arrive_after_a_panic")
+            .env(IS_CHILD, "1")
+            .output();
+        assert!(ended.unwrap().stderr.ends_with(b"the last line\n"));
+    }
+
     #[test]
     fn the_help_names_the_defaults_of_the_settings() {
         let command = ServerFlags::augment_args(clap::Command::new("server"));

@@ -58,6 +58,9 @@ ingress:
   host: ""
   tlsSecret: ""
   annotations: {}
+  # Set it with ingress-nginx, and with no other controller. A second Ingress then gives heartbeats a short timeout, so that the instances
+  # of 1.x clients do not expire when the machine of a node dies.
+  heartbeats: false
 
 # A secret of type kubernetes.io/tls. Clients must use TLS if it is set. If you also set MUSTER_TLS__CLIENT_AUTHORITY below, set
 # MUSTER_TLS__HTTP to tls, because the probes of Kubernetes have no client certificate.

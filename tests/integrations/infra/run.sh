@@ -4,6 +4,7 @@
 #
 #   test_dns         dig, unbound, HAProxy and nginx find instances by their names
 #   test_nginx       a refused request does not make an nginx with default settings shut a node out
+#   test_examples    the examples for HAProxy and nginx close the right connections
 #   test_prometheus  Prometheus finds and scrapes instances
 #   test_one_port    Nacos's clients for Java, Go and Python use one port of HAProxy while all nodes restart; needs a JDK, mvn and go
 #   test_moves       24 Java clients that connect slowly stay listed while nodes restart; needs the same
@@ -12,7 +13,7 @@ set -euo pipefail
 MUSTER=$(realpath "${1:?run.sh MUSTER [TEST ...]}")
 shift
 cd "$(dirname "$0")"
-[ $# -gt 0 ] || set -- test_dns test_nginx test_prometheus test_one_port test_moves test_go_moves
+[ $# -gt 0 ] || set -- test_dns test_nginx test_examples test_prometheus test_one_port test_moves test_go_moves
 ./install.sh
 clients=$PWD/../../compat/.cache
 # With the versions that the compatibility tests pin.

@@ -24,11 +24,15 @@ class Waiting(ReferenceCase):
         folder.mkdir(parents=True)
         (folder / "a.txt").write_text("1")
         last = self.deployment.leader()
+        backup = self.deployment.clients.folder / "waiting.backup"
+        saved = self.run_at([last], "snapshot", "save", backup)
+        self.assertEqual(saved.returncode, 0, saved.stderr)
         for node in self.nodes:
             if node is not last:
                 node.kill()
-        for words in (["user", "create", "without-a-leader", "--generate"], ["config", "import", folder.parent]):
+        restore = ["snapshot", "restore", backup, "--only-missing"]
+        for words in (["user", "create", "without-a-leader", "--generate"], ["config", "import", folder.parent], restore):
             said = self.run_at([last], *words).stderr
-            # The node names the time that it has waited. The timeouts of these requests are 30 and 60 s.
+            # The node names the time that it has waited. The timeouts of these requests are 30, 60 and 300 s.
             waited = re.search(r"[Ll]eader.*?(\d+)(\.\d+)? ?s\b", said)
             self.assertTrue(waited and int(waited[1]) < 20, said)

@@ -188,7 +188,9 @@ async fn restore(
     let mut change = admin.naming.audit(&context, AuditAction::RestoreSnapshot, "");
     let policy = restore.policy();
     if policy == RestorePolicy::Skip {
-        let cluster = admin.naming.saved_state(&context, true).await?;
+        // The barrier of `saved_state` would wait for a leader until the deadline of the whole restore.
+        admin.naming.read_barrier(&context).await?;
+        let cluster = admin.naming.saved_state(&context, false).await?;
         saved = muster_runtime::long_work(|| saved.missing_in(&cluster));
     }
     let level = muster_runtime::long_work(|| muster_auth::level_of_roles(&saved));

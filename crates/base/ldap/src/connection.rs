@@ -11,8 +11,12 @@ use muster_resolver::{ConnectError, Resolver};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio_rustls::rustls::ClientConfig;
+
+/// Each address of a server has the whole timeout. A name with many silent addresses must still leave time for the next server.
+const TIMEOUTS_PER_SERVER: u32 = 3;
 
 const SUCCESS: u32 = 0;
 const SIZE_LIMIT_EXCEEDED: u32 = 4;
@@ -46,34 +50,49 @@ impl<'d> Connection<'d> {
         server: &Server,
         has_failed: &'d AtomicBool,
     ) -> Result<Self, Error> {
-        let resolver = Resolver::shared();
+        let resolver = Resolver::shared().proving_peer(server.is_ldaps || !config.plaintext);
         // The lookup does not count against the timeout.
         let answer = resolver.addresses(&server.host).await;
-        let handshake = |stream: TcpStream| async {
-            let settings = LdapConnSettings::new()
-                .set_std_stream(StdStream::Tcp(stream.into_std()?))
-                .set_config(Arc::clone(tls))
-                .set_starttls(!config.plaintext);
-            Ok::<_, Error>(LdapConnAsync::with_settings(settings, &server.to_string()).await?)
+        // It includes the bind, because without TLS only that shows whether an address is silent.
+        let handshake = |stream| async move {
+            match bounded(config.timeout, Self::over(stream, config, tls, server, has_failed)).await {
+                // No other address gets a refused password, because a few failures can lock the account.
+                refused @ Err(Error::SearchPassword(_)) => Ok(refused),
+                opened => opened.map(Ok),
+            }
         };
         let opening = async {
             let answer = answer.map_err(ConnectError::Lookup)?;
             let connecting = resolver.connect_at(&server.host, &answer, server.port, config.timeout, handshake);
-            let (driver, ldap) = connecting.await?;
-            let mut connection = Self {
-                config,
-                has_failed,
-                ldap,
-                members: Members::Nested,
-                // If it ends, the waiting operation fails.
-                driver: driver.drive().map(drop).boxed().fuse(),
-            };
-            connection.bind_for_searches().await?;
-            Ok(connection)
+            connecting.await?
         };
-        let opened = bounded(config, opening).await;
+        let opened = bounded(config.timeout * TIMEOUTS_PER_SERVER, opening).await;
         has_failed.store(opened.is_err(), Ordering::Relaxed);
         opened
+    }
+
+    async fn over(
+        stream: TcpStream,
+        config: &'d Config,
+        tls: &Arc<ClientConfig>,
+        server: &Server,
+        has_failed: &'d AtomicBool,
+    ) -> Result<Self, Error> {
+        let settings = LdapConnSettings::new()
+            .set_std_stream(StdStream::Tcp(stream.into_std()?))
+            .set_config(Arc::clone(tls))
+            .set_starttls(!config.plaintext);
+        let (driver, ldap) = LdapConnAsync::with_settings(settings, &server.to_string()).await?;
+        let mut connection = Self {
+            config,
+            has_failed,
+            ldap,
+            members: Members::Nested,
+            // If it ends, the waiting operation fails.
+            driver: driver.drive().map(drop).boxed().fuse(),
+        };
+        connection.bind_for_searches().await?;
+        Ok(connection)
     }
 
     /// Returns the person with this name. `None` if no entry matches, or if several do.
@@ -241,7 +260,7 @@ impl<'d> Connection<'d> {
                 () = driver => operation.await,
             }
         };
-        let done = bounded(self.config, driven).await;
+        let done = bounded(self.config.timeout, driven).await;
         done.inspect_err(|_| self.has_failed.store(true, Ordering::Relaxed))
     }
 }
@@ -275,13 +294,53 @@ async fn matches(mut ldap: Ldap, dn: &str, filter: &str) -> Result<bool, Error> 
 }
 
 /// Limits the time of `work`. Also catches the panics with which `ldap3` answers a malformed message.
-async fn bounded<T>(config: &Config, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-    match tokio::time::timeout(config.timeout, AssertUnwindSafe(work).catch_unwind()).await {
+async fn bounded<T>(within: Duration, work: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    match tokio::time::timeout(within, AssertUnwindSafe(work).catch_unwind()).await {
         Ok(Ok(done)) => done,
         Ok(Err(_)) => Err(Error::Other("the answer is not valid LDAP".to_owned())),
-        Err(_) => Err(Error::Other(format!(
-            "no answer within {} ms",
-            config.timeout.as_millis()
-        ))),
+        Err(_) => Err(Error::Other(format!("no answer within {} ms", within.as_millis()))),
+    }
+}
+
+/// Linux has all of 127.0.0.0/8 on its loopback.
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+    use crate::Directory;
+    use std::net::IpAddr;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    /// The answer "success" to a bind with the message id 1 (RFC 4511, 4.2.2).
+    const BOUND: [u8; 14] = [0x30, 12, 2, 1, 1, 0x61, 7, 10, 1, 0, 4, 0, 4, 0];
+
+    #[tokio::test]
+    async fn the_address_that_has_worked_is_tried_after_one_that_accepts_and_stays_silent() {
+        let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (address, port) = (IpAddr::from([127, 0, 0, 2]), silent.local_addr().unwrap().port());
+        let working = TcpListener::bind((address, port)).await.unwrap();
+        let serving = async {
+            let (mut stream, _) = working.accept().await.unwrap();
+            stream.read_u8().await.unwrap();
+            stream.write_all(&BOUND).await.unwrap();
+            std::future::pending::<()>().await;
+        };
+        Resolver::shared().note_working("localhost", address);
+        let directory = Directory::new(Config {
+            servers: vec![Server::parse(&format!("ldap://localhost:{port}")).unwrap()],
+            plaintext: true,
+            authority: None,
+            account: None,
+            base_dn: String::new(),
+            user_attribute: "uid".to_owned(),
+            filter: None,
+            groups: Vec::new(),
+            timeout: Duration::from_secs(2),
+        });
+        let directory = directory.unwrap();
+        tokio::select! {
+            connected = directory.connect() => assert_eq!(connected.err(), None),
+            () = serving => unreachable!("the server keeps its connection"),
+        }
     }
 }

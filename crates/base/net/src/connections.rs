@@ -53,7 +53,8 @@ pub trait ConnectionList: Send + Sync {
 /// Returns the address of a member that clients are sent to: where this node reaches it, or else what DNS says.
 pub async fn resolve(address: &str) -> Option<SocketAddr> {
     let (resolver, (host, port)) = (Resolver::shared(), split_port(address)?);
-    if let Some(working) = resolver.working_address(host) {
+    // The connections between the members prove this address.
+    if let Some(working) = resolver.proving_peer(true).working_address(host) {
         return Some((working, port).into());
     }
     match resolver.cached_addresses(host, Duration::ZERO).await {

@@ -116,7 +116,10 @@ impl Connector {
             let begun = tokio::time::timeout(self.timeout, self.handshake(tcp, &url, proxy.as_ref())).await;
             begun.unwrap_or_else(|_| Err(format!("no connection within {:.1?}", self.timeout).into()))
         };
-        let reason = match Resolver::shared().connect(host, port, self.timeout, handshake).await {
+        // A proxy gets its login before TLS begins.
+        let has_proxy_login = proxy.as_ref().and_then(Intercept::basic_auth).is_some();
+        let resolver = Resolver::shared().proving_peer(is_secure(&url) && !has_proxy_login);
+        let reason = match resolver.connect(host, port, self.timeout, handshake).await {
             Ok(stream) => return Ok(stream),
             Err(ConnectError::Lookup(error)) => error.to_string(),
             Err(ConnectError::Connect(error)) => error.to_string(),

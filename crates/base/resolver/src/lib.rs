@@ -5,6 +5,7 @@
 //! - Each new connection starts a lookup, so a changed address is found at once. Callers of one name share a lookup.
 //! - If the lookup fails or takes longer than [`SLOW`], the last answer is used. A late answer serves the next connection.
 //! - If no address of the answer accepts the connection and passes the caller's handshake, the address that has last worked is tried.
+//! - A name that stays denied counts as deleted. Only a caller that [proves its peer](Resolver::proving_peer) keeps its address.
 //! - The time of a lookup does not count against the timeout for connecting.
 //! - The system's resolver blocks, so lookups run on a few threads of their own. They never occupy a thread of tokio.
 //!

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 pub const SLOW: Duration = Duration::from_secs(1);
 /// The longest wait for a name without any known address. With two silent name servers of three, glibc answers after 10 s.
 const FIRST_ANSWER_WITHIN: Duration = Duration::from_secs(12);
-/// How long failed lookups may be a fault of DNS. After this time, a name that the name servers deny loses its last answer.
+/// How long failed lookups may be a fault of DNS. The name of a server counts as deleted when it has been denied for this time.
 pub const DOUBT: Duration = Duration::from_secs(10 * 60);
 /// How long the outcome of a lookup describes the name servers.
 const RECENT: Duration = Duration::from_secs(60);
@@ -36,6 +36,10 @@ pub(crate) struct Name {
     pub(crate) answer: Vec<IpAddr>,
     /// The address of the last connection that has passed its handshake.
     pub(crate) working: Option<IpAddr>,
+    /// Whether the name was deleted since an answer has confirmed `working`. The address can have passed to another host.
+    pub(crate) needs_proof: bool,
+    /// Whether a caller whose handshake proves the peer has asked for the name.
+    pub(crate) has_proving_caller: bool,
     /// Whether `working` was reached after the addresses of `answer` had failed.
     is_answer_wrong: bool,
     /// The start of the running lookup.
@@ -43,6 +47,8 @@ pub(crate) struct Name {
     last: Option<Lookup>,
     /// The start of the first lookup that has brought no address since the last one that has.
     unanswered_since: Option<Instant>,
+    /// The first denial since the last answer with addresses.
+    denied_since: Option<Instant>,
     pub(crate) used: Instant,
 }
 
@@ -58,10 +64,13 @@ impl Name {
         Self {
             answer: Vec::new(),
             working: None,
+            needs_proof: false,
+            has_proving_caller: false,
             is_answer_wrong: false,
             running: None,
             last: None,
             unanswered_since: None,
+            denied_since: None,
             used: now,
         }
     }
@@ -82,7 +91,8 @@ impl Name {
         true
     }
 
-    pub(crate) fn end_lookup(&mut self, answer: Answer, now: Instant) {
+    /// The name counts as deleted when the name servers have denied it for `deleted_after`.
+    pub(crate) fn end_lookup(&mut self, answer: Answer, deleted_after: Duration, now: Instant) {
         let was_slow = self.running.take().is_some_and(|began| now > began + SLOW);
         let failure = match answer {
             Ok(addresses) if addresses.is_empty() => Some(Cause::NoSuchName),
@@ -90,13 +100,18 @@ impl Name {
                 self.is_answer_wrong &= addresses.iter().all(|address| self.answer.contains(address));
                 self.answer = addresses;
                 self.unanswered_since = None;
+                self.denied_since = None;
                 None
             }
             Err(cause) => Some(cause),
         };
-        // The address of a deleted name can pass to another host.
-        if failure == Some(Cause::NoSuchName) && self.unanswered_for(now) >= DOUBT {
-            self.answer.clear();
+        if failure == Some(Cause::NoSuchName) {
+            let denied_since = *self.denied_since.get_or_insert(now);
+            // The address of a deleted name can pass to another host.
+            if now >= denied_since + deleted_after {
+                self.answer.clear();
+                self.needs_proof = true;
+            }
         }
         self.last = Some(Lookup {
             ended: now,
@@ -108,7 +123,19 @@ impl Name {
     pub(crate) fn note_working(&mut self, address: IpAddr) {
         let is_fallback = self.working == Some(address) && !self.answer.contains(&address);
         self.is_answer_wrong = is_fallback && !self.answer.is_empty();
+        self.needs_proof &= !self.answer.contains(&address);
         self.working = Some(address);
+    }
+
+    /// Returns the address that has worked, if a caller may still use it.
+    pub(crate) fn fallback(&self, proves_peer: bool) -> Option<IpAddr> {
+        self.working.filter(|_| proves_peer || !self.needs_proof)
+    }
+
+    /// Returns the address that has worked, if any caller may still use it. A restart forgets that the name was deleted, so only
+    /// this address may be saved.
+    pub(crate) fn address_in_use(&self) -> Option<IpAddr> {
+        self.fallback(self.has_proving_caller)
     }
 
     pub(crate) fn unanswered_for(&self, now: Instant) -> Duration {

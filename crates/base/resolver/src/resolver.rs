@@ -1,6 +1,6 @@
 //! The table of names, and waiting for their lookups.
 
-use crate::name::{Cause, Name, SLOW};
+use crate::name::{Cause, DOUBT, Name, SLOW};
 use crate::service::{NameService, System};
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -13,19 +13,39 @@ use tokio::time::Instant;
 
 /// The most lookups of one resolver that run at once. Further ones wait in a queue.
 const THREADS_MAX: usize = 16;
-/// How long an unused name is kept. A directory or a webhook can be idle for weeks.
-const SERVERS_KEPT: Duration = Duration::from_secs(30 * 24 * 3_600);
-const INSTANCES_KEPT: Duration = Duration::from_secs(300);
 
-static SHARED: LazyLock<Resolver> = LazyLock::new(|| Resolver::new(Arc::new(System::new(THREADS_MAX)), SERVERS_KEPT));
+/// How long a resolver keeps what it knows.
+#[derive(Clone, Copy)]
+pub(crate) struct Retention {
+    /// A name that nobody asks for.
+    unused: Duration,
+    /// The answer for a name that the name servers deny.
+    denied: Duration,
+}
+
+/// A directory or a webhook can be idle for weeks.
+pub(crate) const SERVERS: Retention = Retention {
+    unused: Duration::from_secs(30 * 24 * 3_600),
+    denied: DOUBT,
+};
+/// The callers of an instance cannot resolve its deleted name either, so its health check must fail soon.
+pub(crate) const INSTANCES: Retention = Retention {
+    unused: Duration::from_secs(300),
+    denied: Duration::from_secs(30),
+};
+
+static SHARED: LazyLock<Resolver> = LazyLock::new(|| Resolver::new(Arc::new(System::new(THREADS_MAX)), SERVERS));
 
 /// Resolves host names. A host is a name, or an IP address with or without brackets. Clones share what they know.
 #[derive(Clone)]
-pub struct Resolver(Arc<Shared>);
+pub struct Resolver {
+    shared: Arc<Shared>,
+    proves_peer: bool,
+}
 
 struct Shared {
     service: Arc<dyn NameService>,
-    kept: Duration,
+    retention: Retention,
     names: Mutex<HashMap<String, Name>>,
     concealed: Mutex<HashSet<String>>,
     /// Notified when any lookup has ended.
@@ -64,17 +84,29 @@ impl Resolver {
 
     /// Creates a resolver for the hosts of instances. Whoever registers can choose those, so they must not delay other lookups.
     pub fn for_instances() -> Self {
-        Self::new(Arc::new(System::new(THREADS_MAX)), INSTANCES_KEPT)
+        Self::new(Arc::new(System::new(THREADS_MAX)), INSTANCES)
     }
 
-    pub(crate) fn new(service: Arc<dyn NameService>, kept: Duration) -> Self {
-        Self(Arc::new(Shared {
+    pub(crate) fn new(service: Arc<dyn NameService>, retention: Retention) -> Self {
+        let shared = Arc::new(Shared {
             service,
-            kept,
+            retention,
             names: Mutex::default(),
             concealed: Mutex::default(),
             answered: Notify::new(),
-        }))
+        });
+        Self {
+            shared,
+            proves_peer: false,
+        }
+    }
+
+    /// Returns a clone for a caller that says whether its handshake proves the peer, as TLS does. Only then does it get the address
+    /// that has worked for a deleted name. Any other caller would send its credentials to whoever has that address by now.
+    #[must_use]
+    pub fn proving_peer(&self, proves_peer: bool) -> Self {
+        let shared = Arc::clone(&self.shared);
+        Self { shared, proves_peer }
     }
 
     /// Looks up `host`. Returns the newest answer, or without one the address that has worked. The list is never empty.
@@ -107,12 +139,13 @@ impl Resolver {
         if let Some(address) = literal(host) {
             return Ok(vec![address]);
         }
+        self.with(host, |name| name.has_proving_caller |= self.proves_peer);
         self.start_lookup(host, age_max);
         if let (Some(began), Some(deadline)) = self.with(host, |name| (name.running, wait_until(name))) {
             // After the deadline, the lookup goes on for the next caller.
             let _ = tokio::time::timeout_at(deadline, self.lookup_ended(host, began)).await;
         }
-        self.with(host, |name| match name.working {
+        self.with(host, |name| match name.fallback(self.proves_peer) {
             _ if !name.answer.is_empty() => Ok(name.answer.clone()),
             Some(address) => Ok(vec![address]),
             None => Err(LookupError::Unresolved {
@@ -135,15 +168,16 @@ impl Resolver {
         }
         let (resolver, own) = (self.clone(), host.to_owned());
         let on_answer = move |answer| {
-            resolver.with(&own, |name| name.end_lookup(answer, Instant::now()));
-            resolver.0.answered.notify_waiters();
+            let deleted_after = resolver.shared.retention.denied;
+            resolver.with(&own, |name| name.end_lookup(answer, deleted_after, Instant::now()));
+            resolver.shared.answered.notify_waiters();
         };
-        self.0.service.look_up(host.to_owned(), Box::new(on_answer));
+        self.shared.service.look_up(host.to_owned(), Box::new(on_answer));
     }
 
     async fn lookup_ended(&self, host: &str, began: Instant) {
         loop {
-            let answered = self.0.answered.notified();
+            let answered = self.shared.answered.notified();
             if self.with(host, |name| name.running != Some(began)) {
                 return;
             }
@@ -152,21 +186,21 @@ impl Resolver {
     }
 
     fn with<T>(&self, host: &str, visit: impl FnOnce(&mut Name) -> T) -> T {
-        let mut names = self.0.names.lock();
+        let mut names = self.shared.names.lock();
         if let Some(name) = names.get_mut(host) {
             return visit(name);
         }
         let now = Instant::now();
         // Only before the table grows, so that a new name costs constant time on average.
         if names.len() == names.capacity() {
-            names.retain(|_, name| name.running.is_some() || now < name.used + self.0.kept);
+            names.retain(|_, name| name.running.is_some() || now < name.used + self.shared.retention.unused);
         }
         visit(names.entry(host.to_owned()).or_insert_with(|| Name::new(now)))
     }
 
-    /// Returns the address at which the name `host` was last reached.
+    /// Returns the address at which the name `host` was last reached, unless this caller may not use it.
     pub fn working_address(&self, host: &str) -> Option<IpAddr> {
-        self.0.names.lock().get(host)?.working
+        self.shared.names.lock().get(host)?.fallback(self.proves_peer)
     }
 
     /// Notes that the name `host` was reached at `address`, in this run of the process or in an earlier one.
@@ -176,25 +210,25 @@ impl Resolver {
         }
     }
 
-    /// Returns the address at which each name was last reached, except for concealed names.
+    /// Returns the address at which each name was last reached, except for concealed names and addresses that no caller may use.
     pub fn working_addresses(&self) -> BTreeMap<String, IpAddr> {
-        let (names, concealed) = (self.0.names.lock(), self.0.concealed.lock());
+        let (names, concealed) = (self.shared.names.lock(), self.shared.concealed.lock());
         let public = names.iter().filter(|(host, _)| !concealed.contains(*host));
         public
-            .filter_map(|(host, name)| Some((host.clone(), name.working?)))
+            .filter_map(|(host, name)| Some((host.clone(), name.address_in_use()?)))
             .collect()
     }
 
     /// Returns the names that DNS has trouble with, in alphabetical order.
     pub fn troubles(&self) -> Vec<Trouble> {
-        let (names, concealed, now) = (self.0.names.lock(), self.0.concealed.lock(), Instant::now());
+        let (names, concealed, now) = (self.shared.names.lock(), self.shared.concealed.lock(), Instant::now());
         let trouble = |(host, name): (&String, &Name)| {
             let cause = name.trouble(now)?;
             let is_public = !concealed.contains(host);
             Some(Trouble {
                 name: is_public.then(|| host.clone()),
                 cause,
-                address: name.working.or(name.answer.first().copied()),
+                address: name.address_in_use().or(name.answer.first().copied()),
             })
         };
         let mut troubles: Vec<_> = names.iter().filter_map(trouble).collect();
@@ -204,7 +238,7 @@ impl Resolver {
 
     /// Keeps `host` out of all reports, because it is part of a secret URL.
     pub fn conceal(&self, host: &str) {
-        self.0.concealed.lock().insert(host.to_owned());
+        self.shared.concealed.lock().insert(host.to_owned());
     }
 }
 

@@ -6,6 +6,13 @@ use std::collections::VecDeque;
 use std::io;
 use std::net::ToSocketAddrs;
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The most lookups that wait for a thread. Further ones fail, which leaves their names the last answer.
+const WAITING_MAX: usize = 4_096;
+/// A lookup that has waited longer fails too. Otherwise names that hang would delay all others long after their callers have gone.
+const WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// What `getaddrinfo` says of a name without an address in glibc, musl and macOS. The standard library passes on only the text.
 const NO_SUCH_NAME: [&str; 5] = [
@@ -33,8 +40,8 @@ pub(crate) struct System {
 
 #[derive(Default)]
 struct Queue {
-    /// At most one lookup for each name.
-    waiting: VecDeque<(String, OnAnswer)>,
+    /// At most one lookup for each name, with the time at which it was asked for.
+    waiting: VecDeque<(String, Instant, OnAnswer)>,
     threads: usize,
 }
 
@@ -48,6 +55,10 @@ impl System {
 impl NameService for System {
     fn look_up(&self, name: String, on_answer: OnAnswer) {
         let mut queue = self.queue.lock();
+        if queue.waiting.len() >= WAITING_MAX {
+            drop(queue);
+            return on_answer(Err(overloaded()));
+        }
         if queue.threads < self.threads_max {
             let shared = Arc::clone(&self.queue);
             let thread = std::thread::Builder::new().name("muster-lookup".to_owned());
@@ -61,21 +72,29 @@ impl NameService for System {
                 Err(_) => {}
             }
         }
-        queue.waiting.push_back((name, on_answer));
+        queue.waiting.push_back((name, Instant::now(), on_answer));
     }
 }
 
 fn work(queue: &Mutex<Queue>) {
     loop {
         let mut locked = queue.lock();
-        let Some((name, on_answer)) = locked.waiting.pop_front() else {
+        let Some((name, asked, on_answer)) = locked.waiting.pop_front() else {
             locked.threads -= 1;
             return;
         };
         drop(locked);
+        if asked.elapsed() > WAIT_MAX {
+            on_answer(Err(overloaded()));
+            continue;
+        }
         let found = (name.as_str(), 0).to_socket_addrs().map_err(|error| cause_of(&error));
         on_answer(found.map(|found| found.map(|address| address.ip()).collect()));
     }
+}
+
+fn overloaded() -> Cause {
+    Cause::Failed("too many lookups are waiting".to_owned())
 }
 
 fn cause_of(error: &io::Error) -> Cause {
@@ -88,4 +107,25 @@ fn cause_of(error: &io::Error) -> Cause {
     }
     let reason = text.trim_start_matches("failed to lookup address information: ");
     Cause::Failed(reason.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_lookup_fails_if_the_queue_is_full_or_it_has_waited_too_long() {
+        let (system, answers) = (System::new(0), Arc::<Mutex<Vec<Answer>>>::default());
+        for _ in 0..=WAITING_MAX {
+            let answers = Arc::clone(&answers);
+            let on_answer = move |answer| answers.lock().push(answer);
+            system.look_up("localhost".to_owned(), Box::new(on_answer));
+        }
+        assert_eq!(*answers.lock(), [Err(overloaded())]);
+
+        tokio::time::advance(2 * WAIT_MAX).await;
+        system.queue.lock().threads = 1;
+        work(&system.queue);
+        assert_eq!(*answers.lock(), vec![Err(overloaded()); WAITING_MAX + 1]);
+    }
 }

@@ -1,12 +1,12 @@
 //! A name service that a test controls.
 
 use crate::name::Answer;
+use crate::resolver::{INSTANCES, SERVERS};
 use crate::service::{NameService, OnAnswer};
 use crate::{Cause, Resolver};
 use parking_lot::Mutex;
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// Gives the same answer for all names. It hangs until it has been given one.
 #[derive(Default)]
@@ -23,7 +23,13 @@ impl NameServer {
     /// Returns a name server, and a resolver that asks it.
     pub fn start() -> (Arc<Self>, Resolver) {
         let server = Arc::<Self>::default();
-        (server.clone(), Resolver::new(server, Duration::from_secs(24 * 3_600)))
+        (server.clone(), Resolver::new(server, SERVERS))
+    }
+
+    /// As [`NameServer::start`], with the rules of [`Resolver::for_instances`].
+    pub fn start_for_instances() -> (Arc<Self>, Resolver) {
+        let server = Arc::<Self>::default();
+        (server.clone(), Resolver::new(server, INSTANCES))
     }
 
     /// Answers the waiting lookups and all further ones.

@@ -77,7 +77,7 @@ async fn the_first_answer_is_awaited_for_two_silent_name_servers_but_not_for_eve
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_a_name_that_stays_denied_loses_its_answer_and_none_loses_the_address_that_has_worked() {
+async fn only_a_name_that_stays_denied_loses_its_answer_and_no_proving_caller_loses_the_address_that_has_worked() {
     for cause in failures() {
         let (server, resolver) = NameServer::start();
         server.answer(&[OLD]);
@@ -87,8 +87,31 @@ async fn only_a_name_that_stays_denied_loses_its_answer_and_none_loses_the_addre
         advance(DOUBT).await;
         assert_eq!(resolver.addresses(NAME).await.is_err(), cause == Cause::NoSuchName);
         resolver.note_working(NAME, OLD);
-        assert_eq!(resolver.addresses(NAME).await.unwrap(), [OLD]);
+        assert_eq!(resolver.proving_peer(true).addresses(NAME).await.unwrap(), [OLD]);
+        assert_eq!(resolver.working_addresses()[NAME], OLD);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_address_of_a_deleted_name_is_neither_used_without_proof_nor_saved_until_dns_confirms_it() {
+    let (server, resolver) = NameServer::start();
+    resolver.note_working(NAME, OLD);
+    // The time of other failures does not count.
+    for cause in [Cause::Failed("SERVFAIL".to_owned()), Cause::NoSuchName] {
+        server.fail(cause);
+        assert_eq!(resolver.addresses(NAME).await.unwrap(), [OLD]);
+        advance(DOUBT).await;
+    }
+    for cause in failures() {
+        server.fail(cause);
+        resolver.addresses(NAME).await.unwrap_err();
+        assert!(resolver.working_addresses().is_empty());
+    }
+    server.answer(&[NEW]);
+    resolver.addresses(NAME).await.unwrap();
+    assert_eq!(resolver.working_address(NAME), None);
+    resolver.note_working(NAME, NEW);
+    assert_eq!(resolver.working_address(NAME), Some(NEW));
 }
 
 #[tokio::test(start_paused = true)]

@@ -16,7 +16,7 @@ use std::time::Duration;
 pub(crate) const MEMBERS_WAIT: Duration = Duration::from_secs(3);
 
 /// How long a server may take to answer before a command turns to the next one, or goes on without it.
-const HEAD_START: Duration = Duration::from_millis(500);
+pub(crate) const HEAD_START: Duration = Duration::from_millis(500);
 
 /// Where the addresses of the servers come from.
 #[derive(Clone, PartialEq)]

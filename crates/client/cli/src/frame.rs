@@ -2,12 +2,12 @@
 
 use crate::advice::advice;
 use crate::choice::{Choice, UnclearTarget, Unlisted, choose, needs_contexts};
-use crate::connection::{Connection, MEMBERS_WAIT};
+use crate::connection::Connection;
 use crate::context_file::Contexts;
 use crate::namespace_ids;
 use crate::options::Options;
 use crate::output::{self, ask_or_warn, note};
-use crate::same_cluster::is_same_cluster;
+use crate::same_cluster::first_in_cluster;
 use crate::tokens::Logins;
 use std::process::ExitCode;
 
@@ -93,7 +93,7 @@ async fn choose_with_servers(mut options: Options, contexts: &Contexts, logins: 
     let Some(name) = apart.bypassed_context.clone().filter(|_| !options.server.is_empty()) else {
         return Ok(apart);
     };
-    let Some(of_context) = connection_of_context(name, &options, contexts, logins).await else {
+    let Some(of_context) = connection_of_context(name, &options, contexts, logins) else {
         return Ok(apart);
     };
 
@@ -101,40 +101,28 @@ async fn choose_with_servers(mut options: Options, contexts: &Contexts, logins: 
     let with_context = choose(&options, contexts, logins, Unlisted::SameCluster)?;
     let mut prefixes = vec![apart.connection.prefix.clone(), with_context.connection.prefix];
     prefixes.dedup();
+    let mut together = Vec::new();
     for prefix in prefixes {
         options.prefix = Some(prefix);
-        let together = choose(&options, contexts, logins, Unlisted::SameCluster)?;
-        if is_same_cluster(&together.connection, &of_context).await {
-            return Ok(together);
-        }
+        together.push(choose(&options, contexts, logins, Unlisted::SameCluster)?);
     }
-    Ok(apart)
+    // If the context needs a login and has none, `MUSTER_TOKEN` is its login. Every command without `--server` sends it there.
+    let variables = &options.variables;
+    let is_for_context = variables.context && variables.token && !variables.server;
+    let spare_token = options.token.filter(|_| is_for_context);
+    Ok(first_in_cluster(together, of_context, spare_token)
+        .await
+        .unwrap_or(apart))
 }
 
 /// Leaves out the other options, because a token in them is meant for the named servers.
-async fn connection_of_context(
-    name: String,
-    options: &Options,
-    contexts: &Contexts,
-    logins: &Logins,
-) -> Option<Connection> {
+fn connection_of_context(name: String, options: &Options, contexts: &Contexts, logins: &Logins) -> Option<Connection> {
     let only_context = Options {
         context: Some(name),
         ..Options::only(options.output)
     };
-    let mut connection = choose(&only_context, contexts, logins, Unlisted::OtherCluster)
-        .ok()?
-        .connection;
-    // If the context needs a login and has none, `MUSTER_TOKEN` is its login. Every command without `--server` sends it there.
-    let variables = &options.variables;
-    if connection.token.is_none() && variables.context && variables.token && !variables.server {
-        let client = connection.client().ok()?;
-        let answer = tokio::time::timeout(MEMBERS_WAIT, client.config_limits()).await;
-        if matches!(answer, Ok(Err(error)) if error.is_denied()) {
-            connection.token.clone_from(&options.token);
-        }
-    }
-    Some(connection)
+    let choice = choose(&only_context, contexts, logins, Unlisted::OtherCluster).ok()?;
+    Some(choice.connection)
 }
 
 fn tell_doubt(doubt: Option<UnclearTarget>, is_at_stake: bool) -> anyhow::Result<()> {

@@ -4,12 +4,14 @@
 //! names, and a server tells the id of its cluster only after it has got a token.
 
 use crate::address::without_scheme;
-use crate::connection::{Connection, MEMBERS_WAIT};
+use crate::choice::Choice;
+use crate::connection::{Connection, HEAD_START, MEMBERS_WAIT};
+use futures_util::FutureExt;
 use futures_util::future::join;
 use std::net::SocketAddr;
 
 /// What one side says. A side that does not answer, or refuses the login, says nothing.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Side {
     servers: Vec<String>,
     cluster_id: Option<String>,
@@ -19,17 +21,52 @@ struct Side {
     has_wrong_prefix: bool,
 }
 
-/// Asks each side with its own login.
-pub(crate) async fn is_same_cluster(named: &Connection, of_context: &Connection) -> bool {
-    let (named, of_context) = join(ask(named), ask(of_context)).await;
-    decide(&named, &of_context)
+/// Returns the first choice that leads to the cluster of the context. Asks each side with its own login, and the context only once.
+/// The context gets `spare_token` if it needs a login and has none.
+pub(crate) async fn first_in_cluster(
+    choices: Vec<Choice>,
+    of_context: Connection,
+    spare_token: Option<String>,
+) -> Option<Choice> {
+    let silent = Side::silent(&of_context);
+    let context = ask_context(of_context, spare_token).shared();
+    for choice in choices {
+        let (named, context) = hear(ask(&choice.connection), context.clone()).await;
+        if decide(&named, context.as_ref().unwrap_or(&silent)) {
+            return Some(choice);
+        }
+    }
+    None
+}
+
+/// Waits for both sides. The cluster of the context can hang, so a command waits long for it only if the named servers say nothing.
+async fn hear(named: impl Future<Output = Side>, context: impl Future<Output = Side>) -> (Side, Option<Side>) {
+    tokio::pin!(named, context);
+    let named = tokio::select! {
+        named = &mut named => named,
+        context = &mut context => return (named.await, Some(context)),
+    };
+    let patience = if named.says_nothing() { MEMBERS_WAIT } else { HEAD_START };
+    (named, tokio::time::timeout(patience, context).await.ok())
+}
+
+async fn ask_context(mut connection: Connection, spare_token: Option<String>) -> Side {
+    if connection.token.is_none() && spare_token.is_some() && needs_login(&connection).await {
+        connection.token = spare_token;
+    }
+    ask(&connection).await
+}
+
+async fn needs_login(connection: &Connection) -> bool {
+    let Ok(client) = connection.client() else {
+        return false;
+    };
+    let answer = tokio::time::timeout(MEMBERS_WAIT, client.config_limits()).await;
+    matches!(answer, Ok(Err(error)) if error.is_denied())
 }
 
 async fn ask(connection: &Connection) -> Side {
-    let mut side = Side {
-        servers: connection.server.clone(),
-        ..Side::default()
-    };
+    let mut side = Side::silent(connection);
     let Ok(client) = connection.client() else {
         return side;
     };
@@ -58,6 +95,17 @@ fn decide(named: &Side, context: &Side) -> bool {
 }
 
 impl Side {
+    fn silent(connection: &Connection) -> Self {
+        Self {
+            servers: connection.server.clone(),
+            ..Self::default()
+        }
+    }
+
+    fn says_nothing(&self) -> bool {
+        self.cluster_id.is_none() && self.members.is_empty() && !self.has_wrong_prefix
+    }
+
     fn has_member(&self, server: &str) -> bool {
         // A remote cluster can have members on its own loopback.
         let is_other_machine = is_loopback(server) && !self.servers.iter().all(|it| is_loopback(it));
@@ -82,6 +130,19 @@ mod tests {
             cluster_id: words.get(1).filter(|id| *id != "-").cloned(),
             members: words.into_iter().skip(2).collect(),
             has_wrong_prefix: false,
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_context_is_awaited_only_if_the_named_servers_say_nothing() {
+        for (named, delay, is_heard) in [
+            ("b:1 y b:1", HEAD_START / 2, true),
+            ("b:1 y b:1", HEAD_START * 2, false),
+            ("b:1", HEAD_START * 2, true),
+        ] {
+            let context = tokio::time::sleep(delay).map(|()| side("a:1 x a:1"));
+            let (_, heard) = hear(std::future::ready(side(named)), context).await;
+            assert_eq!(heard.is_some(), is_heard, "{named} after {delay:?}");
         }
     }
 

@@ -29,8 +29,8 @@ spec:
             pathType: Prefix
             backend:
               service: { name: {{ $name }}, port: { name: http } }
-{{- /* A heartbeat on a pooled connection to a dead machine hangs until the timeout. Other controllers may create a second load balancer. */}}
-{{- if contains "nginx" (.Values.ingress.className | default "") }}
+{{- /* A heartbeat on a pooled connection to a dead machine hangs until the timeout. Only ingress-nginx is known to merge two Ingresses for one host, and the class does not tell the controller. */}}
+{{- if .Values.ingress.heartbeats }}
 {{- /* cert-manager must find the certificate in only one Ingress. */}}
 {{- $quick := omit $annotations "cert-manager.io/issuer" "cert-manager.io/cluster-issuer" "kubernetes.io/tls-acme" }}
 {{- $_ := set $quick "nginx.ingress.kubernetes.io/proxy-read-timeout" "2" }}
@@ -41,7 +41,9 @@ metadata:
   name: {{ $name }}-heartbeats
   annotations: {{ toJson $quick }}
 spec:
-  ingressClassName: {{ .Values.ingress.className }}
+  {{- with .Values.ingress.className }}
+  ingressClassName: {{ . }}
+  {{- end }}
   {{- with .Values.ingress.tlsSecret }}
   tls:
     - { hosts: [{{ quote $host }}], secretName: {{ . }} }

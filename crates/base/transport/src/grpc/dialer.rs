@@ -10,7 +10,7 @@ use bytes::Bytes;
 use http::Uri;
 use hyper_util::rt::TokioIo;
 use muster_model::MemberId;
-use muster_resolver::{ConnectError, LookupError, split_port};
+use muster_resolver::{ConnectError, LookupError, Resolver, split_port};
 use parking_lot::Mutex;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -98,8 +98,13 @@ impl Dialer {
             .initial_connection_window_size(16 << 20))
     }
 
+    /// Each call names its cluster and member, and any other node refuses it.
+    fn resolver(&self) -> Resolver {
+        self.local.resolver.proving_peer(true)
+    }
+
     async fn connect(&self, waits_for: &Mutex<FailureKind>) -> Result<Connection, Failed> {
-        let resolver = &self.local.resolver;
+        let resolver = self.resolver();
         let no_port = || self.not_connected(FailureKind::Other, "its address is not HOST:PORT".to_owned());
         let (host, port) = split_port(&self.address).ok_or_else(no_port)?;
         *waits_for.lock() = FailureKind::Lookup;
@@ -130,7 +135,7 @@ impl Dialer {
             connection = self.reconnect(address).await?;
         }
         // All members pass the handshake. So a wrong answer of DNS could replace the working address by that of another member.
-        let working = self.local.resolver.working_address(host);
+        let working = self.resolver().working_address(host);
         if working.is_some_and(|working| working != address.ip()) {
             self.greet(&self.link_over(connection)?, CONNECT_TIMEOUT).await?;
             connection = self.reconnect(address).await?;

@@ -102,18 +102,21 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_host_is_probed_at_its_last_address_while_lookups_hang_or_fail() {
-        let (server, resolver) = NameServer::start();
+    async fn a_host_is_probed_at_its_last_address_while_lookups_hang_or_fail_but_not_when_its_name_stays_denied() {
+        let (server, resolver) = NameServer::start_for_instances();
         let (hosts, address) = (Hosts::new(ProbeTargets::default(), resolver), [10, 0, 0, 1].into());
         server.answer(&[address]);
         assert_eq!(hosts.find(NAME).await, Ok(address));
         server.hang();
-        for cause in [Cause::NoSuchName, Cause::Failed("SERVFAIL".to_owned())] {
-            tokio::time::advance(2 * FRESH).await;
-            assert_eq!(hosts.find(NAME).await, Ok(address));
+        tokio::time::advance(DOUBT).await;
+        assert_eq!(hosts.find(NAME).await, Ok(address));
+        for cause in [Cause::Failed("SERVFAIL".to_owned()), Cause::NoSuchName] {
             server.fail(cause);
+            tokio::time::advance(DOUBT).await;
             assert_eq!(hosts.find(NAME).await, Ok(address));
         }
+        tokio::time::advance(FRESH).await;
+        assert_eq!(hosts.find(NAME).await, Err(ProbeOutcome::Broken));
     }
 
     #[tokio::test(start_paused = true)]
