@@ -25,7 +25,7 @@ class Waiting(ReferenceCase):
         (folder / "a.txt").write_text("1")
         last = self.deployment.leader()
         backup = self.deployment.clients.folder / "waiting.backup"
-        saved = self.run_at([last], "snapshot", "save", backup)
+        saved = self.run_at([last], "snapshot", "save", backup, "--plain")
         self.assertEqual(saved.returncode, 0, saved.stderr)
         for node in self.nodes:
             if node is not last:
