@@ -109,7 +109,7 @@ part_instructions() {
 }
 
 part_sim() {
-  step sim .ci/isolate cargo xtask proof --long 22 sim partial slow sites repairs
+  step sim .ci/isolate cargo xtask proof --long 22 sim partial slow timings sites repairs
 }
 
 part_fuzz() {

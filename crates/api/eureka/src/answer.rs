@@ -44,6 +44,8 @@ pub enum Refusal {
     NotFound,
     /// 415: the body is neither JSON nor XML.
     UnknownType,
+    /// 503: this node has started alone, and the client may know more.
+    NotKnownYet,
     Naming(Error),
 }
 
@@ -65,6 +67,7 @@ impl fmt::Display for Refusal {
             Refusal::Invalid(why) => f.write_str(why),
             Refusal::NotFound => f.write_str("not found"),
             Refusal::UnknownType => f.write_str("neither JSON nor XML"),
+            Refusal::NotKnownYet => f.write_str("this node has started without a majority"),
             Refusal::Naming(error) => error.fmt(f),
         }
     }

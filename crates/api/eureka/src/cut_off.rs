@@ -47,8 +47,12 @@ impl RefusedDeltas {
         let Some(refusal) = request.send_on(Dispensable::EurekaDelta, agent) else {
             return answer;
         };
-        *self.0.lock() = Some(request.context.received);
+        self.note(request.context.received);
         refusal
+    }
+
+    pub(crate) fn note(&self, refused: Instant) {
+        *self.0.lock() = Some(refused);
     }
 
     /// How much later than usual a client may learn of a change. A drain waits that much longer (G13).

@@ -5,6 +5,7 @@
 
 use crate::cut_off;
 use crate::loaded::LazyEureka;
+use crate::lone_start;
 use crate::{Answer, Eureka, Format, IDENTITY, List, Refusal, Request, RequestBody};
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
@@ -227,6 +228,7 @@ fn reply(answered: Result<Answer, Refusal>) -> Result<Reply, Failure> {
         Err(Refusal::Invalid(why)) => text(StatusCode::BAD_REQUEST, why),
         Err(Refusal::NotFound) => Ok(Reply::empty(StatusCode::NOT_FOUND)),
         Err(Refusal::UnknownType) => Ok(Reply::empty(StatusCode::UNSUPPORTED_MEDIA_TYPE)),
+        Err(Refusal::NotKnownYet) => Ok(Reply::empty(StatusCode::SERVICE_UNAVAILABLE)),
         Err(Refusal::Naming(error)) => Err(error.into()),
     }
 }
@@ -254,8 +256,12 @@ async fn applications(call: &Call<'_>) -> Result<Reply, Failure> {
 }
 
 async fn changes(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (eureka, _) = eureka(call)?;
+    let (eureka, request) = eureka(call)?;
     let answer = list(call, eureka.changes(call.context.received)).await?;
+    if answer.status == StatusCode::OK && lone_start::has_only_its_file(&request) {
+        call.api.refused_deltas.note(call.context.received);
+        return reply(Err(Refusal::NotKnownYet));
+    }
     Ok(call.api.refused_deltas.after_delta(call, answer))
 }
 

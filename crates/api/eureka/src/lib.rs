@@ -33,6 +33,7 @@ mod entry;
 mod heartbeats;
 mod lists;
 mod loaded;
+mod lone_start;
 mod names;
 mod overview;
 mod placing;

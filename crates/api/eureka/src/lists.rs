@@ -3,6 +3,7 @@
 use crate::answer::{Answer, Refusal};
 use crate::calls::{Eureka, Request, unknown};
 use crate::entry::{Entry, Filter};
+use crate::lone_start::check_known;
 use crate::render;
 use crate::rendered::List;
 use crate::snapshot::is_shown;
@@ -11,7 +12,6 @@ use muster_model::{Action, ServiceKey};
 use muster_naming::Error;
 use muster_wire::{EUREKA_AGENT, Library};
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
@@ -61,6 +61,7 @@ impl Eureka {
         request.check_read()?;
         let snapshot = self.registry.for_lists(request.context.received);
         self.asked(request);
+        check_known(request, &snapshot, |_| true)?;
         let permissions = &request.context.caller.permissions;
         let body = snapshot.rendered.get(list, request.format, permissions);
         Ok(body.map(|body| request.format.answer(body)))
@@ -111,7 +112,13 @@ impl Eureka {
         let entries = snapshot.app(&name).iter();
         let shown: Vec<_> = entries.filter(|entry| visible.contains(&entry.service)).collect();
         if shown.is_empty() {
-            return Err(unknown(request, &name, Action::Read));
+            let refusal = unknown(request, &name, Action::Read);
+            if refusal == Refusal::NotFound {
+                check_known(request, &snapshot, |entry| {
+                    *entry.app == *name && visible.contains(&entry.service)
+                })?;
+            }
+            return Err(refusal);
         }
         // Such a client delays only the drains of this application.
         let services: BTreeSet<_> = shown.iter().map(|entry| &entry.service).collect();
@@ -136,8 +143,9 @@ impl Eureka {
         let snapshot = self.readable(request)?;
         self.asked(request);
         let visible = request.naming.visible(request.context);
-        let named = |entry: &&Arc<Entry>| entry.is_named(name, is_secure) && visible.contains(&entry.service);
-        let body = render::selection(snapshot.entries().filter(named), request.format);
+        let is_named = |entry: &Entry| entry.is_named(name, is_secure) && visible.contains(&entry.service);
+        check_known(request, &snapshot, is_named)?;
+        let body = render::selection(snapshot.entries().filter(|entry| is_named(entry)), request.format);
         Ok(request.format.answer(body))
     }
 

@@ -200,6 +200,6 @@ fn status(refusal: &Refusal) -> u16 {
         Refusal::NotFound | Refusal::Naming(Error::InstanceNotFound { .. } | Error::ServiceNotFound(_)) => 404,
         Refusal::Invalid(_) | Refusal::UnknownType => 400,
         Refusal::Naming(Error::Denied { .. }) => 401,
-        Refusal::Naming(_) => 503,
+        Refusal::Naming(_) | Refusal::NotKnownYet => 503,
     }
 }

@@ -12,8 +12,9 @@ use muster_naming::{Ending, Naming};
 use muster_net::connections::ConnectionInfo;
 use muster_net::silence;
 use muster_runtime::{Clock, Locality, Quota};
-use muster_sessions::{Action, CutOff, EndReason, Marking, Session, Setup, SetupOutcome, StreamEnd, StreamId};
-use muster_standing::Clients;
+use muster_sessions::{
+    Action, CutOff, EndReason, Marking, NodeFacts, Session, Setup, SetupOutcome, StreamEnd, StreamId,
+};
 use muster_wire::grpc::{
     Ack, CLIENT_DETECTION_MEMBERS, CLIENT_DETECTION_REQUEST, CONNECT_RESET_REQUEST, SETUP_ACK, SETUP_ACK_REQUEST,
     connect_reset_members,
@@ -576,7 +577,8 @@ impl Connection {
     }
 
     /// Checks the connection and does what is due. Returns a reason if the connection must be closed.
-    pub(crate) fn check(&self, now: Instant, clients: Clients, move_timeout: Duration) -> Option<EndReason> {
+    pub(crate) fn check(&self, node: &NodeFacts<'_>) -> Option<EndReason> {
+        let now = node.now;
         let (action, overdue) = {
             let mut state = self.state.lock();
             if state.closing.is_some() {
@@ -588,7 +590,7 @@ impl Connection {
             }
             let overdue = state.session.overdue_setup(now);
             let overdue = overdue.and_then(|stream| state.outbox(stream).cloned());
-            (state.session.check_at(clients, now, move_timeout), overdue)
+            (state.session.check(node), overdue)
         };
         if let Some(outbox) = overdue {
             outbox.end(Status::new(
@@ -643,14 +645,14 @@ impl Connection {
     }
 
     /// As [`Session::is_unanswered`].
-    pub(crate) fn is_unanswered(&self) -> bool {
-        self.state.lock().session.is_unanswered()
+    pub(crate) fn is_unanswered(&self, now: Instant) -> bool {
+        self.state.lock().session.is_unanswered(now)
     }
 
     /// As [`Session::answering_changed`].
-    pub(crate) fn answering_changed(&self, marking: Marking) -> Option<bool> {
+    pub(crate) fn answering_changed(&self, marking: Marking, now: Instant) -> Option<bool> {
         let session = &mut self.state.lock().session;
-        session.answering_changed(marking.includes(session))
+        session.answering_changed(marking.includes(session), now)
     }
 
     fn probe(&self) {

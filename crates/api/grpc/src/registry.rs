@@ -18,7 +18,9 @@ use muster_net::request_rate::RequestRate;
 use muster_net::silence;
 use muster_push::Push;
 use muster_runtime::{Clock, Full, Pauses, Permit, Quota, Tasks};
-use muster_sessions::{CutOff, EndReason, Grace, Setup, SetupOutcome, SilenceGuard, StreamEnd, StreamId, are_many};
+use muster_sessions::{
+    CutOff, EndReason, Grace, NodeFacts, Setup, SetupOutcome, SilenceGuard, StreamEnd, StreamId, are_many,
+};
 use muster_standing::{Clients, Conduct, Standing};
 use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
@@ -278,11 +280,17 @@ impl ConnectionRegistry {
         if self.cut_off.set(clients == Clients::Invited) {
             tracing::warn!("this node reaches no majority: it asks its clients to try other nodes");
         }
+        let node = NodeFacts {
+            now,
+            clients,
+            move_timeout: self.config.move_timeout,
+            away_since: &|then| self.pauses.away_since(then),
+        };
         for (checked, connection) in self.all().into_iter().enumerate() {
             if checked % CHECKS_PER_TURN == CHECKS_PER_TURN - 1 {
                 tokio::task::yield_now().await;
             }
-            let reason = connection.check(now, clients, self.config.move_timeout);
+            let reason = connection.check(&node);
             if let Some(reason) = reason.or_else(|| self.check_login(&connection)) {
                 tracing::info!(client_id = %connection.name, reason = reason.label(), "closing a connection");
                 connection.close(reason, close_timeout);
@@ -312,18 +320,15 @@ impl ConnectionRegistry {
                 connection.look(connection.is_silent_in(&silent));
             }
         }
-        let unanswered = machines(&connections, Connection::is_unanswered);
         let now = self.clock.now();
+        let unanswered = machines(&connections, |connection| connection.is_unanswered(now));
         self.silence_guard.lock().count(&unanswered, connections.len(), now);
         for some in connections.chunks(CHECKS_PER_TURN) {
-            let (conduct, has_quorum) = (self.conduct(), backend.naming.has_quorum());
+            let judges_silence = backend.naming.ephemeral().judges_silence();
             let now = self.clock.now();
-            let marking = self
-                .silence_guard
-                .lock()
-                .marking(conduct, has_quorum, &self.pauses, now);
+            let marking = self.silence_guard.lock().marking(judges_silence, &self.pauses, now);
             for connection in some {
-                if let Some(answers) = connection.answering_changed(marking) {
+                if let Some(answers) = connection.answering_changed(marking, now) {
                     set_answering(backend, connection, answers).await;
                 }
             }

@@ -119,8 +119,7 @@ impl Node {
 
     /// Whether this node may change what either side stores. The same node replicates with Eureka servers.
     pub(crate) fn may_write(&self) -> bool {
-        let view = self.parts.naming.membership().view();
-        view.quorum && view.is_first_serving()
+        self.parts.naming.membership().view().is_first_of_majority()
     }
 }
 

@@ -9,9 +9,9 @@ use crate::empty_services::EmptyServices;
 use crate::events::ServiceEvents;
 use crate::failover::Failover;
 use crate::fold::{self, Content};
-use crate::isolation::Isolation;
 use crate::listing::Listing;
 use crate::metrics;
+use crate::partial_lists;
 use crate::persistent_changes::PersistentChanges;
 use crate::pod_gate::{self, PodGate};
 use crate::polls::Polls;
@@ -61,7 +61,6 @@ impl Changes {
             },
             summaries: Summaries::default(),
             drains: DrainFacts::default(),
-            isolation: Isolation::default(),
             pods: OnceLock::new(),
             hybrid,
         }))
@@ -103,7 +102,8 @@ impl Snapshots for Changes {
     }
 
     fn may_mislead(&self, list: &ServiceSnapshot, polled: Option<Instant>) -> bool {
-        self.0.isolation.may_mislead(list, polled)
+        let misleads = |it: &Components| partial_lists::may_mislead(it.membership.isolation(), list, polled);
+        self.0.components.get().is_some_and(misleads)
     }
 
     fn can_change_sides(&self, list: &ServiceSnapshot, host: IpAddr) -> bool {
@@ -155,7 +155,6 @@ pub(crate) struct ReadModel {
     pub(crate) feeds: ChangeFeeds,
     pub(crate) summaries: Summaries,
     pub(crate) drains: DrainFacts,
-    pub(crate) isolation: Isolation,
     /// Empty unless the lists follow pods.
     /// The follower of pods starts later, because it reports to this model.
     pub(crate) pods: OnceLock<PodGate>,

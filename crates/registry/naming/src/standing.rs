@@ -1,11 +1,12 @@
 //! Gathers the facts from which [`muster_standing`] derives the standing of this node. No rule is here.
 
 use crate::config::Components;
+use crate::partial_lists;
 use crate::read_model::ReadModel;
 use crate::switches::SwitchCache;
 use muster_consensus::Status;
 use muster_ephemeral::Loading;
-use muster_membership::{Contact, Refusal};
+use muster_membership::{Contact, Isolation, Refusal};
 use muster_model::ServiceSnapshot;
 use muster_standing::{Cache, Conduct, Defect, Facts, LoneStart, Mistake, Progress, Standing, Verdict, Warning};
 use parking_lot::Mutex;
@@ -36,6 +37,7 @@ pub struct StandingTracker {
 struct Published {
     standing: Option<Standing>,
     is_open: bool,
+    is_isolated: bool,
     start_problems: Vec<String>,
 }
 
@@ -56,14 +58,14 @@ impl StandingTracker {
 
     /// Notes that the node has loaded its data and opened its APIs.
     pub fn note_started(&self) {
-        self.model.isolation.note_started(self.now());
+        self.isolation().note_opened(self.now());
         self.has_started.store(true, Ordering::Release);
         self.publish();
     }
 
     /// Notes that the node has loaded only the data on its disk, because it reaches no majority.
     pub fn note_started_alone(&self) {
-        self.model.isolation.note_started_alone(self.now());
+        self.isolation().note_started_alone(self.now());
     }
 
     /// Notes that a majority may have gone on after the last stop of this node. See [`LoneStart`].
@@ -82,7 +84,7 @@ impl StandingTracker {
     }
 
     fn verdict(&self) -> Verdict {
-        if !self.model.isolation.is_alone_since_start() {
+        if !self.isolation().is_alone_since_start() {
             return Verdict::Serve;
         }
         let membership = &self.components.membership;
@@ -97,12 +99,12 @@ impl StandingTracker {
 
     /// Whether `list` may be empty only because this node has started without a majority.
     pub fn may_be_unknown(&self, list: &ServiceSnapshot) -> bool {
-        self.model.isolation.may_be_unknown(list)
+        partial_lists::may_be_unknown(self.isolation(), list)
     }
 
     /// Whether `list` may be empty only because its providers have not registered again since the start.
     pub fn may_refill(&self, list: &ServiceSnapshot) -> bool {
-        self.model.isolation.may_refill(list, self.now())
+        partial_lists::may_refill(self.isolation(), list, self.now())
     }
 
     /// Notes that the shutdown has begun.
@@ -115,9 +117,10 @@ impl StandingTracker {
     pub fn publish(&self) {
         // The lock is held to the end, so that an older standing never replaces a newer one.
         let mut published = self.published.lock();
-        let has_quorum = self.components.membership.view().quorum;
-        let caught_up_after = self.components.ephemeral.caught_up_after();
-        if self.model.isolation.note(has_quorum, caught_up_after, self.now()) {
+        let is_isolated = self.isolation().began().is_some();
+        let was_isolated = std::mem::replace(&mut published.is_isolated, is_isolated);
+        if was_isolated && !is_isolated {
+            // Pushes were held back.
             for service in self.model.services_kept() {
                 self.components.push.changed(&service);
             }
@@ -274,6 +277,10 @@ impl StandingTracker {
         let known = membership.known().into_values();
         let ping_errors = known.filter_map(|known| known.ping_error).collect();
         Some(Defect::NoGroup { ping_errors })
+    }
+
+    fn isolation(&self) -> &Isolation {
+        self.components.membership.isolation()
     }
 
     fn now(&self) -> Instant {

@@ -97,7 +97,7 @@ impl Snapshots for WeakChanges {
 
     fn may_mislead(&self, list: &ServiceSnapshot, polled: Option<Instant>) -> bool {
         let model = self.0.upgrade();
-        model.is_some_and(|model| model.isolation.may_mislead(list, polled))
+        model.is_some_and(|model| Changes(model).may_mislead(list, polled))
     }
 }
 

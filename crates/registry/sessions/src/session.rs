@@ -37,24 +37,18 @@ const SILENCE_MAX: Duration = Duration::from_secs(20);
 /// Silence after which a client that is known to answer is probed for the first time.
 const QUIET_MAX: Duration = Duration::from_secs(7);
 
-/// Checks after the first probe until the client counts as not answering. Checks are counted and not seconds, so that a node that
-/// was suspended does not take its own pause for the silence of its clients.
-const UNANSWERED_CHECKS_MAX: u8 = 3;
+/// Time that a client has to answer that probe. [`SilenceGuard`](crate::SilenceGuard) gives it more after a pause of the node.
+const QUIET_PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The silence after which a client counts as not answering: the time until it is probed, and the time to answer.
-pub(crate) const UNANSWERED_AFTER: Duration =
-    QUIET_MAX.saturating_add(CHECK_EVERY.saturating_mul(UNANSWERED_CHECKS_MAX as u32));
+pub(crate) const UNANSWERED_AFTER: Duration = QUIET_MAX.saturating_add(QUIET_PROBE_TIMEOUT);
 
 /// The machine of a client counts as gone when this many checks in a row have found it silent. There are two checks in a second.
 /// After the first one, the client is probed. TCP sends the probe again after 0.2 and 0.6 s, so one lost packet is not enough.
 const SILENT_LOOKS_MAX: u8 = 3;
 
-/// Time that a probed client has to respond, as in Nacos.
+/// Time that a probed client has to respond, as in Nacos. The pauses of this node do not count.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// A probe is overdue only after this many checks. They take [`PROBE_TIMEOUT`], and longer if the node was paused. So a pause does not
-/// count against a client whose answer still waits to be read.
-const PROBE_CHECKS: u8 = (PROBE_TIMEOUT.as_millis() / CHECK_EVERY.as_millis()) as u8;
 
 // The store relies on this time, and cannot use this crate. Both the probe and the end can come one check late.
 const _: () = assert!(
@@ -157,19 +151,23 @@ struct StreamState {
     setup: Option<Setup>,
 }
 
-/// A probe that ends the connection unless the client responds.
-struct Probe {
-    sent: Instant,
-    checks: u8,
+/// What a check of all connections knows about the node.
+#[derive(Clone, Copy)]
+pub struct NodeFacts<'a> {
+    pub now: Instant,
+    /// The result of [`Grace::clients`](crate::Grace::clients).
+    pub clients: Clients,
+    /// Time that a client has to connect to another node when it is asked to.
+    pub move_timeout: Duration,
+    /// [`Pauses::away_since`](muster_runtime::Pauses::away_since).
+    pub away_since: &'a (dyn Fn(Instant) -> Duration + Sync),
 }
 
-impl Probe {
-    fn new(sent: Instant) -> Self {
-        Self { sent, checks: 0 }
-    }
-
-    fn is_overdue(&self, now: Instant) -> bool {
-        self.checks >= PROBE_CHECKS && now.saturating_duration_since(self.sent) >= PROBE_TIMEOUT
+impl NodeFacts<'_> {
+    /// Returns how long the node has run since `then`. During a pause, the answer of a client can wait to be read.
+    fn ran_since(&self, then: Instant) -> Duration {
+        let passed = self.now.saturating_duration_since(then);
+        passed.saturating_sub((self.away_since)(then))
     }
 }
 
@@ -179,10 +177,10 @@ pub struct Session {
     streams: Vec<StreamState>,
     last_stream: u32,
     last_active: Instant,
-    /// The probe to which the client has not responded yet.
-    probed: Option<Probe>,
-    /// Checks since the client was probed after [`QUIET_MAX`], that one included.
-    unanswered_checks: u8,
+    /// When the client got the probe that ends the connection, unless the client responds.
+    probed: Option<Instant>,
+    /// When the client got the probe after [`QUIET_MAX`], if it has not responded.
+    probed_early: Option<Instant>,
     /// Checks in a row that have found the machine of the client silent.
     silent_looks: u8,
     /// The instances of the client are marked unhealthy, because it does not answer.
@@ -205,7 +203,7 @@ impl Session {
             last_stream: 0,
             last_active: now,
             probed: None,
-            unanswered_checks: 0,
+            probed_early: None,
             silent_looks: 0,
             is_marked: false,
             is_suspected: false,
@@ -286,7 +284,7 @@ impl Session {
     pub fn active(&mut self, now: Instant) {
         self.last_active = self.last_active.max(now);
         self.probed = None;
-        self.unanswered_checks = 0;
+        self.probed_early = None;
         self.silent_looks = 0;
     }
 
@@ -316,8 +314,8 @@ impl Session {
 
     /// Returns whether the client answers, if that has changed since the last call. While `may_mark` is not set, no client ceases
     /// to answer.
-    pub fn answering_changed(&mut self, may_mark: bool) -> Option<bool> {
-        let is_silent = self.unanswered_checks > UNANSWERED_CHECKS_MAX || self.is_machine_silent();
+    pub fn answering_changed(&mut self, may_mark: bool, now: Instant) -> Option<bool> {
+        let is_silent = self.has_ignored_probe_for(QUIET_PROBE_TIMEOUT, now) || self.is_machine_silent();
         if is_silent == self.is_marked || is_silent && !may_mark {
             return None;
         }
@@ -326,8 +324,12 @@ impl Session {
     }
 
     /// Whether the client was probed because it was silent, and has not answered for a second.
-    pub fn is_unanswered(&self) -> bool {
-        self.unanswered_checks > 1
+    pub fn is_unanswered(&self, now: Instant) -> bool {
+        self.has_ignored_probe_for(CHECK_EVERY, now)
+    }
+
+    fn has_ignored_probe_for(&self, time: Duration, now: Instant) -> bool {
+        self.probed_early.is_some_and(|sent| now >= sent + time)
     }
 
     /// Whether the machine of the client counts as gone.
@@ -378,7 +380,7 @@ impl Session {
         if !self.answers_probes() || self.probed.is_some() {
             return self.is_suspected.then_some(Action::Nothing);
         }
-        self.probed = Some(Probe::new(now));
+        self.probed = Some(now);
         Some(Action::Probe)
     }
 
@@ -450,37 +452,37 @@ impl Session {
     }
 
     /// Returns what to do. While the node is not ready, the client is asked to use another node.
-    pub fn check_at(&mut self, clients: Clients, now: Instant, move_timeout: Duration) -> Action {
+    pub fn check(&mut self, node: &NodeFacts<'_>) -> Action {
         // Without a stream, the client cannot be asked.
-        let clients = if self.is_registered() { clients } else { Clients::Kept };
+        let clients = if self.is_registered() {
+            node.clients
+        } else {
+            Clients::Kept
+        };
         let moves = self.moves();
-        match self.departure.follow(clients, moves, now, move_timeout) {
-            Step::Keep => self.check(now),
+        match self.departure.follow(clients, moves, node.now, node.move_timeout) {
+            Step::Keep if self.is_registered() => self.check_silence(node),
+            Step::Keep => self.check_unregistered(node.now),
             Step::Ask => Action::Redirect,
             Step::Close => Action::End(EndReason::Reset),
         }
     }
 
     /// Returns what to do about the silence of the client.
-    fn check(&mut self, now: Instant) -> Action {
-        let since = |then: Instant| now.saturating_duration_since(then);
-        if !self.is_registered() {
-            return self.check_unregistered(now);
+    fn check_silence(&mut self, node: &NodeFacts<'_>) -> Action {
+        let silence = node.now.saturating_duration_since(self.last_active);
+        // One early probe tells a quiet client from one that hangs. It cannot end the connection.
+        let probes_early = silence >= QUIET_MAX && self.probed_early.is_none() && self.answers_probes();
+        if probes_early {
+            self.probed_early = Some(node.now);
         }
-        if since(self.last_active) >= QUIET_MAX && self.answers_probes() {
-            self.unanswered_checks = self.unanswered_checks.saturating_add(1);
-        }
-        if let Some(probe) = &mut self.probed {
-            probe.checks = probe.checks.saturating_add(1);
-        }
-        match &self.probed {
-            Some(probe) if probe.is_overdue(now) => Action::End(EndReason::Silent),
-            None if since(self.last_active) >= SILENCE_MAX => {
-                self.probed = Some(Probe::new(now));
+        match self.probed {
+            Some(sent) if node.ran_since(sent) >= PROBE_TIMEOUT => Action::End(EndReason::Silent),
+            None if silence >= SILENCE_MAX => {
+                self.probed = Some(node.now);
                 Action::Probe
             }
-            // One early probe tells a quiet client from one that hangs. It starts no timeout, so it cannot end the connection.
-            _ if self.unanswered_checks == 1 => Action::Probe,
+            _ if probes_early => Action::Probe,
             _ => Action::Nothing,
         }
     }

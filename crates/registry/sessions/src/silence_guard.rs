@@ -3,7 +3,6 @@
 use crate::session::{Session, UNANSWERED_AFTER};
 use muster_ephemeral::Ending;
 use muster_runtime::Pauses;
-use muster_standing::Conduct;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
@@ -66,9 +65,9 @@ impl SilenceGuard {
         }
     }
 
-    /// Returns whose instances may be marked.
-    pub fn marking(&self, conduct: Conduct, has_quorum: bool, pauses: &Pauses, now: Instant) -> Marking {
-        if !conduct.expires || !has_quorum || self.are_silent_together(now) {
+    /// Returns whose instances may be marked. See [`judges_silence`](muster_ephemeral::Ephemeral::judges_silence) for the first argument.
+    pub fn marking(&self, judges_silence: bool, pauses: &Pauses, now: Instant) -> Marking {
+        if !judges_silence || self.are_silent_together(now) {
             Marking::Nobody
         } else if was_late(pauses, now) {
             Marking::SilentMachines
@@ -95,7 +94,6 @@ impl SilenceGuard {
 mod tests {
     use super::*;
     use muster_runtime::{Clock, Shutdown, Tasks};
-    use muster_standing::Standing;
     use tokio::time::{advance, sleep};
 
     #[tokio::test(start_paused = true)]
@@ -150,19 +148,14 @@ mod tests {
     async fn a_node_marks_only_clients_that_are_the_likely_cause_of_their_silence() {
         let clock = Clock::manual(0);
         let pauses = Pauses::watch(clock.clone(), &Tasks::new(Shutdown::new()), Duration::from_secs(1));
-        let (serving, leaving) = (Standing::Serving.conduct(), Standing::Leaving.conduct());
         let mut guard = SilenceGuard::default();
-        assert_eq!(guard.marking(serving, true, &pauses, clock.now()), Marking::All);
-        assert_eq!(guard.marking(serving, false, &pauses, clock.now()), Marking::Nobody);
-        assert_eq!(guard.marking(leaving, true, &pauses, clock.now()), Marking::Nobody);
+        assert_eq!(guard.marking(true, &pauses, clock.now()), Marking::All);
+        assert_eq!(guard.marking(false, &pauses, clock.now()), Marking::Nobody);
         advance(Duration::from_secs(30)).await;
-        assert_eq!(
-            guard.marking(serving, true, &pauses, clock.now()),
-            Marking::SilentMachines
-        );
+        assert_eq!(guard.marking(true, &pauses, clock.now()), Marking::SilentMachines);
         assert_eq!(guard.ending(Ending::Silent, clock.now()), Ending::Silent);
         guard.count(&machines(30), 100, clock.now());
-        assert_eq!(guard.marking(serving, true, &pauses, clock.now()), Marking::Nobody);
+        assert_eq!(guard.marking(true, &pauses, clock.now()), Marking::Nobody);
         assert_eq!(guard.ending(Ending::Silent, clock.now()), Ending::SilentTogether);
         assert_eq!(guard.ending(Ending::Closed, clock.now()), Ending::Closed);
     }

@@ -76,19 +76,19 @@ impl Standing {
         use Probes::{Live, Preferred, Ready};
         use Requests::{All, Beats, Refused};
 
-        let                          (probes,    requests, authorizes, pushes, expires, grpc_clients, invites_http_clients) = match self {
-            Self::Starting        => (Live,      Refused,  false,      false,  false,   Kept,         false),
-            Self::Serving         => (Preferred, All,      true,       true,   true,    Kept,         false),
-            Self::Unconfirmed     => (Ready,     All,      true,       true,   true,    Kept,         false),
-            Self::CutOff          => (Ready,     All,      true,       true,   false,   Invited,      true),
-            Self::Rejoining       => (Live,      All,      true,       true,   false,   Invited,      true),
-            Self::Behind          => (Live,      Beats,    false,      false,  true,    SentAway,     false),
-            Self::BehindAndCutOff => (Live,      Beats,    false,      false,  false,   SentAway,     true),
-            Self::Unfit           => (Live,      Refused,  true,       true,   true,    Evicted,      true),
-            Self::UnfitAndBehind  => (Live,      Refused,  false,      false,  true,    Evicted,      true),
-            Self::Leaving         => (Live,      All,      true,       true,   false,   Drained,      false),
+        let                          (probes,    requests, authorizes, pushes, grpc_clients, invites_http_clients) = match self {
+            Self::Starting        => (Live,      Refused,  false,      false,  Kept,         false),
+            Self::Serving         => (Preferred, All,      true,       true,   Kept,         false),
+            Self::Unconfirmed     => (Ready,     All,      true,       true,   Kept,         false),
+            Self::CutOff          => (Ready,     All,      true,       true,   Invited,      true),
+            Self::Rejoining       => (Live,      All,      true,       true,   Invited,      true),
+            Self::Behind          => (Live,      Beats,    false,      false,  SentAway,     false),
+            Self::BehindAndCutOff => (Live,      Beats,    false,      false,  SentAway,     true),
+            Self::Unfit           => (Live,      Refused,  true,       true,   Evicted,      true),
+            Self::UnfitAndBehind  => (Live,      Refused,  false,      false,  Evicted,      true),
+            Self::Leaving         => (Live,      All,      true,       true,   Drained,      false),
         };
-        Conduct { probes, requests, authorizes, pushes, expires, grpc_clients, invites_http_clients }
+        Conduct { probes, requests, authorizes, pushes, grpc_clients, invites_http_clients }
     }
 
     /// The word in the log, the metrics, `muster doctor` and the console. A combined standing has the word of its graver part.
@@ -107,6 +107,8 @@ impl Standing {
 }
 
 /// What a node does in one standing.
+///
+/// Whether silent clients lose their instances is not a column, because the ephemeral store works without Raft: see its `judges_silence`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Conduct {
     pub probes: Probes,
@@ -116,11 +118,6 @@ pub struct Conduct {
     pub authorizes: bool,
     /// Whether subscribers and gRPC listeners are told of changes. If not, their pushes wait.
     pub pushes: bool,
-    /// Whether the instances of silent gRPC clients are marked unhealthy. That also needs a quorum at that very moment.
-    ///
-    /// Leases do not depend on the standing, because the ephemeral store works without Raft. They end while that store is loaded, has a
-    /// quorum, and is not stopping (`may_end_leases`).
-    pub expires: bool,
     /// A shutdown drains the clients in every standing.
     pub grpc_clients: Clients,
     /// Whether the node withholds the answers that HTTP clients can do without, so that they try another node. A long poll that is

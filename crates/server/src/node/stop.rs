@@ -5,12 +5,14 @@ use crate::addresses::ready_peers;
 use crate::shutdown::{Parts, run_steps, steps};
 use crate::systemd;
 use anyhow::Context;
-use muster_consensus::{Role, Status};
+use muster_consensus::Status;
 use muster_model::MemberId;
 use std::time::{Duration, Instant};
 
 /// How long a node tries to leave the cluster, in addition to the time that the earlier steps of its stop have not used.
 const LEAVE_WITHIN: Duration = Duration::from_secs(10);
+/// How long a leader waits for a successor if no other member is ready. They may be starting, but more often the whole cluster stops.
+const UNREADY_SUCCESSOR_WAIT: Duration = Duration::from_secs(1);
 /// A node stops waiting for its clients to move after this many looks in a row without a ready member.
 /// A busy node can miss the others for a moment.
 const LOOKS_WITHOUT_PEER: u32 = 20;
@@ -149,20 +151,11 @@ impl Parts for Node {
         if let Some(deadline) = self.leave_by {
             self.leave_cluster(deadline).await;
         }
-        let status = self.core.consensus.status();
-        if status.role != Role::Leader || status.members.len() == 1 {
-            return;
-        }
-        // If the whole cluster stops at once, there is no other leader to wait for.
-        if !self.is_other_voter_ready(&status) {
-            tracing::info!("no other member is ready to become leader");
-            return;
-        }
-        let deadline = self.until(self.deadlines.leadership);
-        match self.core.consensus.transfer_leader(None, deadline).await {
-            Ok(leader) => tracing::info!(leader = leader.0, "leadership transferred"),
-            Err(error) => tracing::warn!(%error, "cannot transfer leadership"),
-        }
+        let within = match self.is_other_voter_ready(&self.core.consensus.status()) {
+            true => self.deadlines.leadership,
+            false => self.deadlines.leadership.min(UNREADY_SUCCESSOR_WAIT),
+        };
+        self.core.consensus.step_down(self.until(within)).await;
     }
 
     async fn close_log(&self) {

@@ -400,6 +400,7 @@ impl Settings {
                 .push("force_open is set: lists may be incomplete until clients have sent their heartbeats".to_owned());
         }
         warnings.extend(issuers::warnings(&self.access.issuers));
+        warnings.extend(self.timing_warnings());
         warnings.extend(self.ldap.warning());
         warnings.extend(self.tls.warnings());
         if self.peer.plaintext_too {

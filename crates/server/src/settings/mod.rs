@@ -24,6 +24,7 @@ mod section;
 mod sites;
 mod spelling;
 mod suggestion;
+mod timing;
 mod tls;
 mod tree;
 

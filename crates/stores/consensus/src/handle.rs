@@ -27,8 +27,6 @@ const COMMAND_BYTES_MAX: usize = 15 << 20;
 /// How long a write waits until this member has applied it, after the leader has acknowledged it. Usually that takes
 /// one round trip. A member that is slow or cut off must not delay the answer.
 const APPLIED_HERE_WITHIN: Duration = Duration::from_millis(500);
-/// Timeout for handing over the leadership at a stop.
-const HAND_OVER_WITHIN: Duration = Duration::from_secs(1);
 /// Timeout for one attempt to leave the group. The leader waits up to two seconds for a majority.
 const LEAVE_ATTEMPT_WITHIN: Duration = Duration::from_secs(3);
 /// Pause between two attempts to leave the group.
@@ -272,15 +270,18 @@ impl Consensus {
         self.node.participation.has_given_up.store(true, Ordering::Release);
     }
 
-    /// Hands over the leadership if this member leads, leaves consensus, and syncs the log.
-    pub async fn stop(&self) {
-        let node = &self.node;
-        let status = node.current_status();
+    /// Hands over the leadership before a stop, if this member leads. The result is logged.
+    pub async fn step_down(&self, deadline: Instant) {
+        let status = self.status();
         let voters = status.members.iter().filter(|member| member.voter).count();
         if status.role == Role::Leader && voters > 1 {
-            node.hand_over(Cause::Shutdown, node.clock.now() + HAND_OVER_WITHIN)
-                .await;
+            self.node.hand_over(Cause::Shutdown, deadline).await;
         }
+    }
+
+    /// Leaves consensus, and syncs the log. Unless a leader has [stepped down](Self::step_down), the others wait for an election.
+    pub async fn stop(&self) {
+        let node = &self.node;
         node.ending.begin();
         if let Err(error) = node.raft.shutdown().await {
             tracing::warn!(%error, "raft failed while stopping");

@@ -104,6 +104,7 @@ mod suite;
 mod tasks;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
+mod timing;
 mod types;
 mod votes;
 mod wire;
@@ -118,3 +119,4 @@ pub use level::{Level, LevelStatus, MemberLevel};
 pub use muster_storage::Sync;
 pub use state_machine::{Applied, Entry, Frozen, StateMachine};
 pub use status::{RaftMember, Role, Status};
+pub use timing::Timing;

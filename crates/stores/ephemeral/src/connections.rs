@@ -5,6 +5,7 @@ use crate::handle::Ephemeral;
 use crate::store::Applied;
 use crate::store::publishing::{Remaining, Unpublish};
 use crate::time::{MonotonicMs, ms};
+use crate::timing::{CHECK_EVERY, CLIENT_TIMEOUT};
 use muster_model::{ChangeId, ConnectionId, Instance, InstanceKey, Kind, ServiceKey};
 use muster_runtime::TaskKind;
 use std::collections::HashSet;
@@ -14,8 +15,8 @@ use std::time::Duration;
 
 /// Number of instances that are unpublished before other tasks may run. They take about a millisecond.
 const SLICE: usize = 256;
-/// Clients wait three seconds for a response, and then move. A pause is measured up to half a second too short.
-const CLIENTS_MOVE_AFTER: Duration = Duration::from_millis(2_500);
+/// A pause after which clients move. It is measured up to one check too short.
+const CLIENTS_MOVE_AFTER: Duration = CLIENT_TIMEOUT.saturating_sub(CHECK_EVERY);
 /// Shorter pauses also make clients move if they add up to [`CLIENTS_MOVE_AFTER`] within this time.
 const OVERLOAD_WINDOW: Duration = Duration::from_secs(4);
 
@@ -147,7 +148,7 @@ impl Ephemeral {
         let clients_move = ending == Ending::Evicted
             || self.node.draining.load(Ordering::Acquire)
             || self.was_just_suspended(now)
-            || is_silent && !self.node.membership.view().quorum;
+            || is_silent && !self.node.judges_silence();
         if clients_move {
             Unpublish::LetExpire
         } else if is_held {

@@ -262,9 +262,9 @@ impl Ephemeral {
         candidates.filter_map(suspicion_of).collect()
     }
 
-    /// Returns how long this store can lack instances after the node has found a majority again.
-    pub fn caught_up_after(&self) -> Duration {
-        self.node.timing.caught_up_after
+    /// Whether the silence of a client counts against it: the store is loaded, reaches a majority, and does not stop.
+    pub fn judges_silence(&self) -> bool {
+        self.node.judges_silence()
     }
 
     /// Returns the services that have an instance, in no particular order.

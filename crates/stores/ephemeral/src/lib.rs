@@ -94,4 +94,4 @@ pub use replication::differences::Difference;
 pub use replication::node::Loading;
 pub use store::local_writes::Beat;
 pub use suspicion::Suspicion;
-pub use timing::SILENT_CONNECTION_ENDS_WITHIN;
+pub use timing::{SILENT_CONNECTION_ENDS_WITHIN, TimingLimits};

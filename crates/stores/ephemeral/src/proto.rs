@@ -217,4 +217,7 @@ pub(crate) struct SnapshotResponse {
     /// The position of its last record, in an order that the sender chooses. `None` if it is the last batch.
     #[prost(fixed64, optional, tag = "3")]
     pub last: ::core::option::Option<u64>,
+    /// The member has started without a majority, and has not caught up with one. Members before 0.7.0 do not say so.
+    #[prost(bool, tag = "4")]
+    pub is_alone_since_start: bool,
 }

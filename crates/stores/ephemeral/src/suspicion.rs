@@ -1,6 +1,6 @@
 //! Listed instances whose clients may be dead. The store only reports them, and the lists that clients get decide what follows.
 
-use crate::store::record::{Record, key_hash};
+use crate::store::record::{Holder, Record, key_hash};
 use crate::time::MonotonicMs;
 use muster_membership::Contact;
 use muster_model::{InstanceKey, ServiceKey};
@@ -10,6 +10,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// In the usual case, the responsible member has removed an instance this long after the end of its lease.
 const REMOVED_WITHIN_MS: u64 = 1_500;
+
+/// Nacos keeps the instances of another server's connections for this time after it has last heard from that server.
+const FOREIGN_CONNECTION_KEPT_MS: u64 = 180_000;
 
 /// Why the client of a listed instance may be dead.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -26,6 +29,9 @@ pub enum Suspicion {
 #[derive(Clone, Copy)]
 pub(crate) struct Observer {
     pub(crate) now: MonotonicMs,
+    pub(crate) here: Option<Holder>,
+    /// `None` if this node has a majority, or has never had one.
+    pub(crate) majority_lost: Option<MonotonicMs>,
     /// Since when this node has run without a pause. `None` if leases do not end at all.
     pub(crate) listens_since: Option<MonotonicMs>,
     pub(crate) contact: Contact,
@@ -51,15 +57,30 @@ impl Observer {
             }
             // Nobody marks the instance unhealthy at its beat timeout.
             Contact::CutOff if !self.has_missed_beats => {
-                silent_ms > lease.timeout_ms()
-                    && (self.now.since_ms(listens_since) > lease.timeout_ms()
-                        || lease.is_removal_held()
-                        || was_lapsed())
+                let has_waited =
+                    self.now.since_ms(listens_since) > lease.timeout_ms() && self.has_waited_since_cut(record);
+                silent_ms > lease.timeout_ms() && (has_waited || lease.is_removal_held() || was_lapsed())
             }
             // This node may have missed beats that were sent: it has only just lost its quorum, or its process was paused.
             // So no further lease lapses. A lease that had lapsed stays so, or a dead instance would return to the lists.
             Contact::Lost | Contact::CutOff => was_lapsed(),
         }
+    }
+
+    /// Whether the cut is old enough to suspect this instance, whose client most likely lives on the other side.
+    ///
+    /// Invariant: callers lose no instance earlier than at a Nacos server that is cut off (G21). That server takes over all leases
+    /// when it has noticed the cut, and gives them their full time.
+    fn has_waited_since_cut(self, record: &Record) -> bool {
+        let Some(lost) = self.majority_lost else {
+            return true;
+        };
+        let is_connected_elsewhere = record.held_by().is_some() && record.held_by() != self.here;
+        let kept_ms = match is_connected_elsewhere {
+            true => FOREIGN_CONNECTION_KEPT_MS,
+            false => record.lease.delete_ms(),
+        };
+        self.now.since_ms(lost) > kept_ms
     }
 }
 

@@ -2,6 +2,8 @@
 
 use crate::config::Config;
 use crate::time::ms;
+use muster_membership::Contact;
+use muster_model::BeatTimings;
 use std::time::Duration;
 
 /// The time between two checks for ended leases and for pauses. A lease of 15 s is found ended after 15.5 s at the latest.
@@ -12,6 +14,17 @@ pub(crate) const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The longest time from the death of a client to the end of its connection. `muster-sessions` compiles only if its rules agree.
 pub const SILENT_CONNECTION_ENDS_WITHIN: Duration = Duration::from_secs(27);
+
+/// How long an instance that a connection published stays listed when nobody renews its lease. It is Nacos's delete timeout, and the
+/// metadata cannot change it. The lease has no unhealthy phase: see `silent_clients` for connections whose clients do not answer.
+pub(crate) const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Clients wait this long for a response, and then try another node.
+pub(crate) const CLIENT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The time from a node's decision to send its gRPC clients on until they have registered at the next one: it asks them within 3 s, and
+/// Java registers again within 3 s.
+const CLIENTS_ARRIVE_WITHIN: Duration = Duration::from_secs(6);
 
 /// The usual time for one comparison of two stores, with the exchange of what differs.
 const COMPARISON: Duration = Duration::from_secs(1);
@@ -36,6 +49,40 @@ pub(crate) struct Timing {
     pub(crate) caught_up_after: Duration,
     /// Within this time after a pause, the other members have sent their changes, and the stores were compared more than once.
     pub(crate) caught_up_after_pause_ms: u64,
+    /// At a start, a member that does not answer may be the one that is ready. After this time it counts as dead.
+    pub(crate) unreachable_wait_ms: u64,
+    /// How long a starting node waits for a majority. A running node counts as cut off after the same time.
+    pub(crate) majority_wait_ms: u64,
+    /// How long a loading member ignores renewals. It must not be longer, because other members ask this one before they end a lease.
+    pub(crate) renewals_ignored_ms: u64,
+}
+
+/// The longest values of settings with which this store keeps its guarantees, given the other settings.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct TimingLimits {
+    /// The beats that a member has not reported die with it. Its clients must reach the next member before their beat timeout.
+    pub seen_every: Duration,
+    /// A member that has missed a removal must catch up while the tombstone is kept.
+    pub digest_every: Duration,
+    /// The gRPC clients of a node that is cut off must reach the majority before it removes their instances.
+    pub dead_after: Duration,
+}
+
+impl TimingLimits {
+    pub fn new(config: &Config) -> Self {
+        let beats = BeatTimings::default();
+        let lease_left = CONNECTION_TIMEOUT.saturating_sub(renewal_gap(config));
+        Self {
+            seen_every: beats.timeout.saturating_sub(beats.interval + CLIENT_TIMEOUT),
+            digest_every: config.tombstone_kept.saturating_sub(COMPARISON) / 2,
+            dead_after: lease_left.saturating_sub(Contact::CUT_OFF_AFTER + CLIENTS_ARRIVE_WITHIN),
+        }
+    }
+}
+
+/// Returns the longest time between two renewals of a connection's lease, as another member sees them.
+fn renewal_gap(config: &Config) -> Duration {
+    BeatTimings::default().interval + config.seen_every + REPORT_TIMEOUT
 }
 
 impl Timing {
@@ -45,6 +92,8 @@ impl Timing {
         let earliest_notice = dead_after - detector.ping_every;
         // Two comparisons, because the first one can come before the other member counts as living.
         let caught_up_after = 2 * config.digest_every + COMPARISON;
+        // A gap can lie both before and after the ignored renewals, and a quick restart goes unnoticed.
+        let unrenewed = 2 * renewal_gap(config) + dead_after + 2 * CHECK_EVERY;
         Self {
             unanswered_ms: ms(dead_after + CHECK_EVERY),
             // The last beats may not have been reported. The failure detector gets twice its time.
@@ -57,6 +106,9 @@ impl Timing {
             standby_counts_ms: ms(2 * config.seen_every + CHECK_EVERY),
             caught_up_after,
             caught_up_after_pause_ms: ms(2 * caught_up_after),
+            unreachable_wait_ms: ms(dead_after),
+            majority_wait_ms: ms(dead_after + Contact::CUT_OFF_AFTER),
+            renewals_ignored_ms: ms(CONNECTION_TIMEOUT.saturating_sub(unrenewed)),
         }
     }
 }
@@ -76,8 +128,17 @@ mod tests {
             standby_counts_ms: 2_500,
             caught_up_after: Duration::from_secs(5),
             caught_up_after_pause_ms: 10_000,
+            unreachable_wait_ms: 3_000,
+            majority_wait_ms: 10_000,
+            renewals_ignored_ms: 12_000,
         };
         assert_eq!(Timing::new(&Config::default(), &Default::default()), expected);
+        let limits = TimingLimits {
+            seen_every: Duration::from_secs(7),
+            digest_every: Duration::from_millis(299_500),
+            dead_after: Duration::from_secs(10),
+        };
+        assert_eq!(TimingLimits::new(&Config::default()), limits);
     }
 
     #[test]
@@ -103,6 +164,8 @@ mod tests {
             assert!(dead_ms - ping_ms + timing.connection_silent_ms > ms(SILENT_CONNECTION_ENDS_WITHIN));
             assert!(timing.standby_counts_ms > 2 * seen_ms);
             assert!(ms(timing.caught_up_after) > 2 * digest_ms);
+            assert!(timing.majority_wait_ms > dead_ms && timing.unreachable_wait_ms >= dead_ms);
+            assert!(timing.renewals_ignored_ms <= 20_000_u64.saturating_sub(2 * seen_ms + dead_ms));
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::config::Config;
 use crate::failure_detector::FailureDetector;
+use crate::isolation::Isolation;
 use crate::metrics::PINGS_FAILED;
 use crate::pinger::Pinger;
 use crate::report::{MemberInfo, Refusal, Reporter};
@@ -28,6 +29,7 @@ enum Source {
 pub struct Membership {
     view: watch::Receiver<Arc<View>>,
     source: Source,
+    isolation: Arc<Isolation>,
 }
 
 impl Membership {
@@ -64,6 +66,7 @@ impl Membership {
         Self {
             view,
             source: Source::Pings(pinger),
+            isolation: Arc::default(),
         }
     }
 
@@ -73,6 +76,7 @@ impl Membership {
         Self {
             view,
             source: Source::Fixed(Arc::new(sender)),
+            isolation: Arc::default(),
         }
     }
 
@@ -91,6 +95,10 @@ impl Membership {
     /// Returns whether this node reaches a majority, and for how long it has not.
     pub fn contact(&self, now: Instant) -> Contact {
         self.view().contact(self.config().fresh_within(), now)
+    }
+
+    pub fn isolation(&self) -> &Isolation {
+        &self.isolation
     }
 
     /// Returns a view of each of the latest epochs, the oldest first. A caller that only reads [`Membership::view`] misses short epochs.

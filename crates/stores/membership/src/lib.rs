@@ -29,6 +29,7 @@ mod failure_detector;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod handle;
+mod isolation;
 mod metrics;
 mod ping;
 mod pinger;
@@ -40,5 +41,6 @@ mod view;
 
 pub use config::Config;
 pub use handle::Membership;
+pub use isolation::{Isolation, REGISTERED_AGAIN_AFTER};
 pub use report::{BackupReport, ConnectionsReport, MemberInfo, Refusal, Report, Reporter, StorageReport};
 pub use view::{Contact, MemberView, Responsibility, View};

@@ -149,6 +149,12 @@ impl View {
         serving.next().is_some_and(|first| first.member.id == self.local)
     }
 
+    /// As [`View::is_first_serving`], for tasks that write to other registries. Both sides of a partition have a first member, and the
+    /// one of the minority would write old data.
+    pub fn is_first_of_majority(&self) -> bool {
+        self.quorum && self.is_first_serving()
+    }
+
     /// Returns how many members are a majority. Dead members count, too.
     pub fn majority(&self) -> usize {
         self.members.len() / 2 + 1

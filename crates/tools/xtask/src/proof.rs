@@ -27,6 +27,11 @@ static SUITES: [Suite; 9] = [
         command: |minutes| format!("sim --world partial --seeds 1000000 --minutes {minutes}"),
     },
     Suite {
+        name: "timings",
+        weight: 1,
+        command: |minutes| format!("sim --world timings --seeds 1000000 --minutes {minutes}"),
+    },
+    Suite {
         name: "slow",
         weight: 1,
         command: |minutes| format!("sim --world slow --seeds 1000000 --minutes {minutes}"),

@@ -28,6 +28,10 @@ pub enum Fact {
         service: Service,
         keys: Vec<Key>,
     },
+    /// A request or a response has arrived on this connection.
+    Heard(ConnectionId),
+    /// The node suspects an instance because its client does not answer.
+    Unanswered,
     ConnectionEnded(ConnectionId),
     /// A client that was asked to move closes this connection. Its instance must stay listed, as after a beat.
     Moves(ConnectionId),
@@ -60,6 +64,22 @@ pub struct Claim {
     pub last_ms: u64,
     /// The connection that publishes the instance. This counts as long as the connection is open.
     pub connection: Option<ConnectionId>,
+    /// When the node last heard the client.
+    pub heard_ms: u64,
+    /// When the client last spoke after a silence of [`UNANSWERED_MS`].
+    pub returned_ms: Option<u64>,
+}
+
+/// ADR 016: a node may suspect a connected client that has been silent for this long.
+pub const UNANSWERED_MS: u64 = 10_000;
+
+impl Claim {
+    fn hear(&mut self, now_ms: u64) {
+        if now_ms >= self.heard_ms + UNANSWERED_MS {
+            self.returned_ms = Some(now_ms);
+        }
+        self.heard_ms = now_ms;
+    }
 }
 
 /// The life of one ephemeral instance.
@@ -152,6 +172,7 @@ pub struct Facts {
     pub strong_reads: u64,
     pub beats: u64,
     pub moves: u64,
+    pub unanswered: u64,
     pub lists_shown: u64,
 }
 
@@ -197,6 +218,13 @@ impl Facts {
                     self.claim(run, key, None, now_ms);
                 }
             }
+            Fact::Heard(connection) => {
+                let claims = self.lives.values_mut().filter_map(|life| life.claims.get_mut(&run));
+                for claim in claims.filter(|claim| claim.connection == Some(*connection)) {
+                    claim.hear(now_ms);
+                }
+            }
+            Fact::Unanswered => self.unanswered += 1,
             Fact::ConnectionEnded(connection) => self.release(run, *connection, now_ms),
         }
         self.fresh.push((run, fact));
@@ -210,8 +238,11 @@ impl Facts {
             first_ms: now_ms,
             last_ms: now_ms,
             connection,
+            heard_ms: now_ms,
+            returned_ms: None,
         });
         claim.last_ms = now_ms;
+        claim.heard_ms = now_ms;
         claim.connection = connection;
     }
 

@@ -2,7 +2,7 @@
 
 use crate::names::{Key, Service};
 use muster_model::{ConnectionId, Member, MemberId};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RequestId(pub u64);
@@ -29,7 +29,10 @@ pub enum Request {
         service: Service,
         address: SocketAddr,
     },
-    Connect,
+    /// `from` is the address of the client's machine.
+    Connect {
+        from: IpAddr,
+    },
     HealthCheck(ConnectionId),
     Publish {
         connection: ConnectionId,
@@ -46,7 +49,7 @@ pub enum Request {
     },
     /// The client closes the connection. There is no answer.
     Close(ConnectionId),
-    /// The client answers the node's question. There is no answer to that.
+    /// The client answers the node's question, or acknowledges a push. There is no answer to that.
     Alive(ConnectionId),
     /// Publishes a content of the one configuration: this number, padded to this length.
     PublishConfig {
@@ -83,7 +86,7 @@ impl Request {
             Request::Unprobed(_) => "unprobed",
             Request::Read { .. } => "read",
             Request::Poll { .. } => "poll",
-            Request::Connect => "connect",
+            Request::Connect { .. } => "connect",
             Request::HealthCheck(_) => "health",
             Request::Publish { .. } => "publish",
             Request::Withdraw { .. } => "withdraw",
@@ -133,7 +136,7 @@ pub enum Reply {
     Broken,
     /// 503: the node does not serve clients now. Nothing was changed.
     NotReady,
-    /// The node is cut off. It has renewed the lease.
+    /// The client should use another node. Its beat or health check has counted.
     TryOthers,
     /// Nothing was changed, for this reason.
     Refused(String),

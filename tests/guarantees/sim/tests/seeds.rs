@@ -67,7 +67,14 @@ fn no_promise_is_broken_in_cuts_and_splits() {
 
 #[test]
 fn no_promise_is_broken_when_everything_fails_at_once() {
-    run(1, "storm", FULL);
+    assert!(run(1, "storm", FULL).contains("suspected as unanswered"));
+}
+
+#[test]
+#[ignore = "slow: further seeds"]
+fn no_promise_is_broken_with_longer_and_with_shorter_times_than_the_defaults() {
+    run(1, "timings", FULL);
+    run(2, "timings", FULL);
 }
 
 #[test]

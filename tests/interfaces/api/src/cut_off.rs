@@ -112,6 +112,42 @@ async fn a_node_that_has_started_alone_wipes_no_list_of_a_service_that_it_does_n
 }
 
 #[tokio::test]
+async fn a_node_that_has_started_alone_wipes_no_copy_of_an_eureka_client() {
+    let rig = cut_off().await;
+    rig.bed.naming.standing().note_started_alone();
+    let statuses = async || {
+        let mut statuses = Vec::new();
+        for path in [
+            "apps",
+            "apps/ORDERS",
+            "vips/orders",
+            "apps/OTHER",
+            "vips/other",
+            "apps/delta",
+        ] {
+            let request = format!("GET /eureka/{path} HTTP/1.1\r\nHost: h\r\n\r\n");
+            statuses.push(rig.raw(request.as_bytes()).await.status);
+        }
+        statuses
+    };
+    assert_eq!(statuses().await, [503; 6]);
+
+    // However slowly this test runs, the node has only just opened.
+    let (isolation, now) = (rig.bed.naming.membership().isolation(), Clock::system().now());
+    isolation.note_opened(now + Duration::from_secs(3_600));
+    rig.register("orders", "10.0.0.1:80", Kind::Ephemeral).await;
+    assert_eq!(statuses().await, [200, 200, 200, 503, 503, 503]);
+    isolation.note_opened(now.checked_sub(Duration::from_secs(30)).unwrap());
+    assert_eq!(statuses().await, [200, 200, 200, 503, 503, 200]);
+
+    rig.call("DELETE", "/v1/ns/instance?serviceName=orders&ip=10.0.0.1&port=80")
+        .await;
+    assert_eq!(statuses().await, [200, 404, 200, 503, 503, 200]);
+    isolation.note(true, |_| true, now);
+    assert_eq!(statuses().await, [200, 404, 200, 404, 200, 200]);
+}
+
+#[tokio::test]
 async fn a_long_poll_without_a_change_is_sent_on_and_no_proxy_gets_a_server_error() {
     for (version_and_headers, status) in [
         ("1.1\r\nHost: h:8848", 503),

@@ -92,7 +92,7 @@ impl Eureka {
 
 /// Whether this node replicates.
 fn is_chosen(view: &View) -> bool {
-    view.quorum && view.is_first_serving()
+    view.is_first_of_majority()
 }
 
 /// Whether half of the lease of an Eureka client is over.

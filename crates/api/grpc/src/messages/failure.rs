@@ -79,6 +79,11 @@ impl Failure {
         Failure::Typed(OVER_THRESHOLD, message.to_owned())
     }
 
+    /// Not an `ErrorResponse`, because the next attempt would get the same answer.
+    pub(super) fn unavailable(message: &str) -> Self {
+        Failure::Typed(OVER_THRESHOLD, message.to_owned())
+    }
+
     /// Returns the reason for an operator, unless the error is temporary.
     pub(super) fn lasting_reason(&self) -> Option<String> {
         match self {

@@ -18,6 +18,22 @@ fn seconds(count: u64) -> Duration {
     Duration::from_secs(count)
 }
 
+/// A node that has never paused.
+fn node(clients: Clients, now: Instant) -> NodeFacts<'static> {
+    NodeFacts {
+        now,
+        clients,
+        move_timeout: MOVE_TIMEOUT,
+        away_since: &|_| Duration::ZERO,
+    }
+}
+
+impl Session {
+    fn tick(&mut self, now: Instant) -> Action {
+        self.check(&node(Clients::Kept, now))
+    }
+}
+
 /// A connection whose naming stream was set up at `start`.
 fn naming(start: Instant) -> (Session, StreamId) {
     let mut session = Session::new(start);
@@ -30,14 +46,14 @@ fn naming(start: Instant) -> (Session, StreamId) {
 fn a_silent_client_is_probed_and_then_ended() {
     let start = start();
     let (mut session, _) = naming(start);
-    assert_eq!(session.check(start + seconds(6)), Action::Nothing);
-    assert_eq!(session.check(start + seconds(7)), Action::Probe);
-    assert_eq!(session.check(start + seconds(19)), Action::Nothing);
-    assert_eq!(session.check(start + seconds(20)), Action::Probe);
+    assert_eq!(session.tick(start + seconds(6)), Action::Nothing);
+    assert_eq!(session.tick(start + seconds(7)), Action::Probe);
+    assert_eq!(session.tick(start + seconds(19)), Action::Nothing);
+    assert_eq!(session.tick(start + seconds(20)), Action::Probe);
     for second in 21..25 {
-        assert_eq!(session.check(start + seconds(second)), Action::Nothing);
+        assert_eq!(session.tick(start + seconds(second)), Action::Nothing);
     }
-    assert_eq!(session.check(start + seconds(25)), Action::End(EndReason::Silent));
+    assert_eq!(session.tick(start + seconds(25)), Action::End(EndReason::Silent));
 }
 
 /// Hyperf sends a health check every 10 s, and throws an exception when it is probed.
@@ -50,50 +66,57 @@ fn a_client_that_is_not_known_to_answer_is_left_alone_for_twenty_seconds() {
     assert_eq!(session.suspect(start), None);
     assert_eq!(session.look(true), Action::Nothing);
     for second in 1..20 {
-        assert_eq!(session.check(start + seconds(second)), Action::Nothing);
-        assert_eq!(session.answering_changed(true), None);
+        assert_eq!(session.tick(start + seconds(second)), Action::Nothing);
+        assert_eq!(session.answering_changed(true, start + seconds(second)), None);
     }
-    assert_eq!(session.check(start + seconds(20)), Action::Probe);
+    assert_eq!(session.tick(start + seconds(20)), Action::Probe);
     for second in 21..25 {
-        assert_eq!(session.check(start + seconds(second)), Action::Nothing);
+        assert_eq!(session.tick(start + seconds(second)), Action::Nothing);
     }
-    assert_eq!(session.check(start + seconds(25)), Action::End(EndReason::Silent));
+    assert_eq!(session.tick(start + seconds(25)), Action::End(EndReason::Silent));
 }
 
 #[test]
 fn a_pause_of_the_node_does_not_use_up_the_time_that_a_probed_client_has() {
     let start = start();
     let (mut session, _) = naming(start);
-    assert_eq!(session.check(start + seconds(20)), Action::Probe);
+    assert_eq!(session.tick(start + seconds(20)), Action::Probe);
+    // The node has missed its checks from the 21st second to the 60th.
+    let after_pause = |second| NodeFacts {
+        away_since: &|_| Duration::from_secs(39),
+        ..node(Clients::Kept, start + seconds(second))
+    };
     for second in 60..64 {
-        assert_eq!(session.check(start + seconds(second)), Action::Nothing);
+        assert_eq!(session.check(&after_pause(second)), Action::Nothing);
     }
-    assert_eq!(session.check(start + seconds(64)), Action::End(EndReason::Silent));
+    assert_eq!(session.check(&after_pause(64)), Action::End(EndReason::Silent));
 }
 
 #[test]
 fn a_client_that_responds_stays_and_is_probed_again_only_after_further_silence() {
     let start = start();
     let (mut session, _) = naming(start);
-    assert_eq!(session.check(start + seconds(20)), Action::Probe);
+    assert_eq!(session.tick(start + seconds(20)), Action::Probe);
     session.active(start + seconds(24));
-    assert_eq!(session.check(start + seconds(30)), Action::Nothing);
-    assert_eq!(session.check(start + seconds(31)), Action::Probe);
+    assert_eq!(session.tick(start + seconds(30)), Action::Nothing);
+    assert_eq!(session.tick(start + seconds(31)), Action::Probe);
 }
 
 #[test]
-fn a_client_counts_as_silent_three_checks_after_its_first_probe_and_until_it_answers() {
+fn a_client_counts_as_silent_three_seconds_after_its_first_probe_and_until_it_answers() {
     let start = start();
     let (mut session, _) = naming(start);
-    // The node was suspended after the first probe.
-    for (second, changed) in [(7, None), (30, None), (31, None), (32, Some(false)), (33, None)] {
-        session.check(start + seconds(second));
-        assert_eq!(session.answering_changed(true), changed, "after {second} s");
-        session.probed = None;
+    // The check that sends the probe is late.
+    for (second, changed) in [(9, None), (10, None), (11, None), (12, Some(false)), (13, None)] {
+        let now = start + seconds(second);
+        session.tick(now);
+        assert_eq!(session.answering_changed(true, now), changed, "after {second} s");
+        assert_eq!(session.is_unanswered(now), second > 9);
     }
-    session.active(start + seconds(34));
-    assert_eq!(session.answering_changed(true), Some(true));
-    assert_eq!(session.answering_changed(true), None);
+    let now = start + seconds(14);
+    session.active(now);
+    assert_eq!(session.answering_changed(true, now), Some(true));
+    assert_eq!(session.answering_changed(true, now), None);
 }
 
 #[test]
@@ -110,15 +133,15 @@ fn a_client_counts_as_silent_after_three_checks_in_a_row_with_a_silent_machine()
         (false, Action::Nothing, Some(true)),
     ] {
         assert_eq!(session.look(is_silent), action);
-        assert_eq!(session.answering_changed(true), changed);
+        assert_eq!(session.answering_changed(true, start()), changed);
     }
     for _ in 0..3 {
         session.look(true);
     }
-    assert_eq!(session.answering_changed(true), Some(false));
+    assert_eq!(session.answering_changed(true, start()), Some(false));
     session.active(start());
     assert_eq!(
-        session.answering_changed(true),
+        session.answering_changed(true, start()),
         Some(true),
         "a request shows that the client is alive"
     );
@@ -130,26 +153,26 @@ fn a_node_that_may_not_mark_instances_marks_them_later_and_removes_marks_at_once
     for _ in 0..3 {
         session.look(true);
     }
-    assert_eq!(session.answering_changed(false), None);
-    assert_eq!(session.answering_changed(true), Some(false));
+    assert_eq!(session.answering_changed(false, start()), None);
+    assert_eq!(session.answering_changed(true, start()), Some(false));
     session.look(false);
-    assert_eq!(session.answering_changed(false), Some(true));
+    assert_eq!(session.answering_changed(false, start()), Some(true));
 }
 
 #[test]
 fn late_checks_never_end_a_client_that_was_not_probed() {
     let start = start();
     let (mut session, _) = naming(start);
-    assert_eq!(session.check(start + seconds(600)), Action::Probe);
-    assert_eq!(session.check(start + seconds(604)), Action::Nothing);
+    assert_eq!(session.tick(start + seconds(600)), Action::Probe);
+    assert_eq!(session.tick(start + seconds(604)), Action::Nothing);
 }
 
 #[test]
 fn a_connection_that_is_never_set_up_ends() {
     let start = start();
     let mut session = Session::new(start);
-    assert_eq!(session.check(start + seconds(29)), Action::Nothing);
-    assert_eq!(session.check(start + seconds(30)), Action::End(EndReason::Silent));
+    assert_eq!(session.tick(start + seconds(29)), Action::Nothing);
+    assert_eq!(session.tick(start + seconds(30)), Action::End(EndReason::Silent));
 }
 
 #[test]
@@ -194,12 +217,12 @@ fn a_connection_ends_soon_after_its_last_stream_unless_another_is_set_up() {
     let start = start();
     let (mut session, number) = naming(start);
     session.close_stream(number, start + seconds(7));
-    assert_eq!(session.check(start + seconds(8)), Action::Nothing);
+    assert_eq!(session.tick(start + seconds(8)), Action::Nothing);
     session.active(start + seconds(8));
-    assert_eq!(session.check(start + seconds(9)), Action::End(EndReason::Closed));
+    assert_eq!(session.tick(start + seconds(9)), Action::End(EndReason::Closed));
     let next = session.open_stream(start + seconds(9)).unwrap();
     session.set_up(next, setup(NAMING), start + seconds(9));
-    assert_eq!(session.check(start + seconds(10)), Action::Nothing);
+    assert_eq!(session.tick(start + seconds(10)), Action::Nothing);
 }
 
 #[test]
@@ -273,7 +296,7 @@ proptest! {
                     let until = now + Duration::from_millis(millis);
                     while now < until {
                         now += Duration::from_millis(1_000).min(until - now);
-                        match session.check(now) {
+                        match session.tick(now) {
                             Action::Redirect => prop_assert!(false, "the node is ready"),
                             Action::Nothing => {}
                             Action::Probe if now - active < SILENCE_MAX => {
@@ -337,9 +360,9 @@ const MOVE_TIMEOUT: Duration = Duration::from_secs(10);
 fn a_client_is_redirected_once_and_has_time_to_leave() {
     let start = start();
     let (mut session, _) = naming(start);
-    let mut check = |node, after| {
+    let mut check = |clients, after| {
         session.refused(start + seconds(after));
-        session.check_at(node, start + seconds(after), MOVE_TIMEOUT)
+        session.check(&node(clients, start + seconds(after)))
     };
     assert_eq!(check(Clients::Evicted, 0), Action::Redirect);
     assert_eq!(check(Clients::Evicted, 9), Action::Nothing);
@@ -352,8 +375,7 @@ fn a_client_is_redirected_once_and_has_time_to_leave() {
 fn a_node_that_is_behind_keeps_a_client_for_as_long_as_it_lives() {
     let start = start();
     let (mut session, _) = naming(start);
-    let check =
-        |session: &mut Session, after| session.check_at(Clients::SentAway, start + seconds(after), MOVE_TIMEOUT);
+    let check = |session: &mut Session, after| session.check(&node(Clients::SentAway, start + seconds(after)));
     assert_eq!(check(&mut session, 0), Action::Redirect);
     for after in (5..=600).step_by(5) {
         session.refused(start + seconds(after));
@@ -371,8 +393,8 @@ fn a_client_may_still_be_moving_for_a_while_after_its_node_is_ready_again() {
     let start = start();
     let (mut session, _) = naming(start);
     assert!(!session.departure.is_sent_away(start, MOVE_TIMEOUT));
-    session.check_at(Clients::SentAway, start, MOVE_TIMEOUT);
-    session.check_at(Clients::Kept, start + seconds(1), MOVE_TIMEOUT);
+    session.check(&node(Clients::SentAway, start));
+    session.check(&node(Clients::Kept, start + seconds(1)));
     assert!(session.departure.is_sent_away(start + seconds(10), MOVE_TIMEOUT));
     assert!(!session.departure.is_sent_away(start + seconds(11), MOVE_TIMEOUT));
 }
@@ -393,11 +415,11 @@ fn a_suspected_client_is_probed_once_and_has_the_same_time_as_a_silent_one() {
     assert_eq!(session.suspect(start), Some(Action::Probe));
     assert_eq!(session.suspect(start + seconds(1)), Some(Action::Nothing));
     for second in 1..5 {
-        assert_eq!(session.check(start + seconds(second)), Action::Nothing);
+        assert_eq!(session.tick(start + seconds(second)), Action::Nothing);
     }
-    assert_eq!(session.check(start + seconds(5)), Action::End(EndReason::Silent));
+    assert_eq!(session.tick(start + seconds(5)), Action::End(EndReason::Silent));
     session.active(start + seconds(5));
-    assert_eq!(session.check(start + seconds(6)), Action::Nothing);
+    assert_eq!(session.tick(start + seconds(6)), Action::Nothing);
     assert_eq!(Session::new(start).suspect(start), Some(Action::Nothing));
 }
 
@@ -407,6 +429,6 @@ fn an_http_client_keeps_its_connection_between_beats_without_registering() {
     let mut session = Session::new(start);
     let at = |seconds| start + Duration::from_secs(seconds);
     session.serves_http(at(20));
-    assert_eq!(session.check(at(94)), Action::Nothing);
-    assert_eq!(session.check(at(95)), Action::End(EndReason::Closed));
+    assert_eq!(session.tick(at(94)), Action::Nothing);
+    assert_eq!(session.tick(at(95)), Action::End(EndReason::Closed));
 }

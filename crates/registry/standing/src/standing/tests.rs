@@ -77,10 +77,6 @@ fn each_thing_is_done_in_exactly_these_standings() {
     let with_old_data = [Starting, Behind, BehindAndCutOff, UnfitAndBehind];
     assert_eq!(all(|it| !it.authorizes), with_old_data);
     assert_eq!(all(|it| !it.pushes), with_old_data);
-    assert_eq!(
-        all(|it| !it.expires),
-        [Starting, CutOff, Rejoining, BehindAndCutOff, Leaving]
-    );
     assert_eq!(all(|it| it.grpc_clients == Clients::Invited), [CutOff, Rejoining]);
     assert_eq!(
         all(|it| it.grpc_clients == Clients::SentAway),

@@ -9,8 +9,6 @@
 use crate::proto::{Complaint, Probe};
 use std::time::{Duration, Instant};
 
-/// A follower complains when the leader has not served it for this time. Raft replaces a silent leader earlier.
-pub(super) const UNSERVED_AFTER: Duration = Duration::from_secs(3);
 /// Each member hands over at most once in this time for being slow. If the load is the cause, the next leader is slow, too.
 const SLOW_PAUSE: Duration = Duration::from_secs(120);
 /// The successor of a starved leader must have CPU time to spare. Members that share a busy machine are equally slow.

@@ -4,17 +4,13 @@
 //! more than this member has applied. Members pass that news on. So a fault never makes all members behind, and without
 //! a majority all serve.
 
+use crate::timing::{CATCH_UP, Timing};
 use std::time::{Duration, Instant};
 
 /// A member that was in step within this time is still in step. A probe takes up to 1.5 s with round trips of 300 ms.
 const IN_STEP_WITHIN: Duration = Duration::from_millis(2_500);
 /// A member that is out of step for this time is behind (G16).
 const BEHIND_AFTER: Duration = Duration::from_secs(5);
-/// How long this member must have seen the majority work. After an election or a cut, it needs this time to catch up.
-const GRACE: Duration = Duration::from_secs(2);
-/// A member that is behind serves again when it has heard of no majority in this many rounds, which take 5 s. An election takes
-/// less. Rounds are counted and not seconds, because a process that does not run hears nothing either.
-const NO_MAJORITY_ROUNDS: u32 = 10;
 /// How long a member that was behind must be in step before it serves again.
 const HOLD: Duration = Duration::from_secs(3);
 /// The same for a member that has come back less than [`RELAPSE_WITHIN`] ago, so that it does not flap.
@@ -28,7 +24,7 @@ pub(super) struct Lag {
     own: Option<Period>,
     /// The same for the other followers.
     majority: Option<Period>,
-    /// The rounds since `majority` last grew.
+    /// The rounds of probes since `majority` last grew. They are the chances to hear of it, however slowly this process runs.
     silent_rounds: u32,
     /// The highest term that this member has heard of.
     term: u64,
@@ -116,7 +112,7 @@ impl Lag {
         Period::extend(&mut self.majority, at);
     }
 
-    /// Records the term of this member or of another one. After the first news of an election, this member gets its [`GRACE`] again.
+    /// Records the term of this member or of another one. After the first news of an election, this member gets its [`CATCH_UP`] again.
     /// Leaders that each commit one entry and are then replaced are no majority that goes on.
     pub(super) fn heard_of_term(&mut self, term: u64, at: Instant) {
         if term <= self.term {
@@ -150,7 +146,7 @@ impl Lag {
     }
 
     /// Decides whether this member is behind at `now`. Call it once in each round.
-    pub(super) fn update(&mut self, now: Instant) {
+    pub(super) fn update(&mut self, timing: Timing, now: Instant) {
         // A member that has never heard of a working majority has nobody to be behind.
         let Some(majority) = self.majority else { return };
         self.silent_rounds = self.silent_rounds.saturating_add(1);
@@ -163,7 +159,7 @@ impl Lag {
                 self.returned_at = Some(now);
             }
             // Clients have no better member to go to. This member has not recovered, so this does not count as a return.
-            State::Behind { .. } if self.silent_rounds > NO_MAJORITY_ROUNDS => self.state = State::Serving,
+            State::Behind { .. } if self.silent_rounds > timing.no_majority_rounds() => self.state = State::Serving,
             State::Serving | State::Behind { .. } => {}
         }
     }
@@ -171,7 +167,7 @@ impl Lag {
     /// Whether this member has been out of step for too long, while the majority has worked long enough for it to catch up.
     fn is_left_behind_by(&self, majority: Period, now: Instant) -> bool {
         let out_of_step_since = self.in_step_at().unwrap_or(self.started);
-        now >= out_of_step_since + BEHIND_AFTER && majority.lasts(GRACE, now)
+        now >= out_of_step_since + BEHIND_AFTER && majority.lasts(CATCH_UP, now)
     }
 
     /// How long a member that falls behind now must be in step before it serves again.
@@ -185,6 +181,10 @@ impl Lag {
 mod tests {
     use super::*;
     use muster_runtime::Clock;
+
+    fn timing() -> Timing {
+        Timing::new(Duration::from_secs(1))
+    }
 
     /// Each character is one second: `=` all are in step, `-` only the others are, ` ` nobody is. The result has `B` for each second
     /// at whose end this member is behind.
@@ -200,8 +200,8 @@ mod tests {
                 lag.majority_worked(now);
             }
             // A second has two rounds.
-            lag.update(now);
-            lag.update(now);
+            lag.update(timing(), now);
+            lag.update(timing(), now);
             if lag.is_behind() { 'B' } else { '.' }
         };
         (1..).zip(seconds.chars()).map(second).collect()
@@ -246,7 +246,7 @@ mod tests {
                 lag.majority_worked(now);
             }
             lag.leader_works();
-            lag.update(now);
+            lag.update(timing(), now);
         }
         assert!(lag.is_behind());
     }
@@ -259,7 +259,7 @@ mod tests {
             let now = start + Duration::from_secs(second);
             lag.heard_of_term(second / 2, now);
             lag.majority_worked(now);
-            lag.update(now);
+            lag.update(timing(), now);
             assert!(!lag.is_behind(), "after {second} s");
         }
     }
@@ -270,8 +270,8 @@ mod tests {
         let at = |seconds| start + Duration::from_secs(seconds);
         let mut lag = Lag::new(start);
         (1..=6).for_each(|second| lag.majority_worked(at(second)));
-        lag.update(at(6));
-        lag.update(at(60));
+        lag.update(timing(), at(6));
+        lag.update(timing(), at(60));
         assert!(lag.is_behind());
     }
 
@@ -281,10 +281,10 @@ mod tests {
         let at = |seconds| start + Duration::from_secs(seconds);
         let mut lag = Lag::new(start);
         (1..=6).for_each(|second| lag.majority_worked(at(second)));
-        lag.update(at(6));
+        lag.update(timing(), at(6));
         assert!(lag.is_behind());
         lag.has_loaded(at(6));
-        lag.update(at(6));
+        lag.update(timing(), at(6));
         assert!(!lag.is_behind());
     }
 }

@@ -1,6 +1,6 @@
 //! Collects what the probes have shown, and says what this member reports in its own probes.
 
-use super::hand_over::{HandOver, Leader, UNSERVED_AFTER};
+use super::hand_over::{HandOver, Leader};
 use super::lag::Lag;
 use super::link::Link;
 use super::machine::{STARVED_TIMERS, is_starved, late_timers};
@@ -8,6 +8,7 @@ use super::stray::Strays;
 use crate::fault::{Fault, Health, LinkFault};
 use crate::proto::{Complaint, Probe};
 use crate::status::{Role, Status};
+use crate::timing::Timing;
 use muster_model::MemberId;
 use muster_runtime::Pauses;
 use std::collections::BTreeMap;
@@ -23,8 +24,6 @@ const REPORT_KEPT: Duration = Duration::from_millis(1_500);
 const COMPLAINT_KEPT: Duration = Duration::from_secs(30);
 /// A leader that has not served a follower for this time is more than slow.
 const STUCK_AFTER: Duration = Duration::from_secs(60);
-/// A leader that is still there this long after it has handed over tries again.
-const HAND_OVER_AGAIN: Duration = Duration::from_secs(5);
 
 /// The size of a probe.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -55,6 +54,10 @@ impl Group {
         let belongs = members.clone().any(|member| member.id == self.local);
         let others = members.filter(move |member| belongs && member.id != self.local);
         others.map(|member| (member.id, &*member.peer_address))
+    }
+
+    fn timing(&self) -> Timing {
+        Timing::new(self.lease)
     }
 
     pub(crate) fn voters(&self) -> impl Iterator<Item = MemberId> {
@@ -141,7 +144,7 @@ impl Monitor {
         if self.is_slow(group) {
             self.slow_at = Some(group.now);
         }
-        self.lag.update(group.now);
+        self.lag.update(group.timing(), group.now);
         self.update_faults(group);
         let probes_all = self.rounds.is_multiple_of(QUIET_ROUNDS) || !self.lag.is_in_step(group.now);
         let mut probes = Vec::new();
@@ -319,7 +322,7 @@ impl Monitor {
         self.led_term = None;
         if hand_over.reason == Complaint::Unserved {
             // The followers have waited this long before they complained.
-            let unserved_since = now.checked_sub(UNSERVED_AFTER).unwrap_or(now);
+            let unserved_since = now.checked_sub(group.timing().leader_replaced_within).unwrap_or(now);
             self.lag.was_out_of_step_since(unserved_since);
         }
         Some(hand_over)
@@ -355,8 +358,9 @@ impl Monitor {
     }
 
     fn is_handing_over(&self, group: &Group) -> bool {
-        self.handed_over
-            .is_some_and(|(term, at)| term == group.status.term && group.now < at + HAND_OVER_AGAIN)
+        self.handed_over.is_some_and(|(term, at)| {
+            term == group.status.term && group.now < at + group.timing().majority_works_within
+        })
     }
 
     fn learn(&mut self, from: MemberId, mut report: Probe, now: Instant) {
@@ -402,7 +406,7 @@ impl Monitor {
             return Complaint::None;
         }
         // A process that does not run sends no probes, which is not the leader's fault.
-        if group.now >= served_at + UNSERVED_AFTER + self.pauses.away_since(served_at) {
+        if group.now >= served_at + group.timing().leader_replaced_within + self.pauses.away_since(served_at) {
             // A slow member cannot tell whose fault it is. It must not replace the leader when both have recovered.
             self.unserved = (!self.was_slow_lately(group)).then_some((term, group.now));
             return Complaint::Unserved;
@@ -428,7 +432,10 @@ impl Monitor {
 
     /// When all members recover at once, the leader needs a moment before it serves them again.
     fn was_slow_lately(&self, group: &Group) -> bool {
-        self.is_slow(group) || self.slow_at.is_some_and(|at| group.now < at + UNSERVED_AFTER)
+        self.is_slow(group)
+            || self
+                .slow_at
+                .is_some_and(|at| group.now < at + group.timing().leader_replaced_within)
     }
 
     /// Whether this member offers to replace the leader.

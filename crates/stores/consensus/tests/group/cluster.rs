@@ -207,7 +207,9 @@ impl Cluster {
 
     /// Stops a node in order, so that a leader hands over.
     pub(crate) async fn shut_down(&mut self, id: u64) {
-        self.nodes.remove(&id).unwrap().consensus.stop().await;
+        let consensus = self.nodes.remove(&id).unwrap().consensus;
+        consensus.step_down(self.soon()).await;
+        consensus.stop().await;
         self.network.leave(MemberId(id));
     }
 

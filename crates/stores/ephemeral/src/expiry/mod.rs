@@ -31,8 +31,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-/// A process that was away for 5 s has missed beats. A pause is measured up to half a second too short.
-const STALL_MS: u64 = 4_500;
+/// A process that was away for one interval of the beats has missed some. A pause is measured up to one check too short.
+const STALL_MS: u64 = BEAT_MS - CHECK_EVERY.as_millis() as u64;
 /// The pauses of this period are added up and compared with [`STALL_MS`]. It is the default beat timeout.
 const PAUSES_ADD_UP_FOR: Duration = Duration::from_secs(15);
 /// Number of records that are checked before other tasks may run. They take about a millisecond.
@@ -84,6 +84,7 @@ pub(crate) async fn run(node: Arc<Node>) {
         }
         let now = node.clock.now();
         allow_for_pauses(&node, &mut last);
+        node.note_contact();
         node.replicate(&node.store.release_delayed(now), node.clock.instant());
         let history = responsibility_history(&node);
         let extras = Extras {
@@ -198,8 +199,11 @@ fn observer(node: &Node, now: MonotonicMs) -> Observer {
     let instant = node.clock.instant();
     let leases_end = node.is_ready() && node.expiry.load(Ordering::Acquire);
     let lately = instant.checked_sub(PAUSES_ADD_UP_FOR).unwrap_or(instant);
+    let majority_lost = node.membership.isolation().majority_lost();
     Observer {
         now,
+        here: node.store.here(),
+        majority_lost: majority_lost.map(|at| node.clock.at(at)),
         listens_since: leases_end.then(|| node.leases_restarted()),
         contact: node.membership.contact(instant),
         has_missed_beats: ms(node.pauses.away_since(lately)) > STALL_MS,
@@ -305,10 +309,7 @@ fn counts_as_silent(record: &Record, has_ended: bool, now: MonotonicMs) -> bool 
 
 /// Whether this node may end any lease now.
 fn may_end_leases(node: &Node) -> bool {
-    node.is_ready()
-        && node.expiry.load(Ordering::Acquire)
-        && !node.draining.load(Ordering::Acquire)
-        && node.membership.view().quorum
+    node.judges_silence() && node.expiry.load(Ordering::Acquire)
 }
 
 /// Returns how often the lease is renewed.

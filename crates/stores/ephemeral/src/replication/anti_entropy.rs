@@ -179,7 +179,9 @@ pub(crate) async fn run(node: Arc<Node>, peer: Arc<Peer>) {
 pub(crate) async fn compare(node: &Node, peer: &Peer, in_flight: InFlight) -> bool {
     metrics::COMPARED.inc();
     let overflowed = peer.take_overflowed();
-    match repair(node, peer, in_flight).await {
+    let repaired = repair(node, peer, in_flight).await;
+    node.has_compared.fetch_or(repaired.is_ok(), Ordering::AcqRel);
+    match repaired {
         Ok(0) => {
             peer.reset_divergence(node.clock.now());
             true

@@ -10,6 +10,10 @@
 //! If no member is ready, the whole cluster is starting. Then members that are still loading count as heard. Each one
 //! reads its snapshot file, copies what the others have read, and becomes ready. No lease ends before that, and every
 //! loaded instance has its full delete timeout from then on.
+//!
+//! A member that has started alone knows only its own file, and the providers that have come to it. For 30 s it counts as loading. After
+//! that, the others take from their files only the services without such a provider. The instances of the other services may have been
+//! replaced long ago, and would take calls from the living ones.
 
 use super::anti_entropy::{self, InFlight};
 use super::messages::{self, DecodeError, SnapshotRequest, SnapshotResponse};
@@ -17,6 +21,7 @@ use super::node::{Loading, Node, Stage};
 use super::peers::Peer;
 use super::snapshot_file::{self, RestoreScope};
 use crate::time::MonotonicMs;
+use crate::timing::Timing;
 use bytes::Bytes;
 use muster_model::MemberId;
 use muster_transport::{HandlerError, Route};
@@ -28,15 +33,8 @@ use std::time::Duration;
 const STAGE_TIMEOUT: Duration = Duration::from_secs(1);
 const BATCH_TIMEOUT: Duration = Duration::from_secs(5);
 const ROUND_EVERY: Duration = Duration::from_millis(200);
-/// A member that cannot be reached may be the one that is ready. The others wait this long for it before they assume
-/// that the whole cluster is starting.
-const UNREACHABLE_WAIT_MS: u64 = 3_000;
 /// After reading its snapshot file, a node waits this long until the others have read theirs.
 const FILES_WAIT_MS: u64 = 3_000;
-/// How long a node waits for a majority. A running node counts as cut off after the same time.
-const MAJORITY_WAIT_MS: u64 = 10_000;
-/// After this time, the living clients have registered at a node that has started alone. It is the interval of Eureka's heartbeats.
-const REGISTERED_AGAIN_MS: u64 = 30_000;
 
 pub(crate) fn serve(node: &Arc<Node>) {
     node.serve(Route::EphemeralSnapshot, send_batch);
@@ -47,6 +45,7 @@ fn send_batch(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Bytes, H
     let stage = reported_stage(node);
     let mut response = SnapshotResponse {
         stage: stage as u32,
+        is_alone_since_start: node.membership.isolation().is_alone_since_start(),
         ..SnapshotResponse::default()
     };
     if stage != Stage::Empty && request.after != Some(u64::MAX) {
@@ -58,11 +57,12 @@ fn send_batch(node: &Arc<Node>, _from: MemberId, body: Bytes) -> Result<Bytes, H
 }
 
 /// The stage that loading members are told. A node that has just started alone has only its file, which can be much older than theirs.
-/// If it said `Ready`, they would not read their own.
+/// If it said `Ready`, they would not read all of their own.
 fn reported_stage(node: &Node) -> Stage {
-    let is_recent = |opened: &MonotonicMs| node.clock.now().since_ms(*opened) < REGISTERED_AGAIN_MS;
+    let isolation = node.membership.isolation();
+    let has_only_its_file = isolation.is_alone_since_start() && isolation.awaits_providers(node.clock.instant());
     match node.stage() {
-        Stage::Ready if node.opened_alone.get().is_some_and(is_recent) => Stage::FromFile,
+        Stage::Ready if has_only_its_file => Stage::FromFile,
         stage => stage,
     }
 }
@@ -72,6 +72,8 @@ fn reported_stage(node: &Node) -> Stage {
 struct Round {
     /// Members that are ready. This node has their state now.
     ready: usize,
+    /// Those of them that have started alone, and have not caught up with a majority.
+    ready_alone: usize,
     /// Members that are loading their state themselves.
     loading: usize,
     /// Those of them that have read their snapshot file.
@@ -82,6 +84,7 @@ struct Round {
 /// What a node that loads knows after a round.
 struct Progress {
     round: Round,
+    timing: Timing,
     /// The size of the group, including this node.
     members: usize,
     /// The operator lets this node serve without waiting for a majority.
@@ -116,11 +119,12 @@ impl Progress {
 
     /// Invariants:
     /// - Without `force_open`, a node serves only after it has heard a majority, or has waited for one in vain (G8).
-    /// - Instances are read from the file only if no member is ready. The file is older than the state of such a member, and would
+    /// - The whole file is read only if no member is ready. The file is older than the state of such a member, and would
     ///   bring removed instances back.
     fn next_step(&self) -> Step {
         let has_ready_member = self.round.ready > 0;
-        let has_waited = !self.has_majority() && !self.has_quorum && self.since_start_ms >= MAJORITY_WAIT_MS;
+        let has_waited =
+            !self.has_majority() && !self.has_quorum && self.since_start_ms >= self.timing.majority_wait_ms;
         match (has_ready_member, self.has_majority(), self.force_open || has_waited) {
             (true, true, _) => Step::JoinRunning,
             (true, false, true) => Step::Serve,
@@ -130,10 +134,16 @@ impl Progress {
         }
     }
 
+    /// Whether the file of this node can be newer than all that it has copied from ready members.
+    fn has_copied_only_lone_members(&self) -> bool {
+        self.round.ready > 0 && self.round.ready_alone == self.round.ready
+    }
+
     /// The step when a majority answers and none of it is ready.
     fn next_step_of_cold_start(&self) -> Step {
         let is_alone = self.members <= 1;
-        let may_miss_ready_member = !self.round.unreachable.is_empty() && self.since_start_ms < UNREACHABLE_WAIT_MS;
+        let may_miss_ready_member =
+            !self.round.unreachable.is_empty() && self.since_start_ms < self.timing.unreachable_wait_ms;
         let have_all_read = self.round.from_file == self.round.loading;
         match self.since_file_ms {
             // The group has shrunk since the file was read.
@@ -197,13 +207,18 @@ async fn load(node: &Arc<Node>) {
         let now = node.clock.now();
         let progress = Progress {
             round,
+            timing: node.timing,
             members: node.membership.view().members.len(),
             force_open: node.config.force_open,
             has_quorum: node.membership.view().quorum,
             since_start_ms: now.since_ms(started),
             since_file_ms: file_read_at.map(|at| now.since_ms(at)),
         };
-        match progress.next_step() {
+        let step = progress.next_step();
+        if step != Step::Wait && file_read_at.is_none() && progress.has_copied_only_lone_members() {
+            snapshot_file::read(node, RestoreScope::UnservedServices).await;
+        }
+        match step {
             Step::JoinRunning => {
                 // Older members drop details, so the file of this node may have the only copy.
                 let has_older_peer = node
@@ -222,9 +237,6 @@ async fn load(node: &Arc<Node>) {
             }
             Step::ReadFileAndServe => {
                 read_file(node).await;
-                if !progress.has_majority() {
-                    node.opened_alone.get_or_init(|| node.clock.now());
-                }
                 return become_ready(node, &progress);
             }
             Step::Serve => return become_ready(node, &progress),
@@ -250,6 +262,9 @@ fn become_ready(node: &Node, progress: &Progress) {
             members = progress.members,
             "the ephemeral store has loaded, although only a minority of the members was reached"
         );
+        let (isolation, now) = (node.membership.isolation(), node.clock.instant());
+        isolation.note_started_alone(now);
+        isolation.note_opened(now);
     }
     node.set_stage(Stage::Ready);
 }
@@ -258,8 +273,14 @@ async fn ask_all(node: &Node, copied: &mut HashSet<MemberId>) -> Round {
     let mut round = Round::default();
     for peer in node.peers.all().iter() {
         match copy_from(node, peer, copied).await {
-            Ok(Stage::Ready) => round.ready += 1,
-            Ok(stage) => {
+            Ok(Source {
+                stage: Stage::Ready,
+                is_alone,
+            }) => {
+                round.ready += 1;
+                round.ready_alone += usize::from(is_alone);
+            }
+            Ok(Source { stage, .. }) => {
                 round.loading += 1;
                 round.from_file += usize::from(stage == Stage::FromFile);
             }
@@ -272,9 +293,16 @@ async fn ask_all(node: &Node, copied: &mut HashSet<MemberId>) -> Round {
     round
 }
 
+/// What a member says about its store.
+struct Source {
+    stage: Stage,
+    /// It has started alone, and has not caught up with a majority.
+    is_alone: bool,
+}
+
 /// Asks a member for its stage and copies its state, unless that was done before. `copied` contains the members whose
 /// state was copied.
-async fn copy_from(node: &Node, peer: &Peer, copied: &mut HashSet<MemberId>) -> Result<Stage, anti_entropy::Error> {
+async fn copy_from(node: &Node, peer: &Peer, copied: &mut HashSet<MemberId>) -> Result<Source, anti_entropy::Error> {
     // No record comes after this position, so the answer is short.
     let asked = request_batch(node, peer, Some(u64::MAX), STAGE_TIMEOUT).await?;
     let stage = Stage::from_number(asked.stage).ok_or(DecodeError::OutOfBounds { what: "stage" })?;
@@ -293,7 +321,8 @@ async fn copy_from(node: &Node, peer: &Peer, copied: &mut HashSet<MemberId>) -> 
     if stage == Stage::Ready && !anti_entropy::compare(node, peer, InFlight::Repair).await {
         return Err(muster_transport::Error::NotReady(peer.id).into());
     }
-    Ok(stage)
+    let is_alone = asked.is_alone_since_start;
+    Ok(Source { stage, is_alone })
 }
 
 /// Merges the whole store of a member into that of this node.
@@ -363,12 +392,14 @@ mod tests {
             let count = |stage| others.matches(stage).count();
             let round = Round {
                 ready: count('r'),
+                ready_alone: 0,
                 loading: count('e') + count('f'),
                 from_file: count('f'),
                 unreachable: vec![MemberId(2); count('-') + count('p')],
             };
             let progress = Progress {
                 round,
+                timing: Timing::new(&crate::Config::default(), &Default::default()),
                 members: others.len() + 1,
                 force_open,
                 has_quorum: others.contains('p'),

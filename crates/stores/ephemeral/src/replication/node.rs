@@ -68,8 +68,8 @@ pub(crate) struct Node {
     pub(crate) peers: Peers,
     pub(crate) loading: watch::Sender<Loading>,
     stage: AtomicU8,
-    /// When this node began to serve its own file, because it had reached no majority.
-    pub(crate) opened_alone: std::sync::OnceLock<MonotonicMs>,
+    /// Whether this node has completed a comparison with another member since its start.
+    pub(crate) has_compared: AtomicBool,
     pub(crate) expiry: AtomicBool,
     pub(crate) draining: AtomicBool,
     pub(crate) brake: Brake,
@@ -132,7 +132,7 @@ impl Node {
             timing: Timing::new(&config, &membership.config()),
             config,
             disk,
-            opened_alone: std::sync::OnceLock::new(),
+            has_compared: AtomicBool::new(false),
             clock,
             membership,
             transport,
@@ -162,6 +162,22 @@ impl Node {
 
     pub(crate) fn is_ready(&self) -> bool {
         self.stage() == Stage::Ready
+    }
+
+    /// Whether the silence of a client counts against it. A node without a majority may be the one that is cut off, and the clients of
+    /// a node that stops are on their way to another one (G5).
+    pub(crate) fn judges_silence(&self) -> bool {
+        self.is_ready() && !self.draining.load(Ordering::Acquire) && self.membership.view().quorum
+    }
+
+    /// Keeps the [`Isolation`](muster_membership::Isolation) of this node up to date.
+    pub(crate) fn note_contact(&self) {
+        // Members that start answer pings long before they have read their files.
+        let has_met_a_store = self.has_compared.load(Ordering::Acquire) || self.peers.all().is_empty();
+        let has_caught_up = |lasted| has_met_a_store && lasted >= self.timing.caught_up_after;
+        let has_majority = self.membership.view().quorum;
+        let isolation = self.membership.isolation();
+        isolation.note(has_majority, has_caught_up, self.clock.instant());
     }
 
     pub(crate) fn set_stage(&self, stage: Stage) {

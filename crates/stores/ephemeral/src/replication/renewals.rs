@@ -18,10 +18,6 @@ use muster_transport::{HandlerError, Route};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// How long a loading member ignores renewals. It must not be longer, because other members ask this one before they end a lease: a
-/// lease lasts 30 s, up to 7 s pass between two renewals, both before and after this time, and a restart of 3 s goes unnoticed.
-const IGNORED_AFTER_START_MS: u64 = 12_000;
-
 /// The renewals that were not sent yet.
 #[derive(Default)]
 pub(crate) struct Renewals {
@@ -78,7 +74,7 @@ fn receive(node: &Arc<Node>, from: MemberId, body: Bytes) -> Result<Bytes, Handl
         return Err(DecodeError::OutOfBounds { what: "list of leaves" }.into());
     }
     let now = node.clock.now();
-    if !node.is_ready() && now.since_ms(node.started) < IGNORED_AFTER_START_MS {
+    if !node.is_ready() && now.since_ms(node.started) < node.timing.renewals_ignored_ms {
         return Ok(messages::encode(&RenewResponse::default()));
     }
     let (holder, seen) = (Holder::new(from), now.minus_ms(age_ms.into()));

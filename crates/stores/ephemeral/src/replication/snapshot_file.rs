@@ -1,5 +1,5 @@
 //! The snapshot file: a copy of the store on disk, for a restart of the whole cluster. It is read if no other member
-//! has any state, and for the fields that members of older releases do not keep.
+//! has a newer state, and for the fields that members of older releases do not keep.
 //!
 //! A large store is written whole only now and then. In between, a second file gets the records that have changed since. Its name
 //! is the checksum of the first file, so it is never combined with another one.
@@ -12,6 +12,9 @@ use super::node::{Node, SavedFiles, WholeFile};
 use crate::metrics;
 use crate::store::merge::Incoming;
 use crate::store::record::{Record, key_hash};
+use crate::time::ms;
+use muster_membership::REGISTERED_AGAIN_AFTER;
+use muster_model::ServiceKey;
 use std::collections::HashSet;
 use std::io;
 use std::path::Path;
@@ -37,6 +40,8 @@ const RESTORED_AGE_MS: u64 = 2_000;
 pub(crate) enum RestoreScope {
     /// All records. Each instance gets a full lease when the node is ready.
     Everything,
+    /// As `Everything`, but no instance of a service that has a living provider in the store.
+    UnservedServices,
     /// Only the copies of writes that it has loaded from other members. They renew no lease.
     Details,
 }
@@ -187,20 +192,33 @@ pub(crate) fn read_file(node: &Node, path: &Path, wanted: RestoreScope) -> Resul
         })
     };
     let changes = path.with_file_name(changes_file(check(path)?));
+    let served = match wanted {
+        RestoreScope::UnservedServices => served_services(node),
+        RestoreScope::Everything | RestoreScope::Details => HashSet::new(),
+    };
     // The older state of a record is left out: with its new lease, it would refute a removal.
     let mut changed = HashSet::new();
     match check(&changes) {
-        Ok(_) => merge_file(node, &changes, wanted, |hash| changed.insert(hash))?,
+        Ok(_) => merge_file(node, &changes, wanted, &served, |hash| changed.insert(hash))?,
         Err(Error::Io(error)) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => warn("ignored the last changes of the ephemeral store", &error),
     }
-    merge_file(node, path, wanted, |hash| !changed.contains(&hash))
+    merge_file(node, path, wanted, &served, |hash| !changed.contains(&hash))
+}
+
+/// Returns the services with an instance whose client was seen lately.
+fn served_services(node: &Node) -> HashSet<ServiceKey> {
+    let since = node.clock.now().minus_ms(ms(REGISTERED_AGAIN_AFTER));
+    let records = node.store.in_order().into_iter().map(|(_, record)| record);
+    let living = records.filter(|record| record.is_listed() && record.lease.last_seen() > since);
+    living.map(|record| record.service.clone()).collect()
 }
 
 fn merge_file(
     node: &Node,
     path: &Path,
     wanted: RestoreScope,
+    served: &HashSet<ServiceKey>,
     mut is_taken: impl FnMut(u64) -> bool,
 ) -> Result<(), Error> {
     batch_file::read(&*node.disk, path, |batch| {
@@ -208,11 +226,10 @@ fn merge_file(
         let mut incoming = batch.parse(now)?;
         incoming.retain(|record: &Incoming| is_taken(key_hash(&record.service, &record.key)));
         incoming.retain_mut(|record| match wanted {
-            RestoreScope::Everything => {
-                if !record.state.is_tombstone() {
-                    record.seen = now.minus_ms(RESTORED_AGE_MS);
-                }
-                true
+            RestoreScope::Everything | RestoreScope::UnservedServices if record.state.is_tombstone() => true,
+            RestoreScope::Everything | RestoreScope::UnservedServices => {
+                record.seen = now.minus_ms(RESTORED_AGE_MS);
+                !served.contains(&record.service)
             }
             RestoreScope::Details => {
                 let loaded = node.store.record(key_hash(&record.service, &record.key));

@@ -1,16 +1,12 @@
 //! The lease of an instance: the right to stay listed until beats have been missing for too long.
 
 use crate::time::{MonotonicMs, ms};
+use crate::timing::CONNECTION_TIMEOUT;
 use arc_swap::ArcSwapOption;
 use muster_model::{BeatTimings, ConnectionId, Instance};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
-
-/// How long an instance that a connection published stays listed when nobody renews its lease. Its metadata cannot
-/// change this. 30 s, Nacos's delete timeout. The lease has no unhealthy phase before its end: see `silent_clients` for
-/// connections whose clients do not answer.
-const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The shortest timeout. Leases are checked twice a second, so a timeout of some milliseconds would end between two
 /// beats.

@@ -4,13 +4,14 @@ use super::Store;
 use super::digest::Leaf;
 use super::record::{Record, prefetch};
 use crate::time::MonotonicMs;
+use crate::timing::CONNECTION_TIMEOUT;
 use muster_membership::{Responsibility, View};
 use std::sync::Arc;
 
 /// The longest time for which a record without a shared renewal is skipped.
 const QUIET_MS: u64 = 10_000;
-/// After this time without a renewal, the records that share it are checked. Their leases last 30 s.
-const OVERDUE_MS: u64 = 20_000;
+/// After this time without a renewal, the records that share it are checked.
+const OVERDUE_MS: u64 = CONNECTION_TIMEOUT.as_millis() as u64 - QUIET_MS;
 
 /// When a record needs its next check, unless it is written or gets a beat before.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -304,3 +304,17 @@ async fn a_node_knows_that_its_beats_reach_nobody_but_not_while_one_member_gets_
     seconds(6).await;
     assert!(!store.are_beat_reports_failing());
 }
+
+#[tokio::test(start_paused = true)]
+async fn silence_counts_only_at_a_node_that_has_loaded_has_a_majority_and_does_not_stop() {
+    let network = Network::new();
+    let nodes: Vec<_> = (1..=3).map(|id| start(&network, id, 3, Default::default())).collect();
+    let judging = || Vec::from_iter(nodes.iter().map(|node| node.store.judges_silence()));
+    assert_eq!(judging(), [false; 3]);
+    settle(&nodes).await;
+    assert_eq!(judging(), [true; 3]);
+    network.isolate(MemberId(1));
+    nodes[1].store.begin_drain();
+    seconds(4).await;
+    assert_eq!(judging(), [false, false, true]);
+}

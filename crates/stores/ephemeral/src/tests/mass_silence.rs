@@ -350,6 +350,21 @@ async fn a_node_that_has_only_just_lost_its_quorum_doubts_no_short_lease() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_node_that_is_cut_off_suspects_no_instance_earlier_than_nacos() {
+    let network = Network::new();
+    let (nodes, s) = (ready_cluster(&network, 3).await, service("a"));
+    nodes[1].register_all(&s, [1]);
+    nodes[1].store.publish(ConnectionId(1), &s, vec![instance(2)]).unwrap();
+    // The last beat is as old as it can be.
+    seconds(5).await;
+    network.isolate(MemberId(1));
+    for (wait_s, expected) in [(32, &[][..]), (3, &[1]), (145, &[1]), (5, &[1, 2])] {
+        seconds(wait_s).await;
+        assert_eq!(lapsed(&nodes[0], Suspicion::Overdue), expected, "{wait_s} s later");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn held_instances_stay_in_doubt_while_a_node_loses_its_quorum() {
     let network = Network::new();
     let nodes = holding_on(&network).await;

@@ -330,27 +330,47 @@ async fn a_node_loads_each_time_it_is_added_to_the_group() {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_node_that_starts_early_hides_the_files_of_the_others_only_after_clients_had_time_to_register() {
-    for (ahead_s, expected) in [(15, vec![1]), (60, vec![])] {
-        let (network, disk, s) = (Network::new(), FaultyDisk::new(1), service("a"));
-        let start_one = |id| start_on(Arc::new(disk.mount()), &network, id, 3, with_file(Path::new("/"), id));
-        let before = [1, 2].map(start_one);
-        seconds(8).await;
-        before[0].store.register(&s, instance(1)).unwrap();
-        seconds(6).await;
-        for node in before {
-            node.kill(&network);
-        }
+/// Members 1 and 2 list port 1 of the services `a` and `b`, and crash. Member 3 starts `ahead_s` before them, and a provider of `b`
+/// comes to it with port 2. Returns the ports of both services, which all three must agree on.
+async fn ports_after_an_early_start(ahead_s: u64, loads_after_s: u64) -> [Vec<u16>; 2] {
+    let (network, disk, services) = (Network::new(), FaultyDisk::new(1), ["a", "b"].map(service));
+    let start_one = |id| start_on(Arc::new(disk.mount()), &network, id, 3, with_file(Path::new("/"), id));
+    let before = [1, 2].map(start_one);
+    seconds(8).await;
+    for service in &services {
+        before[0].register_all(service, [1]);
+    }
+    seconds(6).await;
+    for node in before {
+        node.kill(&network);
+    }
 
-        let early = start_one(3);
-        seconds(ahead_s).await;
-        assert!(early.is_ready());
-        let late = [1, 2].map(start_one);
-        seconds(10).await;
-        for node in late.iter().chain([&early]) {
-            assert!(node.is_ready());
-            assert_eq!(node.ports(&s), expected, "at {} after {ahead_s} s", node.id);
+    let early = start_one(3);
+    seconds(ahead_s).await;
+    assert!(early.is_ready());
+    early.register_all(&services[1], [2]);
+    let late = [1, 2].map(start_one);
+    // A node answers pings at once, but loads only when Raft has told it the members.
+    for members in [4..=6, 1..=3] {
+        for node in &late {
+            node.membership
+                .set_members(members.clone().chain([3]).map(member).collect());
         }
+        seconds(if members.contains(&1) { 10 } else { loads_after_s }).await;
+    }
+    let ports = |node: &TestNode| services.each_ref().map(|service| node.ports(service));
+    for node in &late {
+        assert!(node.is_ready());
+        assert_eq!(ports(node), ports(&early), "at {}", node.id);
+    }
+    assert!(!early.membership.isolation().is_alone_since_start());
+    ports(&early)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_starts_early_hides_the_files_of_the_others_only_for_services_that_have_come_to_it() {
+    assert_eq!(ports_after_an_early_start(15, 0).await, [vec![1], vec![1, 2]]);
+    for (ahead_s, loads_after_s) in [(45, 0), (3_600, 0), (45, 12)] {
+        assert_eq!(ports_after_an_early_start(ahead_s, loads_after_s).await, [[1], [2]]);
     }
 }

@@ -71,7 +71,9 @@ impl Connected {
 
     fn ask(&mut self, hands: &mut Hands<'_>) {
         let request = match (self.stage, self.connection) {
-            (Stage::Connecting, _) => Request::Connect,
+            (Stage::Connecting, _) => Request::Connect {
+                from: [10, 8, 1, self.publisher.index as u8].into(),
+            },
             (Stage::Publishing, Some(connection)) => Request::Publish {
                 connection,
                 service: self.publisher.service,
@@ -92,6 +94,11 @@ impl Connected {
             _ => return,
         };
         self.publisher.ask(hands, request);
+    }
+
+    /// Every second client knows no other server, unless it is told one.
+    fn can_move(&self) -> bool {
+        self.publisher.index.is_multiple_of(2)
     }
 
     /// Gives up the connection and connects to another server.
@@ -199,7 +206,8 @@ impl Client for Connected {
                 self.stage = Stage::Idle;
                 self.publisher.wakes_ms = hands.now_ms + CHECK_EVERY_MS;
             }
-            (Stage::Checking, Reply::Done) => {
+            (Stage::Checking, Reply::TryOthers) if self.can_move() => self.reconnect(hands),
+            (Stage::Checking, Reply::Done | Reply::TryOthers) => {
                 self.stage = Stage::Idle;
                 self.publisher.go_on(hands, CHECK_EVERY_MS);
             }
@@ -228,15 +236,14 @@ impl Client for Connected {
         !self.dead && self.connection == Some(connection)
     }
 
-    /// All clients go to a named server. Otherwise every second one stays, and the others move when they are idle: the server asks again.
+    /// All clients go to a named server. Otherwise those that can move do so now, or after their next health check.
     fn sent_away(&mut self, connection: ConnectionId, to: Option<MemberId>, hands: &mut Hands<'_>) {
         if let Some(to) = to.filter(|_| self.connection == Some(connection) && self.stage != Stage::Withdrawing) {
             self.reconnect(hands);
             (self.publisher.server, self.was_sent) = (to, true);
             self.publisher.wakes_ms += hands.random.below(REGISTERS_WITHIN_MS);
         }
-        let can_move = self.publisher.index.is_multiple_of(2);
-        if can_move && self.connection == Some(connection) && self.stage == Stage::Idle {
+        if self.can_move() && self.connection == Some(connection) && self.stage == Stage::Idle {
             self.reconnect(hands);
         }
     }

@@ -12,7 +12,7 @@ impl Invariant for ConnectionsAreEven {
             .field
             .nodes
             .iter()
-            .filter_map(|node| Some(node.serves()?.listeners.count()))
+            .filter_map(|node| Some(node.serves()?.listeners.connections.count()))
             .collect();
         let mean = counts.iter().sum::<usize>() / counts.len().max(1);
         match counts.iter().all(|count| count.abs_diff(mean) <= 10) {

@@ -11,11 +11,14 @@
 //!   second. What the other node lists may take 1.5 s to arrive, for example if the end of an old connection arrives before the
 //!   registration over the new one. The other node may be one that is not ready because it is behind.
 //!
+//! While a connected client has been silent for 10 s, its instance must be listed, but may be unhealthy or withheld (ADR 016). The node
+//! takes that back within half a second after it has heard the client.
+//!
 //! An address that other replicas publish, too, may be missing after one of them has deregistered, until the node has heard the client
 //! that stays. If the question is lost, that takes until its next health check.
 
 use super::{Invariant, Violation};
-use crate::facts::{Claim, Run};
+use crate::facts::{Claim, Run, UNANSWERED_MS};
 use crate::names::Key;
 use crate::world::{Node, World};
 use std::collections::BTreeMap;
@@ -25,6 +28,8 @@ const TOGETHER_MS: u64 = 10_000;
 const TOLD_MS: u64 = 2_500;
 const BLIP_MS: u64 = 1_500;
 const NEXT_CHECK_MS: u64 = 5_000;
+/// The time between two looks of a node at its silent clients, and one step.
+const CLEARED_WITHIN_MS: u64 = 502;
 
 #[derive(Default)]
 pub(super) struct LivingAreListed {
@@ -36,9 +41,21 @@ fn holds(claim: &Claim, now_ms: u64, slack_ms: u64) -> bool {
     claim.connection.is_some() || now_ms < claim.last_ms + LEASE_MS - slack_ms
 }
 
-fn told_by_a_neighbour(world: &World, node: &Node, claims: &BTreeMap<Run, Claim>) -> Option<Run> {
+/// Whether a list shows the instance as the claim demands. `seen` is its health, if it is listed.
+fn is_met(claim: &Claim, seen: Option<bool>, now_ms: u64) -> bool {
+    let is_silent = now_ms >= claim.heard_ms + UNANSWERED_MS;
+    let was_silent = claim
+        .returned_ms
+        .is_some_and(|at_ms| now_ms <= at_ms + CLEARED_WITHIN_MS);
+    let may_be_suspected = claim.connection.is_some() && (is_silent || was_silent);
+    seen.is_some_and(|is_healthy| is_healthy || may_be_suspected)
+}
+
+/// Returns a neighbour with a claim that `seen` does not meet.
+fn told_by_a_neighbour(world: &World, node: &Node, claims: &BTreeMap<Run, Claim>, seen: Option<bool>) -> Option<Run> {
     let now_ms = world.now_ms();
-    let neighbours = claims.iter().filter(|(run, claim)| {
+    let unmet = claims.iter().filter(|(_, claim)| !is_met(claim, seen, now_ms));
+    let neighbours = unmet.filter(|(run, claim)| {
         run.member != node.id() && now_ms >= claim.first_ms + TOLD_MS && holds(claim, now_ms, TOLD_MS)
     });
     let mut together = neighbours.filter(|(run, _)| {
@@ -67,10 +84,10 @@ impl Invariant for LivingAreListed {
                 if !life.lives() {
                     continue;
                 }
-                let own = life.claims.get(&running.run).filter(|claim| holds(claim, now_ms, 0));
                 let seen = world.listed(running.run, *key);
+                let is_unmet = |claim: &&Claim| holds(claim, now_ms, 0) && !is_met(claim, seen, now_ms);
+                let own = life.claims.get(&running.run).filter(is_unmet);
                 if let Some(claim) = own
-                    && seen != Some(true)
                     && !life.has_replicas
                 {
                     return Err(violation(format!(
@@ -78,12 +95,8 @@ impl Invariant for LivingAreListed {
                         node.id()
                     )));
                 }
-                if seen == Some(true) {
-                    self.lacking.remove(&(running.run, *key));
-                    continue;
-                }
                 let teller = own.map(|_| running.run);
-                let Some(teller) = teller.or_else(|| told_by_a_neighbour(world, node, &life.claims)) else {
+                let Some(teller) = teller.or_else(|| told_by_a_neighbour(world, node, &life.claims, seen)) else {
                     self.lacking.remove(&(running.run, *key));
                     continue;
                 };

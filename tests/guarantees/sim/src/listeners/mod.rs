@@ -1,11 +1,11 @@
 //! The simulated listeners of a node. Requests arrive as values, and answers and pushes leave over the [`Wire`].
 //!
-//! They do the same as the dialects: they refuse requests while the node is not ready, make one call to `naming` for each request,
-//! and check connections by the rules of the gRPC server: a client that is silent for 20 s is asked, and the connection ends 5 s
-//! later. A node that is behind asks its connected clients to move. It still takes beats, and keeps the connections that stay. A
-//! node that is cut off asks publishers to try the next node, in the rounds of the product.
+//! They do the same as the dialects: they refuse requests while the node is not ready, and make one call to `naming` for each request.
+//! A node that is behind still takes beats.
 
-mod connection_list;
+mod connections;
+
+pub use connections::Connections;
 
 use crate::facts::{Fact, Run};
 use crate::names::{Key, REPLICA_VALUE, Service, config_key, value_metadata, value_of};
@@ -18,26 +18,16 @@ use muster_model::{
     ClusterName, ClusterSettings, ConfigDraft, ConnectionId, HealthChecker, Instance, InstanceEdit, Kind, MetadataEdit,
     Principal, ServiceSettings, ServiceSnapshot,
 };
-use muster_naming::{Beat, BeatAnswer, Context, Ending, Error, Naming};
-use muster_net::cut_off::{Pace, Rounds};
+use muster_naming::{Beat, BeatAnswer, Context, Error, Naming};
 use muster_push::{Delivery, SendOutcome, Sink, SubscriptionInfo, SubscriptionKey, Target};
-use muster_runtime::{Clock, SourceShare, TaskKind, Tasks};
-use muster_standing::{Clients, Conduct, Requests, Standing};
-use parking_lot::Mutex;
-use std::collections::BTreeMap;
+use muster_runtime::{Clock, SourceShare, Tasks};
+use muster_sessions::EndReason;
+use muster_standing::{Conduct, Requests, Standing};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-/// As in the gRPC server: the silence after which a client is asked, and how long it has to answer.
-const SILENCE: Duration = Duration::from_secs(20);
-const DETECTION: Duration = Duration::from_secs(5);
-/// As in the gRPC server: the time between asking clients to leave, because the node stops serving, and closing their
-/// connections.
-const MOVE: Duration = Duration::from_secs(3);
-/// As in the gRPC server: the time for which a node that is cut off leaves a new connection alone.
-const SETTLING: Duration = Duration::from_secs(5);
 const CLIENTS: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 8, 0, 1));
 /// How long a persistent write may take; the product's default `write_timeout_ms`.
 pub const WRITE_WITHIN: Duration = Duration::from_secs(5);
@@ -46,64 +36,34 @@ pub const POLL_HELD: Duration = Duration::from_secs(2);
 /// Adding a member can include a snapshot.
 const CHANGE_WITHIN: Duration = Duration::from_secs(20);
 
-struct Connection {
-    opened: Instant,
-    /// The port of the instance that it publishes, by which a client is recognized when it comes back.
-    port: u16,
-    last_active: Instant,
-    asked: Option<Instant>,
-    sent_away: Option<Instant>,
-    is_asked_to_move: bool,
-    is_suspected: bool,
-    is_replica: bool,
-}
-
 /// The listeners of one run of one node.
 pub struct Listeners {
     pub run: Run,
     wire: Wire,
     stores: OnceLock<(Naming, Store)>,
     open: AtomicBool,
-    connections: Mutex<BTreeMap<ConnectionId, Connection>>,
-    connected: AtomicU64,
-    rounds: Rounds,
+    pub connections: Arc<Connections>,
     beaters: CutOff,
 }
 
 impl Listeners {
-    pub fn new(run: Run, wire: Wire) -> Arc<Self> {
+    pub fn new(run: Run, wire: Wire, clock: Clock) -> Arc<Self> {
+        // In the product, the numbers begin again with each run of a process. Here they differ, so that a trace can be read.
+        let last_id = u64::from(run.number) * 10_000 + run.member.0 * 1_000;
         Arc::new(Self {
             run,
+            connections: Connections::new(wire.clone(), clock, last_id),
             wire,
             stores: OnceLock::new(),
             open: AtomicBool::new(false),
-            connections: Mutex::default(),
-            rounds: Rounds::new(Pace::QUICK, &SourceShare::default()),
             beaters: CutOff::new(&SourceShare::default()),
-            // In the product, the numbers begin again with each run of a process. Here they differ, so that a trace can be read.
-            connected: AtomicU64::new(u64::from(run.number) * 10_000 + run.member.0 * 1_000),
         })
     }
 
     /// Connects the listeners to the node. They answer after [`Self::open`].
-    pub fn join(self: &Arc<Self>, naming: Naming, configs: Store, clock: Clock, tasks: &Tasks) {
-        let stores = (naming.clone(), configs);
-        assert!(self.stores.set(stores).is_ok(), "listeners are joined once");
-        let (listeners, looking) = (self.clone(), clock.clone());
-        tasks.spawn("sim-connections", TaskKind::Critical, async move {
-            loop {
-                tokio::time::sleep(Duration::from_secs(1)).await;
-                listeners.look(looking.now());
-            }
-        });
-        let listeners = self.clone();
-        tasks.spawn("sim-overtaken", TaskKind::Critical, async move {
-            loop {
-                for connection in naming.superseded_connections().await {
-                    listeners.suspect(connection, clock.now());
-                }
-            }
-        });
+    pub fn join(&self, naming: Naming, configs: Store, move_timeout: Duration, tasks: &Tasks) {
+        self.connections.start(naming.clone(), move_timeout, tasks);
+        assert!(self.stores.set((naming, configs)).is_ok(), "listeners are joined once");
     }
 
     pub fn open(&self) {
@@ -135,120 +95,43 @@ impl Listeners {
         self.wire.post(Posted::Noted(fact));
     }
 
-    /// Asks a client at once, for example because a newer connection has published the same instance.
-    fn suspect(&self, connection: ConnectionId, now: Instant) {
-        if let Some(held) = self.connections.lock().get_mut(&connection) {
-            held.is_suspected = true;
-            if held.asked.is_none() {
-                held.asked = Some(now);
-                self.wire.post(Posted::Detects { connection });
-            }
-        }
-    }
-
-    fn look(&self, now: Instant) {
-        let conduct = self.conduct();
-        let mut ended = Vec::new();
-        for (id, held) in self.connections.lock().iter_mut() {
-            let since = |then: Instant| now.saturating_duration_since(then);
-            if conduct.grpc_clients == Clients::SentAway {
-                held.is_asked_to_move = true;
-                self.wire.post(Posted::SendsAway {
-                    connection: *id,
-                    to: None,
-                });
-            } else if !conduct.serves() {
-                let sent_away = *held.sent_away.get_or_insert(now);
-                if since(sent_away) >= MOVE {
-                    ended.push((*id, Ending::Evicted));
-                }
-                continue;
-            }
-            held.sent_away = None;
-            match held.asked {
-                Some(asked) if since(asked) >= DETECTION => ended.push((*id, Ending::Silent)),
-                None if since(held.last_active) >= SILENCE => {
-                    held.asked = Some(now);
-                    self.wire.post(Posted::Detects { connection: *id });
-                }
-                _ => {}
-            }
-        }
-        for (connection, ending) in ended {
-            self.end(connection, ending);
-        }
-        match self.naming() {
-            Some(naming) if conduct.grpc_clients == Clients::Invited => self.ask_to_try_others(naming, now),
-            _ => self.rounds.clear(),
-        }
-    }
-
-    /// Real clients take the next server of their list. The simulated ones choose at random, so they are told the next member.
-    fn ask_to_try_others(&self, naming: &Naming, now: Instant) {
-        let view = naming.membership().view();
-        let ids = || view.peers().map(|member| member.id);
-        let to = ids().find(|id| *id > view.local).or_else(|| ids().next());
-        for (id, held) in self.connections.lock().iter_mut() {
-            if now >= held.opened + SETTLING && self.begins_round(held.port, now) {
-                held.is_asked_to_move = true;
-                self.wire.post(Posted::SendsAway { connection: *id, to });
-            }
-        }
-    }
-
-    fn begins_round(&self, port: u16, now: Instant) -> bool {
-        self.rounds
-            .visit(CLIENTS, port, now)
-            .is_some_and(|round| round.visits == 1)
-    }
-
-    fn end(&self, connection: ConnectionId, mut ending: Ending) {
-        let Some(ended) = self.connections.lock().remove(&connection) else {
-            return;
-        };
-        if ended.is_asked_to_move && ending == Ending::Closed {
-            ending = Ending::Evicted;
-            self.note(Fact::Moves(connection));
-        }
-        if let Some(naming) = self.naming() {
-            naming.connection_ended(connection, ending);
-        }
-        self.note(Fact::ConnectionEnded(connection));
-        self.wire.post(Posted::Closes { connection });
-    }
-
-    fn active(&self, connection: ConnectionId, now: Instant) -> bool {
-        let was_suspected = self.connections.lock().get_mut(&connection).map(|held| {
-            held.last_active = now;
-            held.asked = None;
-            std::mem::take(&mut held.is_suspected)
-        });
-        if let (Some(true), Some(naming)) = (was_suspected, self.naming()) {
-            naming.connection_lives(connection);
-        }
-        was_suspected.is_some()
-    }
-
     /// Executes a request on the node.
     pub async fn handle(self: Arc<Self>, id: RequestId, request: Request, clock: Clock) {
-        let now = clock.now();
         // These two have no answer, and are executed also if the node does not serve.
         match request {
-            Request::Close(connection) => return self.end(connection, Ending::Closed),
+            Request::Close(connection) => return self.connections.end(connection, EndReason::Closed),
             Request::Alive(connection) => {
-                self.active(connection, now);
+                self.connections.heard(connection);
                 return;
             }
             _ => {}
         }
-        let keeps_alive = matches!(request, Request::Beat { .. } | Request::HealthCheck(_));
+        let is_beat = matches!(request, Request::Beat { .. });
         let reply = match self.stores.get() {
-            Some((naming, configs)) if self.serves() || (keeps_alive && self.is_behind()) => {
-                self.answer(naming, configs, request, now).await
+            Some((naming, configs)) if self.serves() || (is_beat && self.is_behind()) => {
+                self.answer(naming, configs, request, clock.now()).await
             }
-            _ => Reply::NotReady,
+            _ => self.refuse(&request),
         };
         self.wire.post(Posted::Replied { request: id, reply });
+    }
+
+    fn refuse(&self, request: &Request) -> Reply {
+        if let Some(connection) = request.connection() {
+            self.connections.refused(connection);
+        }
+        match request {
+            Request::HealthCheck(connection) => self.check_health(*connection, false),
+            _ => Reply::NotReady,
+        }
+    }
+
+    fn check_health(&self, connection: ConnectionId, is_node_ready: bool) -> Reply {
+        match self.connections.fails_check(connection, is_node_ready) {
+            Some(true) => Reply::TryOthers,
+            Some(false) => Reply::Done,
+            None => Reply::Broken,
+        }
     }
 
     async fn answer(&self, naming: &Naming, configs: &Store, request: Request, now: Instant) -> Reply {
@@ -316,30 +199,16 @@ impl Listeners {
                 let list = self.subscribe(naming, &context, service, target);
                 Reply::List(list)
             }
-            Request::Connect => {
-                let number = self.connected.fetch_add(1, Ordering::Relaxed) + 1;
-                let connection = Connection {
-                    opened: now,
-                    port: 0,
-                    last_active: now,
-                    asked: None,
-                    sent_away: None,
-                    is_asked_to_move: false,
-                    is_suspected: false,
-                    is_replica: false,
-                };
-                self.connections.lock().insert(ConnectionId(number), connection);
-                Reply::Connected(ConnectionId(number))
-            }
+            Request::Connect { from } => Reply::Connected(self.connections.open(from)),
             Request::HealthCheck(connection)
             | Request::Publish { connection, .. }
             | Request::Withdraw { connection, .. }
             | Request::Watch { connection, .. }
-                if !self.active(connection, now) =>
+                if !self.connections.heard(connection) =>
             {
                 Reply::Broken
             }
-            Request::HealthCheck(_) => Reply::Done,
+            Request::HealthCheck(connection) => self.check_health(connection, true),
             Request::Publish {
                 connection,
                 service,
@@ -348,10 +217,7 @@ impl Listeners {
                 let keys = instances.iter().map(|(key, _)| *key).collect();
                 let list = instances.iter().map(|(key, value)| key.instance(*value)).collect();
                 let is_replica = instances.iter().any(|(_, value)| *value == REPLICA_VALUE);
-                if let Some(held) = self.connections.lock().get_mut(&connection) {
-                    held.is_replica = is_replica;
-                    held.port = instances.first().map_or(0, |(key, _)| key.port);
-                }
+                self.connections.set_replica(connection, is_replica);
                 match naming.publish(&context, connection, &service.key(), list) {
                     Ok(()) if is_replica => Reply::Done,
                     Ok(()) => {
@@ -367,7 +233,7 @@ impl Listeners {
             }
             Request::Withdraw { connection, key } => {
                 let done = naming.withdraw(&context, connection, &key.service.key(), &key.instance_key());
-                if !self.connections.lock().get(&connection).is_some_and(|it| it.is_replica) {
+                if !self.connections.is_replica(connection) {
                     self.note(Fact::Deregistered(key));
                 }
                 done.map_or_else(failed, |()| Reply::Done)
@@ -450,7 +316,7 @@ fn led_term(naming: &Naming) -> Option<u64> {
 impl Sink for Listeners {
     fn deliver(&self, delivery: &Delivery) -> SendOutcome {
         if let Target::Connection { id, .. } = delivery.key.target
-            && !self.connections.lock().contains_key(&id)
+            && !self.connections.is_open(id)
         {
             return SendOutcome::Unreachable;
         }

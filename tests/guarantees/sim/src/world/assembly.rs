@@ -1,5 +1,6 @@
 //! Builds the parts of a node on the simulated disk and network, and connects them as the product does.
 
+use super::timing::Timing;
 use crate::listeners::Listeners;
 use anyhow::Context;
 use muster_consensus::{Level, Role};
@@ -21,6 +22,7 @@ pub(super) struct Given {
     pub(super) member: Member,
     pub(super) founders: Vec<Member>,
     pub(super) level: Level,
+    pub(super) timing: Timing,
     pub(super) disk: FaultyDisk,
     pub(super) keys: Keys,
     pub(super) clock: Clock,
@@ -79,13 +81,15 @@ pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
         member,
         founders,
         level,
+        timing,
         disk,
         keys,
         clock,
         transport,
         listeners,
     } = given;
-    let settings = settings(&member, &founders).context("settings")?;
+    let mut settings = settings(&member, &founders).context("settings")?;
+    timing.apply(&mut settings)?;
     let tasks = Tasks::new(Shutdown::new());
     let folder = DataFolder::new(Arc::new(disk.clone()), Arc::new(disk), &settings.data_dir, keys);
     folder.convert()?;
@@ -93,14 +97,15 @@ pub(super) async fn start(given: Given) -> anyhow::Result<Parts> {
         disk: folder.disk,
         tables: folder.tables,
         transport,
-        clock: clock.clone(),
+        clock,
         sink: listeners.clone(),
-        connections: Some(listeners.clone()),
+        connections: Some(listeners.connections.clone()),
         tasks: tasks.clone(),
         peer_tasks: tasks.clone(),
     };
     let core = Core::start_at_level(&settings, world, level).await?;
-    listeners.join(core.naming.clone(), core.configs.clone(), clock, &tasks);
+    let move_timeout = Duration::from_millis(settings.grpc.move_timeout_ms);
+    listeners.join(core.naming.clone(), core.configs.clone(), move_timeout, &tasks);
     let opening = core.clone();
     let leader_wait = Duration::from_millis(settings.leader_wait_ms);
     tasks.spawn("opening", TaskKind::Critical, async move {

@@ -9,12 +9,14 @@ mod node;
 pub mod plan;
 mod population;
 mod strikes;
+mod timing;
 mod traffic;
 
 pub use assembly::Parts;
 pub use field::Field;
 pub use node::{Node, Running, State, WALL_START_MS};
 pub use plan::{Plan, Weights};
+pub use timing::Timing;
 
 use crate::clients::{Client, Hands, Operator};
 use crate::facts::{Facts, Run};
@@ -83,7 +85,14 @@ impl World {
         let everybody: Vec<Member> = founders.iter().cloned().chain(spares).collect();
         let nodes: Vec<Node> = everybody
             .iter()
-            .map(|member| Node::new(member.clone(), founders.clone(), seed ^ (member.id.0 << 32)))
+            .map(|member| {
+                Node::new(
+                    member.clone(),
+                    founders.clone(),
+                    plan.timing,
+                    seed ^ (member.id.0 << 32),
+                )
+            })
             .collect();
         let servers: Vec<MemberId> = nodes.iter().map(Node::id).collect();
         let mut random = Random::new(seed, "clients");
@@ -179,6 +188,9 @@ impl World {
         );
         if facts.moves > 0 {
             summary = format!("{summary}, {} moves", facts.moves);
+        }
+        if facts.unanswered > 0 {
+            summary = format!("{summary}, {} suspected as unanswered", facts.unanswered);
         }
         for strike in &self.strikes {
             summary = format!("{summary}; {strike}");

@@ -1,6 +1,7 @@
 //! A node: its disk, its clock, and while it runs a runtime with all its parts.
 
 use super::assembly::{self, Parts};
+use super::timing::Timing;
 use crate::facts::Run;
 use crate::listeners::{Listeners, WRITE_WITHIN};
 use crate::network::{End, Wire};
@@ -9,6 +10,7 @@ use bytes::Bytes;
 use muster_consensus::{Level, Role};
 use muster_model::{Member, MemberId};
 use muster_persistent::Transaction;
+use muster_push::Target;
 use muster_runtime::Clock;
 use muster_storage::testing::{FaultyDisk, KeyFile};
 use muster_transport::{Handler, HandlerError, Route};
@@ -27,6 +29,7 @@ pub struct Node {
     /// It keeps the old keys, because a disk can go back in time.
     keys: KeyFile,
     founders: Vec<Member>,
+    timing: Timing,
     seed: u64,
     runs: u32,
     pub running: Option<Running>,
@@ -63,13 +66,14 @@ pub struct State {
 }
 
 impl Node {
-    pub fn new(member: Member, founders: Vec<Member>, seed: u64) -> Self {
+    pub fn new(member: Member, founders: Vec<Member>, timing: Timing, seed: u64) -> Self {
         Self {
             disk: FaultyDisk::new(seed),
             keys: KeyFile::new(seed),
             belongs: founders.contains(&member),
             member,
             founders,
+            timing,
             seed,
             runs: 0,
             running: None,
@@ -128,12 +132,13 @@ impl Node {
         };
         clock.set_skew_ms(self.skew_ms);
         let end = End::new(self.id(), wire.clone());
-        let listeners = Listeners::new(run, wire.clone());
+        let listeners = Listeners::new(run, wire.clone(), clock.clone());
         let started: Arc<OnceLock<Result<Parts, String>>> = Arc::default();
         let joining = assembly::start(assembly::Given {
             member: self.member.clone(),
             founders: self.founders.clone(),
             level: self.level,
+            timing: self.timing,
             disk: self.disk.mount(),
             keys: self.keys.edit(),
             clock: clock.clone(),
@@ -275,6 +280,19 @@ impl Running {
     pub fn serve_request(&self, id: RequestId, request: Request) {
         let (listeners, clock) = (self.listeners.clone(), self.clock.clone());
         self.runtime.spawn(listeners.handle(id, request, clock));
+    }
+
+    /// Delivers the acknowledgement of a push.
+    pub fn serve_ack(&self, token: u64, target: Target) {
+        match target {
+            Target::Udp(from) => {
+                self.within(|parts| parts.core.push.acked(token, from));
+            }
+            Target::Connection { id, .. } => {
+                self.within(|parts| parts.core.push.acked_by(token, id));
+                self.serve_request(RequestId(0), Request::Alive(id));
+            }
+        }
     }
 
     /// Calls a part of the node from outside, in the time of the node.

@@ -1,5 +1,6 @@
 //! The kinds of worlds: how many nodes and clients they have, and which faults.
 
+use super::timing::Timing;
 use crate::names::Service;
 use crate::partial::{self, Episode};
 use crate::random::Random;
@@ -34,6 +35,7 @@ pub struct Weights {
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub world: &'static str,
+    pub timing: Timing,
     pub members: u64,
     /// Nodes that do not belong to the group in the beginning.
     pub spares: u64,
@@ -100,11 +102,17 @@ const MINORITY: (&str, &str) = (
     "long partitions between members, while clients reach all of them",
 );
 
+/// Odd seeds have longer times, and even ones shorter times.
+const TIMINGS: (&str, &str) = (
+    "timings",
+    "other values of the timing settings, beside crashes, cuts and pauses",
+);
+
 /// Returns all worlds and their purposes.
 pub fn worlds() -> impl Iterator<Item = (&'static str, &'static str)> {
     WORLDS
         .into_iter()
-        .chain([BALANCE, REPLICAS, MINORITY])
+        .chain([BALANCE, REPLICAS, MINORITY, TIMINGS])
         .chain(partial::WORLDS)
         .chain(partial::SLOW_WORLDS)
 }
@@ -122,6 +130,7 @@ impl Plan {
         let (name, _) = worlds().find(|(known, _)| *known == name)?;
         let mut plan = Self {
             world: name,
+            timing: Timing::Default,
             members: if random.chance(300) { 5 } else { 3 },
             spares: 0,
             faults: Weights::default(),
@@ -195,6 +204,17 @@ impl Plan {
                 Weights {
                     split: 1,
                     ..Weights::default()
+                }
+            }
+            "timings" => {
+                plan.timing = if seed % 2 == 1 { Timing::Patient } else { Timing::Quick };
+                (plan.pause_ms_max, plan.lasts_ms_max, plan.faults_ms) = (25_000, 40_000, 110_000);
+                Weights {
+                    kill_one: 2,
+                    power_off_leader: 2,
+                    power_off_all: 1,
+                    pause: 2,
+                    ..cuts
                 }
             }
             "crash" => crashes,

@@ -4,6 +4,8 @@ use crate::types::{Metrics, Peer as Addresses};
 use muster_runtime::{Clock, Shutdown, Tasks};
 use tokio::time::{advance, sleep};
 
+const UNSERVED_AFTER: Duration = Duration::from_secs(3);
+
 /// Member 1 of three, which follows member 3.
 fn follower(clock: &Clock) -> Group {
     let voter = |id| RaftMember {
@@ -48,6 +50,19 @@ async fn a_follower_complains_when_its_leader_has_not_served_it_for_three_second
     sleep(UNSERVED_AFTER / 2).await;
     assert_eq!(monitor.complaint(&follower(&clock)), Complaint::Unserved);
     assert!(monitor.can_take_over(&follower(&clock)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_leaves_a_silent_leader_to_raft_also_if_elections_are_slow() {
+    let (mut monitor, clock) = monitor(Duration::ZERO);
+    let patient = || Group {
+        lease: Duration::from_secs(4),
+        ..follower(&clock)
+    };
+    sleep(Duration::from_secs(8)).await;
+    assert_eq!(monitor.complaint(&patient()), Complaint::None);
+    sleep(Duration::from_secs(1)).await;
+    assert_eq!(monitor.complaint(&patient()), Complaint::Unserved);
 }
 
 #[tokio::test(start_paused = true)]

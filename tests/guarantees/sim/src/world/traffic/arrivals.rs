@@ -105,10 +105,7 @@ impl World {
             Arrival::Ack { to, token, target } => {
                 let node = self.field.node(to.member);
                 if let Some(running) = node.and_then(Node::moves).filter(|running| running.run == to) {
-                    running.within(|parts| match target {
-                        Target::Udp(from) => parts.core.push.acked(token, from),
-                        Target::Connection { id, .. } => parts.core.push.acked_by(token, id),
-                    });
+                    running.serve_ack(token, target);
                 }
             }
             Arrival::Detects {

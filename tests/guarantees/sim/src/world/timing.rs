@@ -1,0 +1,36 @@
+//! The public timing settings that the nodes of a world have.
+
+use anyhow::ensure;
+use muster_server::settings::Settings;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Timing {
+    Default,
+    /// About a third of the default times.
+    Quick,
+    /// Two to three times the default times, as for members that are far apart.
+    Patient,
+}
+
+impl Timing {
+    pub(super) fn apply(self, settings: &mut Settings) -> anyhow::Result<()> {
+        let (election, detector, replication) = match self {
+            Timing::Default => return Ok(()),
+            Timing::Quick => ((50, 200, 400), (200, 1_000), (400, 700)),
+            Timing::Patient => ((250, 1_250, 2_500), (1_500, 8_000), (2_000, 4_000)),
+        };
+        let warnings = settings.warnings();
+        let Settings {
+            raft,
+            membership,
+            ephemeral,
+            ..
+        } = settings;
+        (raft.heartbeat_ms, raft.election_min_ms, raft.election_max_ms) = election;
+        (membership.ping_every_ms, membership.dead_after_ms) = detector;
+        (ephemeral.seen_every_ms, ephemeral.digest_every_ms) = replication;
+        let is_sound = settings.check().is_empty() && settings.warnings() == warnings;
+        ensure!(is_sound, "a node objects to the times of {self:?}");
+        Ok(())
+    }
+}
