@@ -130,7 +130,7 @@ impl Core {
             world.disk.clone(),
             settings.ephemeral(),
             membership.clone(),
-            transport,
+            transport.clone(),
             hybrid.clone(),
             Arc::new(changes.clone()),
             &tasks,
@@ -142,7 +142,7 @@ impl Core {
             .context("cannot open `access.audit_file`")?;
         follow_members(
             AddressBook::new(local, configured),
-            world.transport.clone(),
+            transport,
             &membership,
             &consensus,
             &clock,
