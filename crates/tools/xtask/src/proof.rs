@@ -15,7 +15,7 @@ struct Suite {
     command: fn(u64) -> String,
 }
 
-static SUITES: [Suite; 9] = [
+static SUITES: [Suite; 10] = [
     Suite {
         name: "sim",
         weight: 4,

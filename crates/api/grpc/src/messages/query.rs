@@ -8,33 +8,33 @@ use muster_wire::Library;
 use muster_wire::grpc::{
     InfoFilter, ServiceListRequest, ServiceQueryRequest, SubscribeServiceRequest, answer_time_ms,
     query_service_response, readable_by, service_list_response, subscribe_service_response, subscription_time_ms,
-    without_hosts,
 };
 
 /// Characters kept of the `app` header.
 const APP_CHARS_MAX: usize = 128;
+
+/// How the names of Dubbo's interfaces begin. A consumer queries several spellings of a name, of which most never exist, and an error
+/// for any of them fails its subscription.
+const DUBBO_INTERFACE: &str = "providers:";
 
 /// `ServiceQueryRequest`. The list of an unknown service is empty, unless this node has started alone and cannot know that.
 pub(super) fn instances(call: &Call<'_>) -> HandlerResult {
     let request = ServiceQueryRequest::decode(call.json)?;
     call.record_service(&request.service);
     let snapshot = call.naming.snapshot(&call.context, &request.service)?;
+    let is_of_dubbo = request.service.name().as_str().starts_with(DUBBO_INTERFACE);
+    if call.naming.standing().may_be_unknown(&snapshot) && !is_of_dubbo {
+        // Libraries that poll keep their list after an error.
+        return Err(Failure::unavailable(
+            "this node has started without a majority, and has not heard of this service",
+        ));
+    }
     let filter = InfoFilter {
         clusters: &request.clusters,
         healthy_only: request.healthy_only,
     };
     let time_ms = answer_time_ms(&snapshot, call.received_ms);
-    let response = query_service_response(&snapshot, &filter, time_ms);
-    if !call.naming.standing().may_be_unknown(&snapshot) {
-        return Ok(response);
-    }
-    // Dubbo also looks up old names of its services, which never exist. After an error it would not start.
-    match call.connection.library().accepts_missing_hosts {
-        true => Ok(without_hosts(response)),
-        false => Err(Failure::unavailable(
-            "this node has started without a majority, and has not heard of this service",
-        )),
-    }
+    Ok(query_service_response(&snapshot, &filter, time_ms))
 }
 
 /// `ServiceListRequest`. Returns a page of the names in one group, sorted, so that pages do not overlap.

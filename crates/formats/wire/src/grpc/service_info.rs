@@ -80,18 +80,6 @@ pub fn subscribe_service_response(snapshot: &ServiceSnapshot, filter: &InfoFilte
     answer(head, &list(snapshot, filter), time_ms)
 }
 
-/// Replaces the empty list in a response by `null`, for [`Library::accepts_missing_hosts`].
-pub fn without_hosts(response: Bytes) -> Bytes {
-    // Names cannot contain this, because their quotes are escaped.
-    const EMPTY: &[u8] = br#""hosts":[]"#;
-    match memchr::memmem::find(&response, EMPTY) {
-        Some(at) => [&response[..at], br#""hosts":null"#, &response[at + EMPTY.len()..]]
-            .concat()
-            .into(),
-        None => response,
-    }
-}
-
 /// Returns a response with a list as this client can read it.
 pub fn readable_by(library: &Library, response: Bytes) -> Bytes {
     const OF_NACOS_3: &[u8] = br#""allIps":false,"#;

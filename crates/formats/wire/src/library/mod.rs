@@ -74,8 +74,6 @@ pub struct Library {
     pub computes_instance_times: bool,
     /// Ignores a list that looks older than the one that it has from another node. So no list may look older than the subscription.
     pub ignores_older_lists: bool,
-    /// Keeps its list after the answer to a query in which `hosts` is `null`. In a first lookup, that is an empty list and no error.
-    pub accepts_missing_hosts: bool,
     /// Drops a list with the time that it knows, also after a move to another node.
     pub ignores_same_time: bool,
     /// Understands the refusal of a registration, query or subscription only as an `ErrorResponse`.
@@ -127,7 +125,6 @@ const UNKNOWN: Library = Library {
     message_bytes_max: usize::MAX,
     computes_instance_times: false,
     ignores_older_lists: false,
-    accepts_missing_hosts: false,
     ignores_same_time: false,
     needs_error_response: false,
     needs_nacos_2_lists: false,
@@ -156,7 +153,6 @@ const JAVA: Library = Library {
     moves: Moves::OncePerSignal,
     computes_instance_times: true,
     ignores_older_lists: true,
-    accepts_missing_hosts: true,
     ..NACOS
 };
 

@@ -12,8 +12,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["Nacos-Java-Client:v1.0.0"],
         "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls \
-         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
-         accepts_missing_hosts",
+         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
     ),
     (
         &[
@@ -23,14 +22,12 @@ const AGENTS: &[(&[&str], &str)] = &[
             "Nacos-Java-Client:v3.2.1",
         ],
         "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls follows_redirects accepts_not_modified \
-         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
-         accepts_missing_hosts",
+         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
     ),
     (
         &["Nacos-Java-Client:v0.9.9", "Nacos-Java-Client:v", "Nacos-Java-Client"],
         "may_cache_lists retries_in_background repeats_long_polls \
-         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
-         accepts_missing_hosts",
+         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists",
     ),
     (
         &["Nacos-Go-Client:v1.1.4", "Nacos-Go-Client:v2.3.5"],

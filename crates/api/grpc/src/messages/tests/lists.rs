@@ -2,7 +2,6 @@ use super::*;
 use muster_model::Kind;
 use muster_naming::testing::{instance, key, service, service_in};
 use muster_push::Target;
-use muster_sessions::StreamId;
 use serde_json::json;
 
 async fn registered(rig: &Rig, name: &str, address: &str) {
@@ -211,20 +210,17 @@ async fn requests_that_read_many_services_wait_for_their_turn() {
 async fn a_node_that_has_started_alone_calls_no_service_empty_that_it_has_not_heard_of() {
     let rig = Rig::start();
     rig.bed.naming.standing().note_started_alone();
-    let ((java, _requests), (unknown, _)) = (rig.connect(1), rig.connect(2));
-    unknown.stream_ended(StreamId(1));
-    let query = async |connection| {
-        let request = r#"{"serviceName":"orders"}"#;
-        rig.json(connection, "ServiceQueryRequest", "QueryServiceResponse", request)
+    let (connection, _requests) = rig.connect(1);
+    let query = async |name: &str| {
+        let request = json!({"serviceName": name}).to_string();
+        rig.json(&connection, "ServiceQueryRequest", "QueryServiceResponse", &request)
             .await
     };
-    assert_eq!(query(&java).await["serviceInfo"].get("hosts"), Some(&Value::Null));
-    assert_eq!(query(&unknown).await["errorCode"], 503);
+    assert_eq!(query("orders").await["errorCode"], 503);
+    assert_eq!(query("providers:a.Orders").await["serviceInfo"]["hosts"], json!([]));
 
     registered(&rig, "orders", "10.0.0.1:80").await;
-    assert_eq!(query(&unknown).await["serviceInfo"]["hosts"][0]["port"], 80);
+    assert_eq!(query("orders").await["serviceInfo"]["hosts"][0]["port"], 80);
     rig.bed.ephemeral.deregister(&service("orders"), &key("10.0.0.1:80"));
-    for connection in [&java, &unknown] {
-        assert_eq!(query(connection).await["serviceInfo"]["hosts"], json!([]));
-    }
+    assert_eq!(query("orders").await["serviceInfo"]["hosts"], json!([]));
 }
