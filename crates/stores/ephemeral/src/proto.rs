@@ -1,4 +1,4 @@
-// Generated from proto/peer/ephemeral.proto by `cargo xtask proto`. Hash: 8aea8d3a5f661546
+// Generated from proto/peer/ephemeral.proto by `cargo xtask proto`. Hash: 5695d6fae0919357
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
