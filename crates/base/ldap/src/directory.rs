@@ -87,3 +87,46 @@ impl Directory {
         opened
     }
 }
+
+/// Linux has all of 127.0.0.0/8 on its loopback.
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+    use muster_resolver::Resolver;
+    use std::net::IpAddr;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    /// The answer "success" to a bind with the message id 1 (RFC 4511, 4.2.2).
+    const BOUND: [u8; 14] = [0x30, 12, 2, 1, 1, 0x61, 7, 10, 1, 0, 4, 0, 4, 0];
+
+    #[tokio::test]
+    async fn the_address_that_has_worked_is_tried_after_one_that_accepts_and_stays_silent() {
+        let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (address, port) = (IpAddr::from([127, 0, 0, 2]), silent.local_addr().unwrap().port());
+        let working = TcpListener::bind((address, port)).await.unwrap();
+        let serving = async {
+            let (mut stream, _) = working.accept().await.unwrap();
+            stream.read_u8().await.unwrap();
+            stream.write_all(&BOUND).await.unwrap();
+            std::future::pending::<()>().await;
+        };
+        Resolver::shared().note_working("localhost", address);
+        let directory = Directory::new(Config {
+            servers: vec![Server::parse(&format!("ldap://localhost:{port}")).unwrap()],
+            plaintext: true,
+            authority: None,
+            account: None,
+            base_dn: String::new(),
+            user_attribute: "uid".to_owned(),
+            filter: None,
+            groups: Vec::new(),
+            timeout: Duration::from_secs(2),
+        });
+        let directory = directory.unwrap();
+        tokio::select! {
+            connected = directory.connect() => assert_eq!(connected.err(), None),
+            () = serving => unreachable!("the server keeps its connection"),
+        }
+    }
+}
