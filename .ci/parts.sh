@@ -215,8 +215,7 @@ part_rehearsal() {
 part_bad-days() {
   build
   step languages install_java_and_go
-  step database apt_install mariadb-server-core mariadb-client-core
-  step proxy install_nginx
+  step surroundings install_surroundings
   step counting tests/compat/bad-days/test_counting.py
   step bad-days tests/compat/bad-days/run.py "$muster"
 }

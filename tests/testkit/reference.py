@@ -64,6 +64,8 @@ class Reference:
         self.clients = self.add("clients")
         # The folder that `init` has written.
         self.written = self.clients.folder / "written"
+        # All nodes have this folder, like a network share.
+        self.backups = network.folder / "backups"
         self.token = ""
         # For `muster` commands.
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.clients.folder), "MUSTER_SERVER": f"{PROXY_NAME}:{PORT}"}
@@ -76,16 +78,21 @@ class Reference:
 
     def set_up(self) -> None:
         """Does what the guide tells an operator, up to the login."""
-        # All nodes have this folder, like a network share.
-        backups = self.network.folder / "backups"
-        backups.mkdir()
-        options = [f"--proxy={self.nginx.machine.ip},{PROXY_NAME}", f"--backup-dir={backups}", f"--out={self.written}"]
+        self.write_files()
+        self.restore()
+        self.log_in_administrator()
+
+    def write_files(self) -> None:
+        """Runs `init`, and copies its files to the machines."""
+        self.backups.mkdir()
+        options = [f"--proxy={self.nginx.machine.ip},{PROXY_NAME}", f"--backup-dir={self.backups}", f"--out={self.written}"]
         self.muster("cluster", "init", *(node.name for node in self.nodes), *options)
         for node in self.nodes:
             shutil.copytree(self.written / node.machine.name, node.machine.folder, dirs_exist_ok=True)
         for name in ("nginx.conf", "ca.crt", "proxy.crt", "proxy.key"):
             shutil.copy(self.written / name, self.nginx.machine.folder)
-        self.restore()
+
+    def log_in_administrator(self) -> None:
         # The leader creates the administrator after its start.
         eventually("all nodes know the administrator", lambda: all(self.log_in(node.machine).status == 200 for node in self.nodes), pause_s=1)
         self.token = json.loads(self.log_in(self.nginx.machine).text)["accessToken"]

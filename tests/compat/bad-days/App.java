@@ -26,6 +26,7 @@ import java.util.stream.Collectors;
  * register APP SERVICE PORT          registers an instance
  * watch APP SERVICE                  subscribes, and reports each change of the healthy instances
  * listen APP CONFIG                  reports each content that the listener gets
+ * health APP                         reports each change of the status that Spring Cloud Alibaba shows in /actuator/health
  * call APP SERVICE CONFIG PLACE      makes a call every 2 s from now on. PLACE is 0, 1 or 2, and spreads the calls of three applications
  * start APP SERVICE CONFIG           does what a starting application does, and reports that as one call
  * rest                               makes no further calls, and waits for those that are open
@@ -52,6 +53,7 @@ public final class App {
     private final ScheduledExecutorService caller = Executors.newSingleThreadScheduledExecutor();
     private NamingService naming;
     private ConfigService configs;
+    private String health;
     private int turn;
 
     private interface Call {
@@ -130,6 +132,16 @@ public final class App {
         configs().addListener(config, GROUP, listener);
     }
 
+    private void watchHealth() {
+        watcher.scheduleWithFixedDelay(() -> {
+            String now = "UP".equals(configs.getServerStatus()) ? "1" : "0";
+            if (!now.equals(health)) {
+                health = now;
+                report("health", System.currentTimeMillis(), "server", now);
+            }
+        }, 0, 200, TimeUnit.MILLISECONDS);
+    }
+
     private void read(String config) throws NacosException {
         require(configs().getConfig(config, GROUP, READ_TIMEOUT_MS) != null, "getConfig gave null");
     }
@@ -206,6 +218,7 @@ public final class App {
             case "register" -> app.register(words[2], Integer.parseInt(words[3]));
             case "watch" -> app.watch(words[2]);
             case "listen" -> app.listen(words[2]);
+            case "health" -> app.watchHealth();
             case "call" -> app.keepCalling(words[2], words[3], Integer.parseInt(words[4]));
             case "start" -> app.attempt("start", START_DEADLINE_S, () -> app.start(words[2], words[3]));
             case "rest" -> rest();

@@ -1,21 +1,27 @@
-"""The two sides: three nodes of muster, and three Nacos servers on MariaDB. Scenes use both through the same methods."""
+"""The two sides: muster's reference deployment, and three Nacos servers on MariaDB. Scenes use both through the same methods."""
 
 import json
 import shutil
+import signal
+import socket
 import subprocess
 import zipfile
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from http.client import BadStatusLine
 from pathlib import Path
 
-from network import Machine, Network, Process
+from log_pipe import LogPipe
+from name_servers import DOMAIN, NameServers
+from network import Machine, Network
+from proxy import PORT, usual_nginx
+from reference import Reference
+from service import Service
 from sides import COMPAT, Side, servers
-from testkit import READY_PATH, eventually, kill, send
+from testkit import eventually, send
 
 CACHE = COMPAT / ".cache"
 NACOS_VERSION = "2.2.4"
-PORT, GRPC_PORT = 8848, 9848
 JAVA_OPTIONS = [*servers.JAVA_OPTIONS, "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote", "-XX:-UsePerfData"]
 USER, PASSWORD = "app", "app-password"
 # As in Kubernetes.
@@ -35,16 +41,21 @@ def until(what: str, is_true: Callable[[], object], within_s: float = 120, pause
     eventually(what, holds, within_s, pause_s)
 
 
+def host_name(machine: Machine) -> str:
+    return f"{machine.name}.{DOMAIN}"
+
+
 class Cluster(ABC):
-    def __init__(self, network: Network) -> None:
-        self.network = network
-        self.nodes = [network.add(f"node-{number}") for number in (1, 2, 3)]
-        self.processes: dict[Machine, Process] = {}
-        self.has_logins: bool | None = None
+    def __init__(self, names: NameServers, nginx: Service, services: Sequence[Service], pipes: Sequence[LogPipe]) -> None:
+        self.network, self.names, self.nginx = nginx.network, names, nginx
+        self.nodes = [service.machine for service in services]
+        self.services, self.pipes = dict(zip(self.nodes, services, strict=True)), dict(zip(self.nodes, pipes, strict=True))
+        self.has_logins = True
         self.token = ""
 
     @abstractmethod
-    def command(self, node: Machine) -> list[object]: ...
+    def set_up(self) -> None:
+        """Starts the nodes, which have no data, and logs the administrator in."""
 
     @abstractmethod
     def has_started(self, node: Machine) -> bool:
@@ -67,27 +78,28 @@ class Cluster(ABC):
         side.token = self.token
         return side
 
+    def running(self) -> list[Machine]:
+        return [node for node in self.nodes if self.services[node].is_running()]
+
     def start(self, *nodes: Machine) -> None:
         for node in nodes:
-            self.processes[node] = self.network.launch(node, self.command(node))
+            self.services[node].start()
         for node in nodes:
-            until(f"{node.folder} has started", lambda node=node: self.processes[node].poll() is not None or self.has_started(node), STARTS_WITHIN_S)
-            assert self.processes[node].poll() is None, f"the server in {node.folder} has ended"
+            until(f"{node.folder} has started", lambda node=node: node not in self.running() or self.has_started(node), STARTS_WITHIN_S)
+            assert node in self.running(), f"the server in {node.folder} has ended"
 
     def kill(self, *nodes: Machine) -> None:
         for node in nodes:
-            assert self.processes[node].poll() is None, f"the server in {node.folder} has ended by itself"
-            self.processes[node].kill()
-        for node in nodes:
-            self.processes.pop(node).wait()
+            self.services[node].kill()
 
-    def stop(self, node: Machine) -> None:
-        self.processes[node].terminate()
-        try:
-            self.processes[node].wait(STOPS_WITHIN_S)
-        except subprocess.TimeoutExpired:
-            kill(self.processes[node])
-        del self.processes[node]
+    def stop(self, *nodes: Machine) -> None:
+        for node in nodes:
+            self.services[node].signal(signal.SIGTERM)
+        for node in nodes:
+            try:
+                self.services[node].process.wait(STOPS_WITHIN_S)
+            except subprocess.TimeoutExpired:
+                self.services[node].kill()
 
     def erase(self) -> None:
         """Deletes all that the stopped cluster has stored."""
@@ -97,22 +109,28 @@ class Cluster(ABC):
     def wait_for_all(self) -> None:
         until("all nodes are in the cluster", lambda: all(map(self.is_in_cluster, self.nodes)), STARTS_WITHIN_S, pause_s=1)
 
+    def start_nginx(self) -> None:
+        def listens() -> bool:
+            socket.create_connection((self.nginx.machine.ip, PORT)).close()
+            return True
+
+        self.nginx.start()
+        until("nginx listens", lambda: not self.nginx.is_running() or listens(), pause_s=0.05)
+        assert self.nginx.is_running(), "nginx has not started"
+
     def prepare(self, has_logins: bool) -> None:
-        """Starts the nodes that the last scene has left stopped, or a new cluster if access control has to change."""
-        is_new = has_logins != self.has_logins
-        if is_new:
-            self.kill(*self.processes)
-            self.erase()
-            self.has_logins, self.token = has_logins, ""
-        self.start(*(node for node in self.nodes if node not in self.processes))
-        if is_new and has_logins:
-            until("the administrator logs in", lambda: self.can_log_in(self.nodes[0], "nacos", servers.ADMIN_PASSWORD), pause_s=2)
-            self.token = self.api(self.nodes[0]).log_in("nacos", servers.ADMIN_PASSWORD)
+        """Starts a new cluster, so that a scene does not depend on the scenes before."""
+        self.kill(*self.running())
+        if self.nginx.is_running():
+            self.nginx.kill()
+        for service in (*self.names.servers, *(pipe.reader for pipe in self.pipes.values())):
+            service.resume()
+        self.erase()
+        self.has_logins, self.token = has_logins, ""
+        self.set_up()
         self.wait_for_all()
-        if is_new and has_logins:
+        if has_logins:
             self.create_user(USER)
-        elif has_logins:
-            self.wait_for_permission(USER)
 
     def can_log_in(self, node: Machine, user: str, password: str) -> bool:
         try:
@@ -140,28 +158,29 @@ class Cluster(ABC):
 
 class Muster(Cluster):
     def __init__(self, network: Network, program: Path) -> None:
-        super().__init__(network)
-        self.program = program
-        key = network.folder / "cluster.key"
-        key.touch(mode=0o600)
-        key.write_text(self.run("key", "new"))
-        (network.folder / "password").write_text(servers.ADMIN_PASSWORD)
+        self.deployment = deployment = Reference(network, program)
+        super().__init__(deployment.names, deployment.nginx, deployment.nodes, [node.pipe for node in deployment.nodes])
+        self.command = deployment.nodes[0].command
+        deployment.write_files()
 
-    def run(self, *words: str, password: str = "") -> str:
-        environment = {"HOME": str(self.network.folder)}
-        return subprocess.run([self.program, *words], input=password, env=environment, text=True, stdout=subprocess.PIPE, check=True).stdout
+    def set_up(self) -> None:
+        for service in self.services.values():
+            service.command = self.command if self.has_logins else [*self.command, "--set=access.mode=open"]
+        self.deployment.restore()
+        if self.has_logins:
+            self.deployment.log_in_administrator()
+            self.token = self.deployment.token
 
-    def command(self, node: Machine) -> list[object]:
-        members = ",".join(f"{number}@{member.ip}:{PORT}" for number, member in enumerate(self.nodes, 1))
-        access = "access.first_admin_password_file=../password" if self.has_logins else "access.mode=open"
-        own = [f"--id={self.nodes.index(node) + 1}", f"--listen={node.ip}:{PORT}", "--data-dir=data"]
-        return [self.program, "server", *own, f"--members={members}", "--cluster-key=../cluster.key", f"--set={access}"]
+    def erase(self) -> None:
+        super().erase()
+        shutil.rmtree(self.deployment.backups)
+        self.deployment.backups.mkdir()
 
     def has_started(self, node: Machine) -> bool:
         return send(PORT, "GET", "/health/live", ip=node.ip).status == 200
 
     def is_in_cluster(self, node: Machine) -> bool:
-        return all(send(PORT, "GET", path, ip=node.ip).status == 200 for path in (READY_PATH, "/health/majority"))
+        return self.services[node].is_ready()
 
     def metric(self, node: Machine, name: str) -> float:
         lines = send(PORT, "GET", "/metrics", {"Authorization": f"Bearer {self.token}"} if self.token else {}, ip=node.ip).text.splitlines()
@@ -171,17 +190,27 @@ class Muster(Cluster):
         return max(self.nodes, key=lambda node: self.metric(node, "muster_raft_is_leader"))
 
     def rotate_password(self, user: str, password: str) -> None:
-        # Releases before 0.6.0 lack the flag.
-        flag = ["--keep-logins"] if "--keep-logins" in self.run("user", "password", "--help") else []
-        self.run("user", "password", user, *flag, f"--server={self.nodes[0].ip}:{PORT}", f"--token={self.token}", password=password)
+        self.deployment.muster("user", "password", user, "--keep-logins", typed=password)
+
+    def doctor(self) -> subprocess.Popen[str]:
+        """Starts `muster doctor` on the operator's machine, with the names of all nodes."""
+        deployment = self.deployment
+        command = deployment.clients.inside(deployment.program, "doctor", f"--server={','.join(node.name for node in deployment.nodes)}")
+        environment = deployment.environment | ({"MUSTER_TOKEN": self.token} if self.token else {})
+        return subprocess.Popen(command, env=environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
     def held_instances(self) -> float:
         return max(self.metric(node, "muster_ephemeral_instances_held") for node in self.nodes)
 
 
 class Nacos(Cluster):
-    def __init__(self, network: Network) -> None:
-        super().__init__(network)
+    def __init__(self, network: Network, by_name: bool) -> None:
+        """With `by_name`, the members know each other by DNS."""
+        names, nodes = NameServers(network), [network.add(f"node-{number}") for number in (1, 2, 3)]
+        pipes = [LogPipe(network, node) for node in nodes]
+        services = [Service(network, node, [], stdout=pipe.writing_end, stderr=pipe.writing_end) for node, pipe in zip(nodes, pipes, strict=True)]
+        super().__init__(names, usual_nginx(network, network.add("registry"), nodes), services, pipes)
+        self.hosts = {node: host_name(node) if by_name else node.ip for node in nodes}
         self.database = network.add("database")
         (self.database.folder / "data").mkdir()
         # Without accounts, it needs no system tables.
@@ -189,15 +218,23 @@ class Nacos(Cluster):
         network.launch(self.database, ["mariadbd", "--no-defaults", f"--datadir={self.database.folder}/data", *options])
         until("the database runs", lambda: "ready for connections" in (self.database.folder / "output.log").read_text())
         for node in self.nodes:
+            names.publish(host_name(node), node)
             (node.folder / "conf").mkdir()
-            (node.folder / "conf/cluster.conf").write_text("".join(f"{member.ip}:{PORT}\n" for member in self.nodes))
+            (node.folder / "conf/cluster.conf").write_text("".join(f"{host}:{PORT}\n" for host in self.hosts.values()))
+
+    def set_up(self) -> None:
+        self.start(*self.nodes)
+        self.start_nginx()
+        if self.has_logins:
+            until("the administrator logs in", lambda: self.can_log_in(self.nodes[0], "nacos", servers.ADMIN_PASSWORD), pause_s=2)
+            self.token = self.api(self.nodes[0]).log_in("nacos", servers.ADMIN_PASSWORD)
 
     def command(self, node: Machine) -> list[object]:
         # Those of Nacos's distribution.
         parameters = "characterEncoding=utf8&connectTimeout=1000&socketTimeout=3000&autoReconnect=true&useSSL=false&serverTimezone=UTC"
         settings = [
             "nacos.standalone=false",
-            f"nacos.inetutils.ip-address={node.ip}",
+            f"nacos.inetutils.ip-address={self.hosts[node]}",
             "spring.sql.init.platform=mysql",
             "spring.datasource.platform=mysql",
             "db.num=1",
@@ -213,6 +250,7 @@ class Nacos(Cluster):
     def start(self, *nodes: Machine) -> None:
         for node in nodes:
             (node.folder / "output.log").write_text("")
+            self.services[node].command = self.command(node)
         super().start(*nodes)
 
     def has_started(self, node: Machine) -> bool:

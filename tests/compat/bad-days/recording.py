@@ -1,6 +1,5 @@
 """What happened in a scene, and the figures that follow from it. Times are seconds since 1970."""
 
-import math
 from bisect import bisect_right
 from collections import Counter, defaultdict
 from dataclasses import dataclass, field
@@ -19,16 +18,7 @@ class Measure(Enum):
     STALE_LISTS = "stale lists, s"
     STALE_CONFIGS = "stale configurations, s"
     STEPS_BACK = "steps back"
-
-    def noise(self, at_nacos: float) -> float:
-        """Returns how much more muster may have. docs/reference/bad-days.md gives the reasons."""
-        match self:
-            case Measure.SHORT_LISTS:
-                return 1 + at_nacos / 4
-            case Measure.STALE_LISTS | Measure.STALE_CONFIGS:
-                return 3 + at_nacos / 4
-            case _:
-                return 2 + 4 * math.sqrt(at_nacos)
+    DOWN = "reported DOWN, s"
 
 
 class Period(NamedTuple):
@@ -46,7 +36,7 @@ class Call(NamedTuple):
 
 
 class View(NamedTuple):
-    """What an application has of a list or a configuration, from this time on."""
+    """What an application has of a list, a configuration or the health of the server, from this time on."""
 
     at: float
     app: str
@@ -71,6 +61,8 @@ def group_of(app: str) -> str:
 
 def faults(view: View, facts: list[Fact], now: float) -> set[Measure]:
     """Returns what is wrong with a view, given the facts about its subject."""
+    if view.kind == "health":
+        return set() if view.numbers == [1] else {Measure.DOWN}
     latest = {fact.number: fact for fact in facts if fact.at <= now}
     settled = [fact for fact in latest.values() if fact.at <= now - GRACE_S]
     alive, dead, versions = ({fact.number for fact in settled if fact.kind == kind} for kind in ("alive", "dead", "version"))

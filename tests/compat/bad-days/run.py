@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
-"""Plays ordinary mishaps with real Java clients against muster and Nacos, and fails where muster is worse.
+"""Plays ordinary mishaps with real Java clients on the reference deployment, and fails where one costs more than its limit.
 
-docs/reference/bad-days.md describes the scenes and the method. It needs root, a JDK, Maven, nft, nginx with its module `stream`, and MariaDB.
+docs/reference/bad-days.md describes the scenes and the method. It needs root, a JDK, Maven, nft, dnsmasq, and nginx with its module `stream`.
 """
 
 import argparse
+import json
+import multiprocessing
 import os
 import shutil
 import subprocess
@@ -13,28 +15,30 @@ import time
 import traceback
 from contextlib import ExitStack
 from http.client import HTTPException
+from multiprocessing.queues import SimpleQueue
 from pathlib import Path
 
 sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("testkit", "compat/migration")]
 import report
-from clusters import CACHE, Muster, Nacos
+import scenes
+import surroundings
+from clusters import CACHE, NACOS_VERSION, Muster, Nacos
 from isolation import contain
 from jvms import build
 from network import Network
 from recording import Recording
-from scenes import SCENES, Scene
+from scene import Scene, scenes_of
 from sides import COMPAT
 from stage import Site, Stage
 
-SIDES = ("nacos", "muster")
+# The first one mostly waits, but takes as long as all others together.
+SCENES = scenes_of(surroundings, scenes)
 PAGE = COMPAT.parents[1] / "docs/reference/bad-days.md"
 
 
 def play(site: Site, scene: Scene, name: str) -> Recording:
-    site.network.set_rules()
     site.cluster.prepare(scene.has_logins)
-    site.nginx.start(site.nginx.usual())
-    stage = Stage(site, name)
+    stage = Stage(site, name, scene.limits)
     try:
         scene.play(stage)
     finally:
@@ -49,65 +53,92 @@ def play(site: Site, scene: Scene, name: str) -> Recording:
     return recording
 
 
-def play_side(side: str, program: Path, scenes: list[Scene], results: Path) -> bool:
-    """Plays the scenes on one cluster, and saves each recording. Returns whether all could be played."""
-    folder = results / f"{side}-{scenes[0].name}"
+def run_lane(given: argparse.Namespace, folder: Path, waiting: SimpleQueue) -> None:
+    """Plays scenes from the queue in a network of its own, and saves each recording beside `folder`."""
+    contain()
     shutil.rmtree(folder, ignore_errors=True)
-    folder.mkdir(parents=True)
-    print(f"the logs of {side} are in {folder}", flush=True)
-    plays = [(scene, name) for scene in scenes for name in scene.recording_names]
-    for _, name in plays:
-        report.save(results / f"{side}.json", name, None)
-    build(folder)
-    is_complete = True
+    folder.mkdir()
     with ExitStack() as stack:
         network = Network(folder, stack)
-        site = Site(Muster(network, program) if side == "muster" else Nacos(network))
-        for scene, name in plays:
+        site = Site(Nacos(network, given.members_by_name) if given.nacos else Muster(network, given.muster))
+        for scene_name, name in iter(waiting.get, None):
             begun = time.monotonic()
             try:
-                recording = play(site, scene, name)
-            except (AssertionError, OSError, HTTPException, subprocess.CalledProcessError):
-                print(f"FAILED {side} {name} could not be played:\n{traceback.format_exc()}", flush=True)
-                is_complete = False
+                recording = play(site, SCENES[scene_name], name)
+            except (AssertionError, OSError, HTTPException, subprocess.SubprocessError):
+                print(f"FAILED {name} could not be played in {folder}:\n{traceback.format_exc()}", flush=True)
                 continue
-            report.save(results / f"{side}.json", name, recording)
-            print(f"{time.strftime('%T')} {side} {name}, {time.monotonic() - begun:.0f} s\n{report.one_side(recording)}", end="", flush=True)
-    return is_complete
+            (folder.parent / f"{name}.json").write_text(json.dumps(vars(recording)))
+            print(f"{time.strftime('%T')} {name}, {time.monotonic() - begun:.0f} s in {folder.name}\n{report.details(recording)}", end="", flush=True)
 
 
-def judge(scenes: list[Scene], results: Path, writes_manual: bool) -> bool:
-    """Prints the comparison of the saved recordings. Returns whether muster is nowhere worse."""
-    nacos, muster = (report.load(results / f"{side}.json") for side in SIDES)
-    missing = [scene.name for scene in scenes if any(name not in nacos or name not in muster for name in scene.recording_names)]
-    rows = [row for scene in scenes if scene.name not in missing for row in report.compare_plays(scene, nacos, muster)]
-    complaints = list(report.complaints(rows)) + [f"FAILED {name}: not played on both sides" for name in missing]
-    print(report.table(rows), *complaints, sep="\n")
-    if writes_manual and not missing:
-        report.write_manual(PAGE, rows)
-    return not complaints
+def play_all(given: argparse.Namespace, chosen: list[Scene], folder: Path) -> None:
+    if given.nacos:
+        subprocess.run([COMPAT / "install.sh", f"nacos-{NACOS_VERSION}"], check=True)
+    build()
+    contain()
+    folder.mkdir(parents=True, exist_ok=True)
+    print(f"the logs are in {folder}", flush=True)
+    processes = multiprocessing.get_context("fork")
+    waiting = processes.SimpleQueue()
+    plays = [(scene.name, name) for scene in chosen for name in scene.recording_names]
+    for _, name in plays:
+        (folder / f"{name}.json").unlink(missing_ok=True)
+    count = min(given.lanes or (1 if given.nacos else 4), len(plays))
+    for item in [*plays, *[None] * count]:
+        waiting.put(item)
+    lanes = [processes.Process(target=run_lane, args=(given, folder / f"lane-{number + 1}", waiting)) for number in range(count)]
+    for lane in lanes:
+        lane.start()
+    for lane in lanes:
+        lane.join()
+
+
+def judge(given: argparse.Namespace, chosen: list[Scene], folder: Path) -> list[str]:
+    """Prints the figures of the saved recordings, and returns the complaints."""
+    results: report.Results = {}
+    complaints = []
+    for scene in chosen:
+        files = [folder / f"{name}.json" for name in scene.recording_names]
+        if not all(file.exists() for file in files):
+            complaints.append(f"FAILED {scene.name}: not played")
+            continue
+        plays = [Recording.load(json.loads(file.read_text())) for file in files]
+        results[scene.name] = {way: report.figures_of(plays, way) for way in scene.limits}
+        if not given.nacos:
+            complaints += report.complaints(scene, plays)
+    if given.nacos:
+        report.keep_of_nacos(results)
+        results = {}
+    print("Nacos / muster / limit", report.table(chosen, results), sep="\n")
+    if given.write_manual:
+        report.write_manual(PAGE, chosen, results)
+    return complaints
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("muster", type=Path, help="the program")
+    parser.add_argument("muster", type=lambda text: Path(text).resolve(), help="the program")
     parser.add_argument("scenes", nargs="*", help=f"by default all: {', '.join(SCENES)}")
-    parser.add_argument("--side", choices=[*SIDES, "none"], help="play only this side, and take the saved results for the rest")
-    parser.add_argument("--results", type=Path, default=CACHE / "bad-days", help="the folder for logs, nacos.json and muster.json")
+    parser.add_argument("--lanes", type=int, help="how many scenes run side by side [default: 4, and 1 for Nacos]")
+    parser.add_argument("--results", type=lambda text: Path(text).resolve(), default=CACHE / "bad-days", help="the folder for logs and recordings")
+    parser.add_argument("--saved", action="store_true", help="play nothing, and judge the saved recordings")
     parser.add_argument("--write-manual", action="store_true", help=f"put the tables of all scenes into {PAGE.name}")
+    parser.add_argument("--nacos", action="store_true", help=f"measure Nacos instead, and keep its figures in {report.KEPT.name}. It needs MariaDB")
+    parser.add_argument("--members-by-name", action="store_true", help="let Nacos's members know each other by DNS, for the scenes about name servers")
     given = parser.parse_intermixed_args()
     if unknown := set(given.scenes) - set(SCENES):
         parser.error(f"no scene is called {unknown.pop()}")
-    if given.write_manual and given.scenes:
-        parser.error("the manual needs all scenes")
-    scenes = [scene for name, scene in SCENES.items() if name in given.scenes or not given.scenes]
-    program, results = given.muster.resolve(), given.results.resolve()
+    if given.write_manual and (given.scenes or given.nacos):
+        parser.error("the manual needs all scenes of muster")
+    chosen = [scene for name, scene in SCENES.items() if name in given.scenes or not given.scenes]
+    folder = given.results / ("nacos" if given.nacos else "muster")
     os.environ["PATH"] += ":/usr/sbin:/sbin"
-    contain()
-    played = [play_side(side, program, scenes, results) for side in SIDES if given.side in (side, None)]
-    # Nacos alone is only measured.
-    is_good = given.side == "nacos" or judge(scenes, results, given.write_manual)
-    sys.exit(0 if is_good and all(played) else 1)
+    if not given.saved:
+        play_all(given, chosen, folder)
+    complaints = judge(given, chosen, folder)
+    print(*complaints, sep="\n")
+    sys.exit(1 if complaints else 0)
 
 
 if __name__ == "__main__":

@@ -1,65 +1,21 @@
-"""The mishaps. The first line of a scene's description goes into the manual. Each scene asserts that its mishap has happened."""
+"""The mishaps of applications, nodes and links. Each scene asserts that its mishap has happened."""
 
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 from clusters import PASSWORD, USER, Muster, until
 from jvms import Jvm
+from limits import Limits
 from network import ROUTER, Process
-from recording import GRACE_S, Measure
+from recording import Measure
+from scene import scene
 from stage import PLACES, WAYS, Stage
-from testkit import kill
-
-
-@dataclass(frozen=True)
-class Scene:
-    name: str
-    play: Callable[[Stage], None]
-    # False if a majority is missing at some time, for some clients. Failed writes are then not compared.
-    has_majority: bool
-    has_logins: bool
-    # The most that muster may have in a period, however much Nacos has.
-    limits: dict[Measure, float]
-    # Lower limits for the clients that know all nodes.
-    direct_limits: dict[Measure, float]
-    # By group and measure: the most that chance can give on either side. It replaces the comparison and the limit.
-    chances: dict[tuple[str, Measure], float]
-    # How often each side plays it, each time with new clients. The means are compared.
-    plays: int
-
-    @property
-    def recording_names(self) -> list[str]:
-        return [self.name, *(f"{self.name}-{number}" for number in range(2, self.plays + 1))]
-
-    @property
-    def description(self) -> str:
-        return (self.play.__doc__ or "").splitlines()[0]
-
-
-SCENES: dict[str, Scene] = {}
-Play = Callable[[Stage], None]
-
-
-def scene(
-    has_majority: bool = True,
-    has_logins: bool = True,
-    limits: dict[Measure, float] | None = None,
-    direct_limits: dict[Measure, float] | None = None,
-    chances: dict[tuple[str, Measure], float] | None = None,
-    plays: int = 1,
-) -> Callable[[Play], Play]:
-    def add(play: Play) -> Play:
-        name = play.__name__.replace("_", "-")
-        SCENES[name] = Scene(name, play, has_majority, has_logins, limits or {}, direct_limits or {}, chances or {}, plays)
-        return play
-
-    return add
+from testkit import LONG_LEASE, kill
 
 
 @contextmanager
@@ -86,6 +42,7 @@ def stalled_provider(stage: Stage) -> None:
             time.sleep(3)
             lost += stage.network.heal()
             time.sleep(6)
+        stage.ask_doctor()
     assert lost > 0
 
 
@@ -98,22 +55,22 @@ def paused_provider(stage: Stage) -> None:
             with paused(*(jvm.process for jvm in stage.site.providers)):
                 time.sleep(10)
             time.sleep(7)
+        stage.ask_doctor()
 
 
-# Nacos 2.2.4 never closes a silent gRPC connection. Later versions do so after about 25 s.
-@scene(limits={Measure.STALE_LISTS: 25 - GRACE_S})
+# The lease of a client 1.x lasts 15 s.
+@scene(Limits(stale_s=15), Limits(stale_s=15))
 def dead_machine(stage: Stage) -> None:
     """A machine with one of two providers of each service dies."""
     stage.open_applications()
-    for group, place, app in stage.callers():
-        group.callers.tell("register", app, stage.service(group, place), 6000 + place)
-        stage.note(stage.service(group, place), "alive", 6000 + place)
-    stage.wait_until_right()
+    stage.add_second_providers()
     with stage.period("dead"):
         stage.network.cut(stage.site.provider_machine)
         for group, place, _ in stage.callers():
             stage.note(stage.service(group, place), "dead", group.first_port + place)
-        time.sleep(40)
+        time.sleep(30)
+        stage.ask_doctor()
+        time.sleep(10)
     assert stage.network.heal() > 0
 
 
@@ -160,11 +117,12 @@ def slow_health_url(stage: Stage) -> None:
         stage.note(service, "dead", HealthUrl.BROKEN)
         stage.wait_until_right()
         stage.note(service, "alive", HealthUrl.SLOW)
+        stage.ask_doctor()
         stage.watch("checks", 20)
         assert servers[HealthUrl.SLOW].checks >= 3
 
 
-@scene(limits={Measure.FAILED_CALLS: 0})
+@scene()
 def silent_dubbo_providers(stage: Stage) -> None:
     """Ten of eleven Dubbo providers fall silent, so that muster holds their removal. A call to one of them counts as failed."""
     site, silent_count = stage.site, 10
@@ -186,6 +144,7 @@ def silent_dubbo_providers(stage: Stage) -> None:
         time.sleep(40)
         if isinstance(stage.cluster, Muster):
             until("muster holds them", lambda: stage.cluster.held_instances() >= silent_count, 30)
+        stage.ask_doctor()
         stage.watch("silent", 15)
         consumers.tell("rest")
         assert stage.network.heal() > 0
@@ -194,48 +153,51 @@ def silent_dubbo_providers(stage: Stage) -> None:
             kill(jvm.process)
 
 
-@scene()
+@scene(nginx=Limits(calls=6, writes=1, short_s=1.8))
 def restarted_nginx(stage: Stage) -> None:
     """nginx is killed, and starts again after 3 s."""
     stage.open_applications()
     with stage.period("restart"):
         stage.site.nginx.kill()
+        stage.ask_doctor()
         time.sleep(3)
-        stage.site.nginx.start(stage.site.nginx.usual())
+        stage.cluster.start_nginx()
         time.sleep(15)
     stage.watch("afterwards", 12)
     assert any(call.error for call in stage.recording.calls), "no client has missed nginx"
 
 
 PAUSE_S = 20
-# A client 1.x has its long poll at one node, which chance has chosen. If that node pauses, the answer comes when the pause is over.
-POLLS_AT_PAUSED_NODE = {(f"1.4.8-{way}", Measure.STALE_CONFIGS): PAUSE_S for way in WAYS}
 
 
 # A new client 1.x has polled two random nodes, and only those push to it. If both polls and the next one meet the node that pauses, its lists
 # are stale for the whole pause. That is rare on both sides, but one such client would decide a single play.
-@scene(chances=POLLS_AT_PAUSED_NODE, plays=3)
+@scene(Limits(calls=11, writes=4, stale_s=6, stale_configs_s=6.9), Limits(calls=10, writes=3, stale_s=5, stale_configs_s=8.9), plays=3)
 def paused_node(stage: Stage) -> None:
     """A node pauses for 20 s. At muster, it is the leader."""
     stage.open_applications()
     node = stage.cluster.leader()
     stage.reachable.remove(node)
     with stage.period("pause"):
-        with paused(stage.cluster.processes[node]):
-            time.sleep(PAUSE_S)
+        with paused(stage.cluster.services[node].process):
+            time.sleep(PAUSE_S / 2)
+            stage.ask_doctor()
+            time.sleep(PAUSE_S / 2)
         time.sleep(15)
     stage.watch("afterwards", 12)
 
 
+WRITES_AT_CUT = {Measure.FAILED_WRITES: "A write fails at the cut-off node until that node has noticed the cut, or a gRPC client has moved. Nacos writes to its database."}
+
+
 # A client 1.x that knows all nodes polls a random one every 10 s. In the 35 s from the change of a list to the end of the partition, each
-# of the three callers can go back at every second poll. The first poll after the partition ends that.
-POLLS_AT_RANDOM = {("1.4.8-direct", Measure.STEPS_BACK): 3 * 2, ("1.4.8-direct", Measure.STALE_LISTS): 35 + 10 - GRACE_S}
-
-
-@scene(has_majority=False, limits={Measure.STEPS_BACK: 0}, chances=POLLS_AT_RANDOM)
+# of the three callers can go back at every second poll.
+@scene(
+    Limits(calls=1, writes=2, stale_s=15, stale_configs_s=10, steps_back=6, above_nacos=WRITES_AT_CUT),
+    Limits(writes=2, stale_s=10, stale_configs_s=10, above_nacos=WRITES_AT_CUT),
+)
 def partition(stage: Stage) -> None:
-    """A node is cut off from the other two for 45 s, behind the manual's nginx. A configuration is created meanwhile."""
-    stage.site.nginx.start(stage.site.nginx.of_manual())
+    """A node is cut off from the other two for 45 s. At muster, it is the leader. A configuration is created meanwhile."""
     # It changes only once, because a client 1.x ignores the answer to a poll if it has had a push since the poll before.
     quiet = f"{stage.name}.quiet"
     stage.versioned_services.append(quiet)
@@ -245,6 +207,7 @@ def partition(stage: Stage) -> None:
     with stage.period("partition"):
         stage.network.cut(node, stage.reachable)
         time.sleep(10)
+        stage.ask_doctor()
         stage.changed_configs = [stage.changing, stage.late]
         ends_at = time.monotonic() + 35
         until("the majority takes a change of a list", lambda: stage.change(quiet, 2), 30)
@@ -264,6 +227,7 @@ def new_password(stage: Stage) -> None:
     stage.open_applications()
     with stage.period("change"):
         cluster.rotate_password(user, "another-password")
+        stage.ask_doctor()
         time.sleep(45)
     node = cluster.leader()
     assert cluster.can_log_in(node, user, "another-password"), "the password has not changed"
@@ -275,7 +239,14 @@ def new_password(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-@scene()
+# The 10 s between two polls, less the 3 s that a change may take, for one of two libraries.
+UNTIL_NEXT_POLL = {
+    "stale_s": 3.5,
+    "above_nacos": {Measure.STALE_LISTS: "A client 1.x gets pushes only from the nodes that it has polled. If chance has chosen dead ones, it waits for its next poll."},
+}
+
+
+@scene(Limits(calls=1, **UNTIL_NEXT_POLL), Limits(calls=1, **UNTIL_NEXT_POLL))
 def killed_node(stage: Stage) -> None:
     """A node gets SIGKILL, and stays down. At muster, it is the leader."""
     stage.open_applications()
@@ -283,10 +254,11 @@ def killed_node(stage: Stage) -> None:
     with stage.period("failure"):
         stage.cluster.kill(node)
         time.sleep(30)
+    stage.ask_doctor()
     stage.watch("afterwards", 12)
 
 
-@scene()
+@scene(Limits(stale_s=5), Limits(stale_s=5))
 def rolling_restart(stage: Stage) -> None:
     """One node after the other gets SIGTERM and starts again. The next one follows 10 s after it is back."""
     stage.open_applications()
@@ -295,19 +267,16 @@ def rolling_restart(stage: Stage) -> None:
             stage.cluster.stop(node)
             stage.cluster.start(node)
             stage.cluster.wait_for_all()
+            stage.ask_doctor()
             time.sleep(10)
     stage.watch("afterwards", 12)
 
 
-# Nacos starts too slowly to be the standard for an outage. So the limits add the timers of others to the time in which muster is down.
-POLL_EVERY_S, NGINX_AVOIDS_S, POWER_OFF_S = 10, 10, 5
+POWER_OFF_S = 5
 
 
-@scene(
-    has_majority=False,
-    limits={Measure.STALE_LISTS: POWER_OFF_S + NGINX_AVOIDS_S + POLL_EVERY_S},
-    direct_limits={Measure.STALE_LISTS: POWER_OFF_S + POLL_EVERY_S},
-)
+# The clients of a way make 2.5 calls a second, and should be served again 5 s after the power is back. A client 1.x polls every 10 s.
+@scene(Limits(calls=25, writes=None, stale_s=12), Limits(calls=25, writes=None, stale_s=12))
 def power_failure(stage: Stage) -> None:
     """All nodes get SIGKILL, and start again after 5 s."""
     stage.open_applications()
@@ -316,20 +285,23 @@ def power_failure(stage: Stage) -> None:
         time.sleep(POWER_OFF_S)
         stage.cluster.start(*stage.cluster.nodes)
         time.sleep(30)
+    stage.ask_doctor()
     stage.watch("afterwards", 12)
 
 
-@scene(has_majority=False)
+@scene(Limits(calls=2, writes=None, **UNTIL_NEXT_POLL), Limits(calls=2, writes=None, **UNTIL_NEXT_POLL))
 def two_nodes_down(stage: Stage) -> None:
     """Two nodes get SIGKILL, and stay down."""
     stage.open_applications()
+    stage.watch_health()
     with stage.period("failure"):
         stage.cluster.kill(*stage.cluster.nodes[:2])
         time.sleep(25)
+    stage.ask_doctor()
     stage.watch("alone", 45)
 
 
-@scene(has_majority=False)
+@scene(Limits(calls=21, writes=None, stale_s=17), Limits(calls=31, writes=None, stale_s=18))
 def last_node_restarts(stage: Stage) -> None:
     """Two nodes are down, and the third restarts. After 40 s, new applications start, which have no local copies."""
     cluster = stage.cluster
@@ -342,6 +314,7 @@ def last_node_restarts(stage: Stage) -> None:
         cluster.stop(cluster.nodes[2])
         cluster.start(cluster.nodes[2])
         time.sleep(40)
+    stage.ask_doctor()
     with stage.period("new applications"):
         for group, place, app in stage.callers():
             newcomer = f"{group.name}-new{place}"
@@ -349,10 +322,10 @@ def last_node_restarts(stage: Stage) -> None:
             group.callers.tell("start", newcomer, stage.service(group, place), unread[app])
             time.sleep(1)
         time.sleep(10)
-    until("each start has ended", lambda: sum(call.kind == "start" for call in list(stage.recording.calls)) == len(stage.site.groups) * len(PLACES))
+    until("each start has ended", lambda: sum(call.kind == "start" for call in list(stage.recording.calls)) == len(stage.groups) * len(PLACES))
 
 
-@scene(has_majority=False, has_logins=False, limits={Measure.STEPS_BACK: 0}, direct_limits={Measure.STALE_LISTS: POLL_EVERY_S})
+@scene(Limits(calls=35, writes=None, short_s=1.9, stale_s=8), Limits(calls=35, writes=None, short_s=1.6, stale_s=8), has_logins=False)
 def lost_volumes(stage: Stage) -> None:
     """All nodes start again with empty disks, and Nacos with an empty database. Access control is off, because the users are lost too."""
     cluster = stage.cluster
@@ -364,6 +337,7 @@ def lost_volumes(stage: Stage) -> None:
         cluster.start(*cluster.nodes)
         cluster.wait_for_all()
         time.sleep(20)
+    stage.ask_doctor()
     stage.watch("empty", 20)
     api = cluster.api(cluster.nodes[0])
     assert api.config(stage.constant) is None, "the cluster has kept its data"
@@ -375,3 +349,82 @@ def lost_volumes(stage: Stage) -> None:
     until("the listeners get the restored configuration", lambda: all_have([2]))
     api.remove(stage.constant)
     until("the listeners hear of a real deletion", lambda: all_have([]))
+
+
+# A gRPC client needs as long to leave a dead machine as a paused node. A long poll at that machine ends after 32 s.
+@scene(None, Limits(calls=10, writes=3, stale_s=5, stale_configs_s=15))
+def dead_node_machine(stage: Stage) -> None:
+    """The machine of a node dies, so its connections hang. At muster, it is the leader. No client 1.x may report the server as DOWN."""
+    stage.open_applications()
+    stage.add_second_providers()
+    stage.watch_health()
+    node = stage.cluster.leader()
+    with stage.period("failure"):
+        stage.network.cut(node)
+        stage.cluster.kill(node)
+        time.sleep(50)
+    stage.ask_doctor()
+    stage.watch("afterwards", 12)
+    assert stage.network.heal() > 0
+
+
+# Twice `dead-node-machine`.
+@scene(None, Limits(calls=20, writes=None, stale_s=10))
+def two_node_machines_dead(stage: Stage) -> None:
+    """The machines of two nodes die. No client 1.x may report the server as DOWN."""
+    stage.open_applications()
+    stage.watch_health()
+    with stage.period("failure"):
+        for node in stage.cluster.nodes[:2]:
+            stage.network.cut(node)
+        stage.cluster.kill(*stage.cluster.nodes[:2])
+        time.sleep(50)
+    stage.ask_doctor()
+    stage.watch("afterwards", 20)
+    assert stage.network.heal() > 0
+
+
+# No node serves for about 15 s: while the last two stop, and while the first waits for them.
+@scene(Limits(calls=40, writes=None), Limits(calls=40, writes=None))
+def early_node(stage: Stage) -> None:
+    """A node stops, a service gets its first instances, and the other nodes stop. The first node starts 45 s before them."""
+    cluster, newer = stage.cluster, f"{stage.name}.newer"
+    early, *late = cluster.nodes
+    stage.open_applications()
+    stage.stop_changes()
+    cluster.stop(early)
+    for port in range(5001, 5005):
+        cluster.api(late[0]).call("POST", "/v1/ns/instance", serviceName=newer, ip="10.0.2.1", port=port, metadata=LONG_LEASE)
+        stage.note(newer, "alive", port)
+    for group, _, app in stage.callers():
+        group.callers.tell("watch", app, newer)
+    stage.wait_until_right()
+    with stage.period("restart"):
+        cluster.stop(*late)
+        cluster.start(early)
+        time.sleep(35)
+        stage.ask_doctor()
+        time.sleep(10)
+        cluster.start(*late)
+        cluster.wait_for_all()
+        time.sleep(15)
+    stage.watch("afterwards", 12)
+
+
+# The callers that were connected to another node can each lose a call.
+@scene(Limits(calls=6, writes=None), None)
+def cut_off_node(stage: Stage) -> None:
+    """For 30 s, a node reaches only the callers, and they reach only that node. Its lists must keep the providers."""
+    stage.open_applications()
+    stage.add_second_providers()
+    stage.stop_changes()
+    node, *others = stage.cluster.nodes
+    callers, far = (", ".join(it.ip for it in machines) for machines in ([group.callers.machine for group in stage.groups], others))
+    refused = [f"ip saddr {{ {callers} }} ip daddr {{ {far} }}", f"ip saddr {stage.site.provider_machine.ip} ip daddr {node.ip}"]
+    with stage.period("cut"):
+        stage.network.set_rules(*(f"{rule} meta l4proto tcp reject with tcp reset" for rule in refused))
+        stage.network.cut(node, [*others, stage.site.provider_machine])
+        time.sleep(20)
+        stage.ask_doctor()
+        time.sleep(10)
+    assert stage.network.heal() > 0

@@ -2,18 +2,19 @@
 
 import contextlib
 import http.client
+import re
 import subprocess
 import threading
 import time
 from collections.abc import Callable, Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
-from itertools import count, product
+from itertools import count
 
-from clusters import GRPC_PORT, PASSWORD, PORT, USER, Cluster, until
+from clusters import PASSWORD, USER, Cluster, Muster, host_name, until
 from jvms import Jvm
 from network import Machine
-from proxy import Nginx
+from proxy import GRPC_PORT, PORT
 from recording import GRACE_S, Fact, Period, Recording, group_of
 from sides import Side
 from testkit import LONG_LEASE
@@ -37,6 +38,7 @@ class Group:
     """Three providers and three callers with one library and one way to the cluster."""
 
     name: str
+    way: str
     servers: str
     providers: Jvm
     callers: Jvm
@@ -44,27 +46,31 @@ class Group:
 
 
 class Site:
-    """What all scenes of a side share."""
+    """What the scenes of one lane share. The JVMs start only once."""
 
     def __init__(self, cluster: Cluster) -> None:
-        self.cluster, self.network, self.nginx = cluster, cluster.network, Nginx(cluster)
-        self.servers = {"direct": ",".join(f"{node.ip}:{PORT}" for node in cluster.nodes), "nginx": f"{self.nginx.machine.ip}:{PORT}"}
+        self.cluster, self.network, self.nginx = cluster, cluster.network, cluster.nginx
+        entries = {"direct": cluster.nodes, "nginx": [self.nginx.machine]}
+        self.servers = {way: ",".join(f"{host_name(machine)}:{PORT}" for machine in machines) for way, machines in entries.items()}
         self.provider_machine = self.network.add("providers")
         self.providers = [Jvm(self.network, self.provider_machine, library) for library in LIBRARIES]
         self.groups: list[Group] = []
         for library, providers in zip(LIBRARIES, self.providers, strict=True):
             for way in WAYS:
                 callers = Jvm(self.network, self.network.add(f"callers-{library}-{way}"), library)
-                self.groups.append(Group(f"{library}-{way}", self.servers[way], providers, callers, 8000 + 10 * len(self.groups)))
+                self.groups.append(Group(f"{library}-{way}", way, self.servers[way], providers, callers, 8000 + 10 * len(self.groups)))
         self.jvms = [*self.providers, *(group.callers for group in self.groups)]
 
 
 class Stage:
-    """One scene. Its services, configurations and clients are new, so it does not depend on the scenes before."""
+    """One scene. Its cluster and its clients are new."""
 
-    def __init__(self, site: Site, name: str) -> None:
+    def __init__(self, site: Site, name: str, ways: Collection[str]) -> None:
         self.site, self.cluster, self.network, self.name = site, site.cluster, site.network, name
+        self.groups = [group for group in site.groups if group.way in ways]
         self.recording = Recording()
+        # Undoes what a scene has done to the machines.
+        self.cleanup = contextlib.ExitStack()
         self.login = [USER, PASSWORD] if self.cluster.has_logins else []
         # A service whose only instance gets new versions, a configuration that does too, one that stays, and one that does not exist yet.
         self.release, self.changing, self.constant, self.late = (f"{name}.{it}" for it in ("release", "changing", "constant", "late"))
@@ -80,18 +86,18 @@ class Stage:
         self.recording.facts.append(Fact(time.time(), subject, kind, number))
 
     def callers(self) -> Iterator[tuple[Group, int, str]]:
-        return ((group, place, f"{group.name}-{place}") for group in self.site.groups for place in PLACES)
+        return ((group, place, f"{group.name}-{place}") for group in self.groups for place in PLACES)
 
     def service(self, group: Group, place: int) -> str:
         return f"{self.name}.{group.name}.{place}"
 
     def each_group(self, act: Callable[[Group], None]) -> None:
         with ThreadPoolExecutor() as threads:
-            list(threads.map(act, self.site.groups))
+            list(threads.map(act, self.groups))
 
     def change(self, subject: str, version: int) -> bool:
         """Sends a version to one node after the other, until one acknowledges it."""
-        nodes = [node for node in self.reachable if node in self.cluster.processes]
+        nodes = [node for node in self.reachable if node in self.cluster.running()]
         for node in nodes:
             with contextlib.suppress(OSError, http.client.HTTPException):
                 if self.write(self.cluster.api(node), subject, version) == 200:
@@ -115,6 +121,13 @@ class Stage:
                 if not is_accepted and subject in self.versioned_services:
                     self.note(subject, "version", version)
 
+    def stop_changes(self) -> None:
+        """For scenes in which a node cannot learn of changes, and so is bound to be stale."""
+        self.has_ended.set()
+        for changer in self.changers:
+            changer.join()
+        time.sleep(GRACE_S)
+
     def publish(self, *subjects: str) -> None:
         """Creates the first version of each subject."""
         for subject in subjects:
@@ -125,7 +138,7 @@ class Stage:
         self.publish(*self.versioned_services, self.changing, self.constant)
         for place in PLACES:
             self.steer_to(self.cluster.nodes[place])
-            for group in self.site.groups:
+            for group in self.groups:
                 group.providers.tell("open", f"{group.name}-{place}", group.servers, *self.login)
                 group.providers.tell("register", f"{group.name}-{place}", self.service(group, place), group.first_port + place)
                 self.note(self.service(group, place), "alive", group.first_port + place)
@@ -157,8 +170,11 @@ class Stage:
 
     def check_spread(self) -> None:
         """Each node must have gRPC clients of each way. Otherwise its loss could hit nobody."""
-        direct = next(group.callers.machine for group in self.site.groups if group.name == "2.4.3-direct")
-        for machine in (direct, self.site.provider_machine, self.site.nginx.machine):
+        machines = [self.site.nginx.machine] if any(group.way == "nginx" for group in self.groups) else []
+        for group in self.groups:
+            if group.name == "2.4.3-direct":
+                machines += [group.callers.machine, self.site.provider_machine]
+        for machine in machines:
             open_ones = subprocess.run(machine.inside("ss", "-Htn", "state", "established"), text=True, stdout=subprocess.PIPE, check=True).stdout
             assert all(f"{node.ip}:{GRPC_PORT}" in open_ones.replace("]", "") for node in self.cluster.nodes), open_ones
 
@@ -167,14 +183,42 @@ class Stage:
 
     def warm_up(self) -> None:
         """Waits until each group has made each kind of call, and each caller has followed a change of each kind."""
-        calls = {(group.name, kind) for group in self.site.groups for kind in ("query", "read", "register", "publish")}
+        calls = {(group.name, kind) for group in self.groups for kind in ("query", "read", "register", "publish")}
         changes = {(app, subject) for _, _, app in self.callers() for subject in (self.release, self.changing)}
         until_none("calls have not worked", lambda: calls - {(group_of(it.app), it.kind) for it in list(self.recording.calls) if not it.error})
         until_none("changes have not arrived", lambda: changes - {(it.app, it.subject) for it in list(self.recording.views) if sum(it.numbers) > 1})
 
+    def add_second_providers(self) -> None:
+        """Gives each service an instance on the machine of its callers, because muster never takes the last one on a suspicion."""
+        for group, place, app in self.callers():
+            group.callers.tell("register", app, self.service(group, place), 6000 + place)
+            self.note(self.service(group, place), "alive", 6000 + place)
+        self.wait_until_right()
+
+    def watch_health(self) -> None:
+        """Counts the time in which the callers 1.x report the server as DOWN."""
+        for group, _, app in self.callers():
+            if group.name.startswith("1."):
+                group.callers.tell("health", app)
+
+    def ask_doctor(self, says: str | None = None) -> None:
+        """Runs `muster doctor` while the scene goes on. Its output must match the regular expression, and is kept in the lane's folder."""
+        if not isinstance(self.cluster, Muster):
+            return
+        doctor = self.cluster.doctor()
+
+        def check() -> None:
+            if says is None:
+                doctor.kill()
+            output, _ = doctor.communicate()
+            (self.network.folder / f"doctor-{self.name}.log").write_text(output)
+            assert says is None or re.search(says, output), f"doctor does not say {says!r}:\n{output}"
+
+        self.cleanup.callback(check)
+
     @contextlib.contextmanager
     def period(self, name: str) -> Iterator[None]:
-        """Counts what happens in the block. Each period is compared with the same period of the other side."""
+        """Counts what happens in the block. In a period called `afterwards`, no call may fail and no list be short."""
         begin = time.time()
         yield
         self.recording.periods.append(Period(name, begin, time.time()))
@@ -190,6 +234,4 @@ class Stage:
                 list(threads.map(lambda jvm, command=command: jvm.tell(command), self.site.jvms))
         for changer in self.changers:
             changer.join()
-        for node, service in product(self.cluster.processes, self.versioned_services):
-            with contextlib.suppress(OSError):
-                self.cluster.api(node).send("DELETE", "/v1/ns/instance", serviceName=service, ip="10.0.2.1", port=80)
+        self.cleanup.close()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Shows with made-up recordings that each fault is counted, and that it fails the comparison."""
+"""Shows with made-up recordings that each fault is counted, and that it fails a scene."""
 
 import sys
 import unittest
@@ -7,8 +7,8 @@ from pathlib import Path
 
 sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("testkit", "compat/migration")]
 from recording import Call, Fact, Measure, Period, Recording, View
-from report import compare, compare_plays
-from scenes import SCENES
+from report import complaints, kept_of_nacos
+from run import SCENES
 
 APP, GROUP = "2.4.3-direct-0", "2.4.3-direct"
 PERIOD = Period("mishap", 10, 30)
@@ -20,12 +20,13 @@ def figures(kind: str, facts: list[Fact], views: dict[float, list[int]]) -> dict
     return {measure: figure for measure, figure in recording.count(GROUP, PERIOD).items() if figure}
 
 
-def failing(kind: str, times: int) -> Recording:
-    return Recording([PERIOD], [Call(11, APP, kind, ""), *[Call(11, APP, kind, "503")] * times])
+def failing(kind: str, times: int, period: Period = PERIOD) -> Recording:
+    """Only the clients of the way `direct` have failures."""
+    return Recording([period], [Call(11, APP, kind, ""), Call(11, "2.4.3-nginx-0", kind, ""), *[Call(11, APP, kind, "503")] * times])
 
 
-def worse(scene: str, nacos: Recording, muster: Recording) -> list[Measure]:
-    return [measure for row in compare(SCENES[scene], nacos, muster) for measure in row.worse()]
+def passes(scene: str, *plays: Recording) -> bool:
+    return not list(complaints(SCENES[scene], list(plays)))
 
 
 class Counting(unittest.TestCase):
@@ -45,35 +46,28 @@ class Counting(unittest.TestCase):
         found = figures("config", VERSIONS, {1: [1], 13: [2], 20: [1], 21: [2], 28: []})
         assert found == {Measure.STALE_CONFIGS: 3, Measure.STEPS_BACK: 2}
 
-    def test_more_failed_calls_are_worse_only_beyond_the_noise(self) -> None:
-        assert worse("killed-node", failing("query", 0), failing("query", 3)) == [Measure.FAILED_CALLS]
-        assert worse("killed-node", failing("query", 25), failing("query", 35)) == []
+    def test_a_client_is_down_until_it_reports_up(self) -> None:
+        assert figures("health", [], {1: [1], 15: [0], 19: [1]}) == {Measure.DOWN: 4}
+
+    def test_one_failed_call_beyond_the_limit_fails_a_scene(self) -> None:
+        assert passes("killed-node", failing("query", 1))
+        assert not passes("killed-node", failing("query", 2))
+
+    def test_no_call_may_fail_after_the_mishap(self) -> None:
+        assert not passes("killed-node", failing("query", 1, Period("afterwards", 10, 30)))
 
     def test_failed_writes_are_excused_only_without_a_majority(self) -> None:
-        assert worse("killed-node", failing("publish", 0), failing("publish", 9)) == [Measure.FAILED_WRITES]
-        assert worse("two-nodes-down", failing("publish", 0), failing("publish", 9)) == []
+        assert not passes("partition", failing("publish", 9))
+        assert passes("two-nodes-down", failing("publish", 9))
 
-    def test_a_step_back_in_a_partition_fails_although_nacos_has_it_too(self) -> None:
-        both = failing("query", 0)
-        both.facts, both.views = VERSIONS, [View(13, APP, "config", "it", [2]), View(14, APP, "config", "it", [1])]
-        assert worse("partition", both, both) == [Measure.STEPS_BACK]
+    def test_a_scene_with_several_plays_is_judged_by_their_mean(self) -> None:
+        assert passes("paused-node", *(failing("query", times) for times in (33, 0, 0)))
+        assert not passes("paused-node", *(failing("query", times) for times in (11, 11, 12)))
 
-    def test_a_slow_start_of_nacos_does_not_excuse_stale_lists_after_an_outage(self) -> None:
-        def stale_until(end: float) -> Recording:
-            return Recording([PERIOD], [Call(11, APP, "query", "")], [View(1, APP, "list", "it", [1]), View(end, APP, "list", "it", [2])], VERSIONS)
-
-        assert worse("lost-volumes", stale_until(29), stale_until(26)) == [Measure.STALE_LISTS]
-        assert worse("lost-volumes", stale_until(29), stale_until(24)) == []
-
-    def test_a_scene_with_several_plays_is_judged_by_their_mean_with_the_usual_margin(self) -> None:
-        scene = SCENES["paused-node"]
-
-        def is_worse(*failures: int) -> bool:
-            muster = {name: failing("query", times) for name, times in zip(scene.recording_names, failures, strict=True)}
-            return any(row.worse() for row in compare_plays(scene, dict.fromkeys(muster, failing("query", 0)), muster))
-
-        assert is_worse(3, 3, 3) and is_worse(0, 0, 7)
-        assert not is_worse(6, 0, 0)
+    def test_no_limit_is_above_the_figure_of_nacos_without_a_reason(self) -> None:
+        for name, ways in kept_of_nacos().items():
+            for way, limits in SCENES[name].limits.items():
+                assert limits.exceeding(ways[way]) == set(limits.above_nacos), (name, way)
 
 
 if __name__ == "__main__":
