@@ -36,6 +36,6 @@ class Limits:
     def exceeding(self, nacos: Figures) -> set[Measure]:
         """Returns the limits that allow more than Nacos has."""
         # A stale list is better than a short one, and an empty list cannot be stale.
-        spared_s = max(nacos[Measure.SHORT_LISTS] - self.short_s, 0)
+        spared_s = round(max(nacos[Measure.SHORT_LISTS] - self.short_s, 0), 1)
         allowed = nacos | {Measure.STALE_LISTS: nacos[Measure.STALE_LISTS] + spared_s}
         return {measure for measure, limit in self.figures().items() if limit > allowed.get(measure, limit)}

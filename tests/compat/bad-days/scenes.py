@@ -153,7 +153,11 @@ def silent_dubbo_providers(stage: Stage) -> None:
             kill(jvm.process)
 
 
-@scene(nginx=Limits(calls=6, writes=1, short_s=1.8))
+WITHOUT_NGINX = "No request reaches a registry for 3 s, and chance decides how many calls fall into that time."
+
+
+# The clients of a way make 2.5 calls and 0.5 writes a second.
+@scene(nginx=Limits(calls=8, writes=2, short_s=1.5, stale_s=0.3, above_nacos=dict.fromkeys([Measure.FAILED_CALLS, Measure.FAILED_WRITES], WITHOUT_NGINX)))
 def restarted_nginx(stage: Stage) -> None:
     """nginx is killed, and starts again after 3 s."""
     stage.open_applications()

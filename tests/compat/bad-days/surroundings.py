@@ -100,6 +100,7 @@ def blocked_log(stage: Stage) -> None:
             threads = Path(f"/proc/{cluster.services[node].process.pid}/task")
             assert any("pipe_write" in waits_in.read_text() for waits_in in threads.glob("*/wchan")), "the node has logged nothing"
         cluster.pipes[node].unblock()
+        time.sleep(5)
     stage.watch("afterwards", 12)
 
 

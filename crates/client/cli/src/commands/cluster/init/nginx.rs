@@ -161,6 +161,10 @@ fn retry_location(number: usize, count: usize) -> String {
     let mut text = format!("location @write_from_{number} {{\n");
     text += "    if ($muster_was_sent) { return 502 \"the request may have been carried out\\n\"; }\n";
     text += &format!("    proxy_pass %SCHEME%://muster_from_{number};\n");
+    // One dead machine costs at most two short timeouts. If more attempts fail, the nodes may only be slow.
+    if number > 1 {
+        text += "    proxy_connect_timeout 2s;\n";
+    }
     text += &format!("    error_page 502 504 = {next};\n");
     text + "}\n"
 }
