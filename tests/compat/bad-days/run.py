@@ -53,6 +53,10 @@ def play(site: Site, scene: Scene, name: str) -> Recording:
     return recording
 
 
+def times_starved(site: Site) -> int:
+    return sum(service.log().count("gets too little CPU time") for service in site.cluster.services.values())
+
+
 def run_lane(given: argparse.Namespace, folder: Path, waiting: SimpleQueue) -> None:
     """Plays scenes from the queue in a network of its own, and saves each recording beside `folder`."""
     contain()
@@ -62,7 +66,7 @@ def run_lane(given: argparse.Namespace, folder: Path, waiting: SimpleQueue) -> N
         network = Network(folder, stack)
         site = Site(Nacos(network, given.members_by_name) if given.nacos else Muster(network, given.muster))
         for scene_name, name in iter(waiting.get, None):
-            begun = time.monotonic()
+            begun, starved = time.monotonic(), times_starved(site)
             try:
                 recording = play(site, SCENES[scene_name], name)
             except (AssertionError, OSError, HTTPException, subprocess.SubprocessError):
@@ -70,6 +74,8 @@ def run_lane(given: argparse.Namespace, folder: Path, waiting: SimpleQueue) -> N
                 continue
             (folder.parent / f"{name}.json").write_text(json.dumps(vars(recording)))
             print(f"{time.strftime('%T')} {name}, {time.monotonic() - begun:.0f} s in {folder.name}\n{report.details(recording)}", end="", flush=True)
+            if times_starved(site) > starved:
+                print("    a node has had too little CPU time, so these figures may be too high; try fewer lanes", flush=True)
 
 
 def play_all(given: argparse.Namespace, chosen: list[Scene], folder: Path) -> None:
