@@ -13,11 +13,22 @@ use muster_wire::grpc::{
 /// Characters kept of the `app` header.
 const APP_CHARS_MAX: usize = 128;
 
-/// `ServiceQueryRequest`. The list of an unknown service is empty.
+/// How the names of Dubbo's interfaces begin. A consumer queries several spellings of a name, of which most never exist, and an error
+/// for any of them fails its subscription.
+const DUBBO_INTERFACE: &str = "providers:";
+
+/// `ServiceQueryRequest`. The list of an unknown service is empty, unless this node has started alone and cannot know that.
 pub(super) fn instances(call: &Call<'_>) -> HandlerResult {
     let request = ServiceQueryRequest::decode(call.json)?;
     call.record_service(&request.service);
     let snapshot = call.naming.snapshot(&call.context, &request.service)?;
+    let is_of_dubbo = request.service.name().as_str().starts_with(DUBBO_INTERFACE);
+    if call.naming.standing().may_be_unknown(&snapshot) && !is_of_dubbo {
+        // Libraries that poll keep their list after an error.
+        return Err(Failure::unavailable(
+            "this node has started without a majority, and has not heard of this service",
+        ));
+    }
     let filter = InfoFilter {
         clusters: &request.clusters,
         healthy_only: request.healthy_only,
