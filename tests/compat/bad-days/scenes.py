@@ -426,7 +426,9 @@ def cut_off_node(stage: Stage) -> None:
     callers, far = (", ".join(it.ip for it in machines) for machines in ([group.callers.machine for group in stage.groups], others))
     refused = [f"ip saddr {{ {callers} }} ip daddr {{ {far} }}", f"ip saddr {stage.site.provider_machine.ip} ip daddr {node.ip}"]
     with stage.period("cut"):
-        stage.network.set_rules(*(f"{rule} meta l4proto tcp reject with tcp reset" for rule in refused))
+        # The majority hears no beats from the callers' machines, and would push lists without their instances.
+        pushes = f"ip saddr {{ {far} }} ip daddr {{ {callers} }} meta l4proto udp drop"
+        stage.network.set_rules(*(f"{rule} meta l4proto tcp reject with tcp reset" for rule in refused), pushes)
         stage.network.cut(node, [*others, stage.site.provider_machine])
         time.sleep(20)
         stage.ask_doctor()
