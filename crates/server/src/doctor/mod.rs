@@ -1,57 +1,46 @@
-//! `muster doctor`: says what is wrong with a running cluster or with the data folder of a stopped node, and what to do.
-//!
-//! It is not part of `muster_cli`, because it reads the files of a node.
+//! The parts of `muster doctor` that need the inside of a node. The rules are in `muster_doctor`.
 
-mod answers;
-mod backups;
-mod diagnosis;
-mod disabled;
 mod folder;
-mod ldap;
-mod limits;
-mod logins;
-mod loopback;
-mod migration;
-mod names;
-mod nodes;
-mod pods;
-mod protections;
-mod pushes;
-mod refusals;
-mod restores;
-mod switches;
-mod symptoms;
+mod inside;
 
-use anyhow::bail;
-use muster_cli::{Connection, Format, Stdout};
-use std::io::Write;
-use std::path::Path;
+pub(crate) use inside::Examiner;
 
-/// Prints a sentence for each problem, and for a cluster notes about its backups and an unfinished upgrade.
+use muster_cli::Connection;
+use muster_doctor::{Check, Goal, Verdict};
+use std::path::PathBuf;
+
+/// The flags of `muster doctor`.
+#[derive(clap::Args)]
+pub struct DoctorFlags {
+    /// Also fail for each gap in the checklist for production
+    #[arg(long, conflicts_with = "data_dir")]
+    production: bool,
+    /// The checks of --production that you have decided against, separated by commas
+    #[arg(long, value_name = "CHECKS", value_delimiter = ',', requires = "production")]
+    waive: Vec<Check>,
+    /// Examine the data folder of a node that does not run
+    #[arg(long, value_name = "DIR")]
+    pub data_dir: Option<PathBuf>,
+    /// The key file, if that folder is encrypted
+    #[arg(long, value_name = "FILE", requires = "data_dir")]
+    key: Option<PathBuf>,
+}
+
+/// Prints a sentence for each problem.
 ///
 /// # Errors
 /// There are problems, or nothing could be examined.
-pub async fn run(data_dir: Option<&Path>, key: Option<&Path>, connection: &Connection) -> anyhow::Result<()> {
-    let (problems, note) = match data_dir {
-        Some(folder) => (folder::examine(folder, key)?, None),
-        None => nodes::examine(connection).await?,
+pub async fn run(flags: DoctorFlags, connection: &Connection) -> anyhow::Result<()> {
+    let goal = match flags.production {
+        true => Goal::Production { waived: flags.waive },
+        false => Goal::Health,
     };
-    let mut output = Stdout;
-    match connection.output {
-        Format::Json => writeln!(output, "{}", serde_json::to_string_pretty(&problems)?)?,
-        Format::Table if problems.is_empty() => writeln!(output, "no problem found")?,
-        Format::Table => {
-            for problem in &problems {
-                writeln!(output, "- {problem}")?;
-            }
-        }
-    }
-    if let (Some(note), Format::Table) = (note, connection.output) {
-        writeln!(output, "{note}")?;
-    }
-    match problems.len() {
-        0 => Ok(()),
-        1 => bail!("1 problem found"),
-        count => bail!("{count} problems found"),
-    }
+    let verdict = match &flags.data_dir {
+        Some(folder) => Verdict {
+            problems: folder::examine(folder, flags.key.as_deref())?,
+            notes: Vec::new(),
+        },
+        None => muster_doctor::examine(connection, &goal).await?,
+    };
+    muster_doctor::print(&verdict, connection.output)
 }

@@ -1,12 +1,20 @@
 //! The problems of a migration from Nacos. They come from metrics, because the status of a link can take minutes.
 
+use crate::finding::{Findings, Stage};
+use crate::report::NodeReport;
+
 /// Changes usually arrive within a second.
 const DELAY_SECONDS_MAX: f64 = 10.0;
 /// A client that is refused tries again within this time.
 const MISSED_SECONDS_MAX: f64 = 60.0;
 
+pub(super) fn judge(reports: &[&NodeReport], now_ms: u64, found: &mut Findings) {
+    let highest = |name: &str| reports.iter().map(|told| told.metric(name)).fold(0.0, f64::max);
+    found.extend(Stage::Upkeep, problems(now_ms as f64 / 1_000.0, highest));
+}
+
 /// Returns a sentence for each problem. `metric` returns the highest value that a member has.
-pub(super) fn problems(now_s: f64, metric: impl Fn(&str) -> f64) -> Vec<String> {
+fn problems(now_s: f64, metric: impl Fn(&str) -> f64) -> Vec<String> {
     let delay = metric("muster_link_delay_seconds");
     let undecided = metric("muster_link_undecided");
     let faulty = metric("muster_link_faulty_servers");

@@ -1,7 +1,9 @@
 //! Finds the limits that are nearly reached.
 
-use crate::utilization::WARN_FROM;
 use std::collections::BTreeMap;
+
+/// The used part of a limit from which operators are warned, as in the alert `MusterLimitNear`.
+pub const LIMIT_WARN_FROM: f64 = 0.8;
 
 /// Returns a sentence for each limit of member `id` that will soon refuse requests.
 pub(super) fn nearly_reached(id: u64, metrics: &BTreeMap<String, f64>) -> Vec<String> {
@@ -23,6 +25,6 @@ pub(super) fn nearly_reached(id: u64, metrics: &BTreeMap<String, f64>) -> Vec<St
             _ => format!("member {id} uses {percent} % of the limit {limit}, and refuses requests at 100 %: {remedy}"),
         })
     };
-    let high = metrics.iter().filter(|(_, ratio)| **ratio >= WARN_FROM);
+    let high = metrics.iter().filter(|(_, ratio)| **ratio >= LIMIT_WARN_FROM);
     high.filter_map(sentence).collect()
 }

@@ -1,45 +1,27 @@
 //! Says whether the members can watch the pods of Kubernetes, and which instances are withheld.
 
-use futures_util::future::join_all;
-use muster_sdk::Client;
-use muster_sdk::pods::{PodInstance, PodsStatus};
+use crate::finding::{Findings, Stage};
+use muster_admin_model::pods::{PodInstance, PodsStatus};
 
 /// The most instances that are named, among the problems and among the notes.
 const NAMED_MAX: usize = 20;
 
-/// Returns the problems and the notes.
-pub(super) async fn examine(members: &[(u64, Client)]) -> (Vec<String>, Vec<String>) {
-    let answers = join_all(members.iter().map(|(id, client)| client.pods_of(*id))).await;
-    let mut problems = Vec::new();
-    let mut statuses = Vec::new();
-    for ((id, _), answer) in members.iter().zip(answers) {
-        match answer {
-            Ok(status) => {
-                problems.extend(status.problems.iter().map(|it| format!("at member {id}, {it}")));
-                statuses.push((*id, status));
-            }
-            // An earlier release does not follow pods.
-            Err(error) if error.is_not_found() => statuses.push((*id, off())),
-            Err(error) => problems.push(format!("the pods cannot be examined at member {id}: {error}")),
-        }
+pub(super) fn judge(statuses: &[(u64, PodsStatus)], found: &mut Findings) {
+    for (id, status) in statuses {
+        let problems = status.problems.iter();
+        found.extend(Stage::Upkeep, problems.map(|it| format!("at member {id}, {it}")));
     }
-    problems.extend(different_settings(&statuses).or_else(|| different_clusters(&statuses)));
+    let difference = different_settings(statuses).or_else(|| different_clusters(statuses));
+    found.extend(Stage::Settings, difference);
     let watching = statuses
         .iter()
         .map(|(_, status)| status)
         .filter(|status| status.mode != "off");
-    let Some(status) = watching.min_by_key(|status| status.problems.len()) else {
-        return (problems, Vec::new());
-    };
-    let kept = status.instances.iter().filter(|it| it.effect == "kept");
-    problems.extend(kept.take(NAMED_MAX).map(sentence));
-    (problems, notes(status))
-}
-
-fn off() -> PodsStatus {
-    let mut status = PodsStatus::default();
-    "off".clone_into(&mut status.mode);
-    status
+    if let Some(status) = watching.min_by_key(|status| status.problems.len()) {
+        let kept = status.instances.iter().filter(|it| it.effect == "kept");
+        found.extend(Stage::Upkeep, kept.take(NAMED_MAX).map(sentence));
+        found.note(notes(status));
+    }
 }
 
 fn settings(status: &PodsStatus) -> String {

@@ -1,0 +1,46 @@
+//! What this node tells `muster doctor` beyond its status: its settings, and why its calls fail.
+
+use crate::state::Admin;
+use muster_admin_model::details::{FailedCall, LookupTrouble, NodeDetails, Obstacle};
+use muster_resolver::{Cause, Resolver, Trouble};
+use muster_transport::FailureKind;
+
+/// Leaves out the comparison of the secrets, for which the other members must be asked.
+pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
+    let clock = &admin.server.clock;
+    let mut details = NodeDetails::default();
+    details.settings = admin.settings.values.clone();
+    details.uptime_ms = clock.now().saturating_duration_since(admin.server.started).as_millis() as u64;
+    details.clock_ms = clock.wall_ms();
+    details.lookups = Resolver::shared().troubles().into_iter().map(lookup).collect();
+    for member in admin.naming.membership().view().peers() {
+        let failure = admin.operations.parts.transport.last_failure(member.id);
+        // Small calls can pass while probes fail, and the reverse.
+        let failure = failure.filter(|failure| !failure.has_answered_since || failure.age.as_secs() < 2);
+        let call = failure.map(|failure| FailedCall::new(member.id.0, obstacle(failure.kind), failure.reason));
+        details.failed_calls.extend(call);
+    }
+    details
+}
+
+fn lookup(trouble: Trouble) -> LookupTrouble {
+    let mut lookup = LookupTrouble::default();
+    lookup.name = trouble.name;
+    lookup.reason = trouble.cause.to_string();
+    lookup.is_of_servers = matches!(trouble.cause, Cause::Slow | Cause::Failed(_));
+    lookup
+}
+
+fn obstacle(kind: FailureKind) -> Obstacle {
+    match kind {
+        FailureKind::Lookup => Obstacle::Lookup,
+        FailureKind::Egress => Obstacle::Egress,
+        FailureKind::Refused => Obstacle::Refused,
+        FailureKind::NoRoute => Obstacle::NoRoute,
+        FailureKind::ConnectTimeout => Obstacle::ConnectTimeout,
+        FailureKind::NoAnswer => Obstacle::NoAnswer,
+        FailureKind::Untrusted => Obstacle::Untrusted,
+        FailureKind::WrongNode => Obstacle::WrongNode,
+        FailureKind::Other => Obstacle::Other,
+    }
+}

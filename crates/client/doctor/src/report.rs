@@ -1,0 +1,92 @@
+//! What one node has told about itself.
+
+use muster_admin_model::answers::{ClusterStatus, MemberReport};
+use muster_admin_model::details::{FailedCall, NodeDetails};
+use muster_admin_model::sentences::mentions;
+use muster_model::ErrorKind;
+use std::collections::BTreeMap;
+
+/// The answer of a node.
+#[derive(Clone)]
+pub struct NodeReport {
+    pub(crate) status: ClusterStatus,
+    /// By name with labels.
+    pub(crate) metrics: BTreeMap<String, f64>,
+    /// Why a write at this member has failed.
+    pub(crate) write_error: Option<String>,
+    /// `None` if the node, or the one that has relayed its answer, has a version before 0.7.0.
+    pub(crate) details: Option<NodeDetails>,
+}
+
+impl From<MemberReport> for NodeReport {
+    fn from(report: MemberReport) -> Self {
+        Self {
+            status: report.status,
+            metrics: parse(&report.metrics),
+            write_error: report.write_error,
+            details: report.details,
+        }
+    }
+}
+
+impl NodeReport {
+    pub(crate) fn id(&self) -> u64 {
+        self.status.local
+    }
+
+    /// Returns 0 for a metric that the node does not have.
+    pub(crate) fn metric(&self, name: &str) -> f64 {
+        self.metrics.get(name).copied().unwrap_or(0.0)
+    }
+
+    /// Returns the labels of each series of the metric `name` that is above 0, without the last quote.
+    pub(crate) fn raised(&self, name: &'static str) -> impl Iterator<Item = &str> {
+        let raised = self.metrics.iter().filter(|(_, value)| **value > 0.0);
+        raised.filter_map(move |(series, _)| series.strip_prefix(name)?.strip_prefix('{')?.strip_suffix("\"}"))
+    }
+
+    /// Nodes before version 0.5.0 do not tell it.
+    pub(crate) fn cluster_id(&self) -> Option<&str> {
+        self.raised("muster_raft_cluster_info").next()?.strip_prefix("id=\"")
+    }
+
+    pub(crate) fn setting(&self, key: &str) -> Option<&str> {
+        self.details.as_ref()?.settings.get(key).map(String::as_str)
+    }
+
+    pub(crate) fn failed_call(&self, member: u64) -> Option<&FailedCall> {
+        let calls = &self.details.as_ref()?.failed_calls;
+        calls.iter().find(|call| call.member == member)
+    }
+
+    pub(crate) fn has_fault(&self, cause: &str) -> bool {
+        self.status.faults.iter().any(|fault| fault.cause == cause)
+    }
+
+    pub(crate) fn has_reason(&self, kind: ErrorKind) -> bool {
+        self.status.reasons.iter().any(|reason| mentions(reason, kind))
+    }
+
+    /// Whether the node knows that its cluster has removed or replaced it.
+    pub(crate) fn is_retired(&self) -> bool {
+        self.has_reason(ErrorKind::MemberRemoved)
+    }
+
+    /// Orders the views of the members: the greatest is the one to go by.
+    pub(crate) fn authority(&self) -> impl Ord + use<> {
+        let status = &self.status;
+        let takes_part = !self.is_retired() && !self.has_fault("duplicate");
+        let is_no_stray = status.members.len() > 1;
+        let is_current = status.quorum && status.leader.is_some();
+        (takes_part, is_no_stray, is_current, status.applied_index)
+    }
+}
+
+pub(crate) fn parse(text: &str) -> BTreeMap<String, f64> {
+    let value = |line: &str| {
+        // A label can contain spaces.
+        let (name, value) = line.rsplit_once(' ')?;
+        Some((name.to_owned(), value.parse().ok()?))
+    };
+    text.lines().filter_map(value).collect()
+}

@@ -1,0 +1,125 @@
+//! The faults between two members.
+
+use crate::facts::Survey;
+use crate::finding::{Findings, Stage, members};
+use crate::report::NodeReport;
+use muster_admin_model::answers::Fault;
+use muster_admin_model::details::Obstacle;
+use std::collections::BTreeSet;
+
+/// A fault that `from` reports about its link to `to`.
+struct Link<'a> {
+    from: &'a NodeReport,
+    to: u64,
+    fault: &'a Fault,
+}
+
+impl Link<'_> {
+    fn obstacle(&self) -> Option<Obstacle> {
+        Some(self.from.failed_call(self.to)?.obstacle)
+    }
+
+    fn quote(&self) -> String {
+        format!("member {}: {}", self.from.id(), self.fault.text)
+    }
+}
+
+pub(super) fn judge(survey: &Survey, found: &mut Findings) {
+    let mut links = Vec::new();
+    for from in survey.reports().into_iter().filter(|told| !told.is_retired()) {
+        for fault in &from.status.faults {
+            links.extend(fault.peer.map(|to| Link { from, to, fault }));
+        }
+    }
+    let (refusals, faults): (Vec<_>, Vec<_>) = links.iter().partition(|link| link.fault.cause == "refused");
+    judge_refusals(&refusals, survey, found);
+
+    let is_named_elsewhere = |link: &&Link| {
+        let has_peer_report = survey.node(link.to).is_some_and(|peer| match &peer.told {
+            Ok(_) => peer.report().is_some_and(|told| !told.is_retired()),
+            Err(_) => peer.is_alive,
+        });
+        // The caller knows why its calls fail, and the receiver only misses them.
+        let is_callers = |other: &Link| other.from.id() == link.to && other.to == link.from.id();
+        let caller_says_why = links.iter().any(|it| is_callers(it) && it.fault.cause != "no_calls");
+        !has_peer_report || link.fault.cause == "no_calls" && caller_says_why
+    };
+    let faults: Vec<_> = faults.into_iter().filter(|link| !is_named_elsewhere(link)).collect();
+    let mut problems: Vec<_> = faults.iter().map(|link| of_network(link)).collect();
+    if let (Some(id), Some(first)) = (common_end(&faults), problems.first_mut()) {
+        *first = format!("all links with a fault lead to member {id}, so begin with its machine. One is that of {first}");
+    }
+    found.extend(Stage::Network, problems);
+}
+
+fn judge_refusals(refusals: &[&Link], survey: &Survey, found: &mut Findings) {
+    // The finding about that node, or about its cluster_name, is the reason.
+    let is_explained = |link: &&Link| {
+        let Some(Ok(told)) = survey.node(link.to).map(|peer| &peer.told) else {
+            return false;
+        };
+        let is_member = survey.node(link.to).is_some_and(|peer| peer.report().is_some());
+        let names = told.setting("cluster_name").zip(link.from.setting("cluster_name"));
+        !is_member || told.is_retired() || names.is_some_and(|(one, other)| one != other)
+    };
+    let open = refusals.iter().copied().filter(|link| !is_explained(link));
+    let (untrusted, others): (Vec<_>, Vec<_>) = open.partition(|link| link.obstacle() == Some(Obstacle::Untrusted));
+    match common_end(&untrusted) {
+        Some(id) => found.add(Stage::Trust, of_outcast(id, &untrusted)),
+        None => found.extend(Stage::Trust, untrusted.iter().map(|link| link.quote())),
+    }
+    found.extend(Stage::Trust, others.iter().map(|link| link.quote()));
+}
+
+/// For the one member with which several others have no key or authority in common.
+fn of_outcast(id: u64, untrusted: &[&Link]) -> String {
+    let ends = untrusted.iter().flat_map(|link| [link.from.id(), link.to]);
+    let others = members(ends.filter(|end| *end != id).collect::<BTreeSet<_>>());
+    let witness = untrusted.iter().find(|link| link.to == id).unwrap_or(&untrusted[0]);
+    if witness.from.setting("peer.proof") == Some("cluster key") {
+        return format!(
+            "member {id} does not have the cluster key of {others}, so they refuse each other's calls: copy their file \
+             peer.cluster_key to member {id}, and restart member {id}"
+        );
+    }
+    format!(
+        "member {id} and {others} refuse each other's calls: compare the section [peer] and its files at member {id} with theirs, and \
+         restart member {id}. One refusal is that of {}",
+        witness.quote()
+    )
+}
+
+/// For a link to a member that runs.
+fn of_network(link: &Link) -> String {
+    let (from, to) = (link.from.id(), link.to);
+    if link.fault.cause != "no_answer" {
+        return link.quote();
+    }
+    let listed = link.from.members().iter().find(|member| member.id == to);
+    let address = listed.map_or("its port for members", |member| &member.peer_address);
+    let what = match link.from.failed_call(to) {
+        Some(call) if call.obstacle == Obstacle::Lookup => format!(
+            "because the lookup of that name fails ({}): check its DNS record, and the name servers of member {from}",
+            call.reason
+        ),
+        Some(call) if call.obstacle == Obstacle::Refused => format!(
+            "because the connection is refused, although member {to} runs: check that this address leads to its machine and to its \
+             peer_listen, and that no firewall blocks this port"
+        ),
+        _ => format!(
+            "although member {to} runs: check that no firewall blocks this port, and that this address leads to its machine"
+        ),
+    };
+    format!("member {from}: calls to member {to} at {address} fail, {what}")
+}
+
+/// Returns the member that is at one end of all links, if there are several.
+fn common_end(links: &[&Link]) -> Option<u64> {
+    let pairs = links.iter().map(|link| BTreeSet::from([link.from.id(), link.to]));
+    let pairs: BTreeSet<_> = pairs.collect();
+    if pairs.len() < 2 {
+        return None;
+    }
+    let mut ends = pairs.first()?.iter().copied();
+    ends.find(|end| pairs.iter().all(|pair| pair.contains(end)))
+}

@@ -1,0 +1,86 @@
+//! Shares the 10 s of an examination among its steps.
+
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// Leaves some of the 10 s for starting the program and for printing.
+const TOTAL: Duration = Duration::from_millis(8_800);
+/// The longest time for one round of questions. A node tries its write for 2 s.
+pub const LOOK_WAIT: Duration = Duration::from_secs(3);
+const PAUSE_BETWEEN_LOOKS: Duration = Duration::from_millis(700);
+/// A proxy passes some requests to a node that hangs. Among three nodes, it chooses the same one so often once in 243 calls.
+const ATTEMPTS: u32 = 5;
+const ATTEMPT_EVERY: Duration = Duration::from_millis(400);
+
+/// The time that an examination has left.
+#[derive(Clone, Copy)]
+pub struct Time {
+    pub(crate) end: Instant,
+}
+
+impl Time {
+    pub fn begin() -> Self {
+        Self {
+            end: Instant::now() + TOTAL,
+        }
+    }
+
+    /// Waits for the next round of questions. Returns `false` at once if there is no time for one.
+    pub async fn next_look(self) -> bool {
+        let has_time = Instant::now() + PAUSE_BETWEEN_LOOKS + LOOK_WAIT <= self.end;
+        if has_time {
+            sleep(PAUSE_BETWEEN_LOOKS).await;
+        }
+        has_time
+    }
+
+    /// Returns `None` if the time ends before `work` does.
+    pub async fn run<T>(self, work: impl Future<Output = T>) -> Option<T> {
+        tokio::time::timeout_at(self.end, work).await.ok()
+    }
+}
+
+/// Repeats a request that changes nothing while it has no answer, and returns the first answer.
+pub(crate) async fn hedged<T>(request: impl AsyncFn() -> T) -> T {
+    let attempt = async |number| {
+        sleep(ATTEMPT_EVERY * number).await;
+        request().await
+    };
+    let mut attempts: FuturesUnordered<_> = (0..ATTEMPTS).map(attempt).collect();
+    attempts.next().await.expect("there are attempts")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::cell::Cell;
+
+    #[tokio::test(start_paused = true)]
+    async fn no_round_of_questions_ends_after_ten_seconds() {
+        for look in [Duration::ZERO, LOOK_WAIT / 2, LOOK_WAIT] {
+            let (begun, time) = (Instant::now(), Time::begin());
+            let mut looks = 0;
+            while time.next_look().await {
+                assert!(begun.elapsed() + LOOK_WAIT < Duration::from_secs(10));
+                sleep(look).await;
+                looks += 1;
+            }
+            assert!(looks >= 2);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_request_is_repeated_only_while_it_has_no_answer() {
+        for hanging in [0, 3] {
+            let sent = Cell::new(0);
+            let request = async || {
+                if sent.replace(sent.get() + 1) < hanging {
+                    std::future::pending::<()>().await;
+                }
+            };
+            hedged(request).await;
+            assert_eq!(sent.get(), hanging + 1);
+        }
+    }
+}

@@ -1,0 +1,91 @@
+//! What a node tells `muster doctor` beyond its status and its metrics.
+
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The settings of a node, and why its calls to other members fail.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(default)]
+#[non_exhaustive]
+pub struct NodeDetails {
+    /// The values in effect of the settings that `muster doctor` checks. A file with a secret is only `set` or `unset`.
+    pub settings: BTreeMap<String, String>,
+    /// The members with which this node has compared its secrets. Members do that only over TLS.
+    pub secrets: Vec<SecretComparison>,
+    /// The members that have not answered since the last failed call.
+    pub failed_calls: Vec<FailedCall>,
+    /// The time since the start of the node.
+    pub uptime_ms: u64,
+    /// The clock of the node, in milliseconds since the epoch.
+    pub clock_ms: u64,
+}
+
+/// Whether another member has the same secrets as this node.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct SecretComparison {
+    /// The id of the other member.
+    pub member: u64,
+    /// The settings whose files have another content there.
+    pub different: Vec<String>,
+}
+
+impl SecretComparison {
+    /// Creates it from its fields.
+    pub fn new(member: u64, different: Vec<String>) -> Self {
+        Self { member, different }
+    }
+}
+
+/// The last call to another member, which has failed.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct FailedCall {
+    /// The id of the other member.
+    pub member: u64,
+    /// The step at which the call has failed.
+    pub obstacle: Obstacle,
+    /// The text of the error.
+    pub reason: String,
+}
+
+impl FailedCall {
+    /// Creates it from its fields.
+    pub fn new(member: u64, obstacle: Obstacle, reason: String) -> Self {
+        Self {
+            member,
+            obstacle,
+            reason,
+        }
+    }
+}
+
+/// The step at which a call has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Obstacle {
+    /// The lookup of the host name has failed, or is slow.
+    Lookup,
+    /// The setting `egress.allowed` does not list the host.
+    Egress,
+    /// Nothing listens at the port, or a firewall rejects the connection.
+    Refused,
+    /// A router or the system reports that the machine cannot be reached.
+    NoRoute,
+    /// Nothing has answered the request to connect.
+    ConnectTimeout,
+    /// The machine has accepted the connection, and then no answer has come in time.
+    NoAnswer,
+    /// One end does not accept the cluster key or the certificate of the other.
+    Untrusted,
+    /// Another member or another cluster answers at the address.
+    WrongNode,
+    /// Any other failure.
+    #[serde(other)]
+    Other,
+}

@@ -1,0 +1,183 @@
+//! Collects the facts of `muster doctor` from inside a node, for the console.
+//!
+//! An examination can take seconds, and open pages ask every second. So it runs as a task, only while a page asks, and all pages share it.
+
+use futures_util::future::{BoxFuture, join_all};
+use muster_admin::Admin;
+use muster_config::Store;
+use muster_console::{Audience, Findings};
+use muster_doctor::{
+    Data, DisabledService, Facts, Failure, Goal, LOOK_WAIT, NodeReport, Survey, Time, ask_or_knock, is_unsettled, judge,
+};
+use muster_model::MemberId;
+use muster_naming::{Context, Naming, ServiceFilter};
+use muster_runtime::{Clock, TaskKind, Tasks};
+use muster_sdk::answers::MemberStatus;
+use muster_sites::Sites;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::{Semaphore, watch};
+
+/// The pause between two examinations. Each makes a write at every member, and asks the LDAP directory.
+const PAUSE: Duration = Duration::from_secs(10);
+/// A verdict of this age is not shown.
+const OUTDATED_AFTER: Duration = Duration::from_secs(25);
+/// How long a page waits for a verdict. It asks again by itself.
+const PAGE_WAIT: Duration = Duration::from_millis(1_500);
+/// The services that are read before other tasks get their turn.
+const SERVICES_AT_ONCE: usize = 1_000;
+
+/// Examines the cluster on behalf of the console. Clones share the verdict.
+#[derive(Clone)]
+pub(crate) struct Examiner {
+    admin: Arc<Admin>,
+    naming: Naming,
+    configs: Store,
+    sites: Arc<Sites>,
+    clock: Clock,
+    tasks: Tasks,
+    latest: watch::Sender<Option<Examined>>,
+    turn: Arc<Semaphore>,
+}
+
+struct Examined {
+    at: Instant,
+    problems: Vec<String>,
+    problems_without_names: Vec<String>,
+}
+
+impl Findings for Examiner {
+    fn latest(&self, audience: Audience) -> BoxFuture<'_, Option<Vec<String>>> {
+        Box::pin(async move {
+            let has_age_below = |examined: &Option<Examined>, age| {
+                let at = examined.as_ref().map(|examined| examined.at);
+                at.is_some_and(|at| self.clock.now() < at + age)
+            };
+            let mut latest = self.latest.subscribe();
+            if !has_age_below(&latest.borrow(), PAUSE) {
+                self.start();
+            }
+            let waiting = latest.wait_for(|examined| has_age_below(examined, OUTDATED_AFTER));
+            let examined = tokio::time::timeout(PAGE_WAIT, waiting).await.ok()?.ok()?;
+            examined.as_ref().map(|examined| match audience {
+                Audience::Administrator => examined.problems.clone(),
+                Audience::Operator => examined.problems_without_names.clone(),
+            })
+        })
+    }
+}
+
+impl Examiner {
+    pub(crate) fn new(admin: Arc<Admin>, naming: Naming, configs: Store, sites: Arc<Sites>, clock: Clock, tasks: Tasks) -> Self {
+        Self {
+            admin,
+            naming,
+            configs,
+            sites,
+            clock,
+            tasks,
+            latest: watch::Sender::default(),
+            turn: Arc::new(Semaphore::new(1)),
+        }
+    }
+
+    /// Does nothing while an examination runs.
+    fn start(&self) {
+        let Ok(turn) = self.turn.clone().try_acquire_owned() else {
+            return;
+        };
+        let examiner = self.clone();
+        self.tasks.spawn_until_shutdown("doctor", TaskKind::Contained, async move {
+            let examined = examiner.examine().await;
+            examiner.latest.send_replace(Some(examined));
+            drop(turn);
+        });
+    }
+
+    async fn examine(&self) -> Examined {
+        let (time, goal) = (Time::begin(), Goal::Health);
+        let mut survey = self.look().await;
+        while is_unsettled(&survey, &goal) && time.next_look().await {
+            survey = self.look().await;
+        }
+        let data = self.data(&survey).await;
+        let now_ms = self.clock.wall_ms();
+        let mut facts = Facts { now_ms, survey, data };
+        let problems = judge(&facts, &goal).problems;
+        facts.data = facts.data.without_names();
+        Examined {
+            at: self.clock.now(),
+            problems,
+            problems_without_names: judge(&facts, &goal).problems,
+        }
+    }
+
+    async fn look(&self) -> Survey {
+        let guide = NodeReport::from(self.admin.glance());
+        let end = tokio::time::Instant::now() + LOOK_WAIT;
+        let answers = join_all(guide.members().iter().map(|member| self.ask(member, end))).await;
+        Survey::new(&guide, answers).seen_from(guide)
+    }
+
+    async fn ask(&self, member: &MemberStatus, end: tokio::time::Instant) -> Result<NodeReport, Failure> {
+        let asking = async {
+            let report = self.admin.report_of(MemberId(member.id)).await;
+            report.map(NodeReport::from).map_err(Failure::unanswered)
+        };
+        ask_or_knock(&member.client_address, end, asking).await
+    }
+
+    async fn data(&self, survey: &Survey) -> Data {
+        let mut data = Data::default();
+        let now = self.clock.now();
+        let context = Context::unrestricted(now, now + LOOK_WAIT);
+        if let Err(error) = self.read_stores(&context, &mut data).await {
+            data.unexamined.push(("the data".to_owned(), format!("{error:#}")));
+        }
+        match self.sites.status().await {
+            Ok(sites) => data.sites = sites,
+            Err(error) => data.unexamined.push(("the sites".to_owned(), error.to_string())),
+        }
+        data.site_readers = self.sites.readers().await;
+        if survey.has_logins("ended") || survey.has_logins("old") {
+            data.logins = Some(self.admin.logins(None).await);
+        }
+        let ready = survey.ready_members();
+        let answers = ready.iter().map(|id| self.admin.surroundings_of(MemberId(*id)));
+        for (id, answer) in ready.iter().zip(join_all(answers).await) {
+            match answer {
+                Ok((pods, ldap)) => {
+                    data.pods.push((*id, pods));
+                    data.ldap.push((*id, ldap));
+                }
+                Err(why) => data.unexamined.push((format!("the pods and the LDAP directory of member {id}"), why)),
+            }
+        }
+        data
+    }
+
+    async fn read_stores(&self, context: &Context, data: &mut Data) -> anyhow::Result<()> {
+        let switches = muster_operations::switches::switch_object(&self.naming.switches());
+        data.switches = serde_json::from_value(switches)?;
+        data.restores = muster_admin::restore_rows(self.naming.unfinished_restores(context)?);
+        let protections = self.configs.protections(context)?.into_iter();
+        data.protections = protections.map(|it| self.admin.protection_row(it)).collect();
+        for namespace in self.naming.list_namespaces(context)?.into_keys() {
+            data.namespaces.push(namespace.to_string());
+            let filter = ServiceFilter { namespace, group: None };
+            let services = self.naming.services(context, &filter, 0, usize::MAX)?.services;
+            for some in services.chunks(SERVICES_AT_ONCE) {
+                for snapshot in self.naming.snapshots(context, some)? {
+                    let Some(since_ms) = muster_admin::disabled_since_ms(&snapshot) else {
+                        continue;
+                    };
+                    let key = &snapshot.key;
+                    let name = format!("{}/{}/{}", key.namespace(), key.group(), key.name());
+                    data.disabled.push(DisabledService { name, since_ms });
+                }
+                tokio::task::yield_now().await;
+            }
+        }
+        Ok(())
+    }
+}
