@@ -221,6 +221,13 @@ part_bad-days() {
   step bad-days tests/compat/bad-days/run.py "$muster"
 }
 
+part_doctor() {
+  build
+  step surroundings install_surroundings
+  step tools need faketime:faketime openssl:openssl
+  step doctor tests/guarantees/doctor/run.py "$muster"
+}
+
 part_manual() {
   step mkdocs install_mkdocs
   step manual target/tools/bin/python deploy/manual.py

@@ -138,7 +138,7 @@ groups:
         expr: muster_tls_certificate_end_seconds > 0 and muster_tls_certificate_end_seconds - time() < 14 * 86400
         labels: { severity: warning }
         annotations:
-          summary: "a certificate of {{ $labels.instance }} ends in less than 14 days"
+          summary: "a certificate of {{ $labels.instance }} ends in less than 14 days; muster doctor says how to renew it"
       - alert: MusterLinkFails
         expr: muster_link_delay_seconds > 30 or muster_link_differences > 0 or muster_link_undecided > 0 or muster_link_faulty_servers > 0
         for: 2m

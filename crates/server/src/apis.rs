@@ -1,6 +1,7 @@
 //! All APIs of the HTTP server, in both stages of the node.
 
-use muster_admin::Admin;
+use crate::doctor::Examiner;
+use muster_admin::{Admin, OwnSettings};
 use muster_auth::Auth;
 use muster_collector::{Collector, Traces};
 use muster_config::Store;
@@ -15,6 +16,7 @@ use muster_net::connections::ConnectionList;
 use muster_oauth::OAuth;
 use muster_operations::balance::Balancer;
 use muster_operations::{Dns, Operations};
+use muster_runtime::Tasks;
 use muster_sites::Sites;
 use muster_transport::Transport;
 use std::sync::Arc;
@@ -34,6 +36,8 @@ pub struct Parts {
     /// How long the load balancers of callers cache a list.
     pub caller_cache: Duration,
     pub console_label: ClusterLabel,
+    pub settings: OwnSettings,
+    pub tasks: Tasks,
     /// Each of these is `None` if it is off.
     pub connections: Option<Arc<dyn ConnectionList>>,
     pub balancer: Option<Arc<Balancer>>,
@@ -80,15 +84,27 @@ impl States {
                 transport: parts.transport,
             })
         });
-        let admin = Arc::new(Admin::new(
-            server.clone(),
+        let admin = Arc::new(
+            Admin::new(
+                server.clone(),
+                naming.clone(),
+                configs.clone(),
+                auth.clone(),
+                operations.clone(),
+                link.clone(),
+                parts.sites.clone(),
+            )
+            .with_settings(parts.settings),
+        );
+        let (sites, clock) = (parts.sites.clone(), server.clock.clone());
+        let examiner = Examiner::new(
+            admin.clone(),
             naming.clone(),
             configs.clone(),
-            auth.clone(),
-            operations.clone(),
-            link.clone(),
-            parts.sites.clone(),
-        ));
+            sites,
+            clock,
+            parts.tasks,
+        );
         muster_admin::serve_members(&admin);
         let asking = admin.clone();
         let logins_of: muster_console::LoginsOf = Box::new(move |user| {
@@ -120,6 +136,7 @@ impl States {
                 traces: traces.clone(),
                 registered_by: muster_eureka::registered_by,
                 logins_of,
+                findings: Box::new(examiner),
                 label: parts.console_label,
                 lists: muster_console::ServiceLists::default(),
             }),

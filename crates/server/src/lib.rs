@@ -4,7 +4,7 @@
 //! - [`node`] runs one node: the listeners for clients, and the [`core`] behind them.
 //! - [`shutdown`] has the steps of a graceful stop.
 //! - [`snapshot_command`] saves the data of a cluster and restores it. `backup` saves it at an interval.
-//! - [`doctor`] says what is wrong with a cluster or a data folder.
+//! - [`doctor`] examines a data folder, and collects the facts of `muster_doctor` for the console.
 //! - [`dev`] runs a cluster of three nodes on this machine.
 //!
 //! This crate only connects the parts. The rules of the registry are in `naming` and the crates below it.

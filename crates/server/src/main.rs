@@ -58,12 +58,8 @@ enum Top {
     },
     /// Say what is wrong with a running cluster, or with the data folder of a stopped node, and what to do
     Doctor {
-        /// Examine the data folder of a node that does not run
-        #[arg(long, value_name = "DIR")]
-        data_dir: Option<PathBuf>,
-        /// The key file, if that folder is encrypted
-        #[arg(long, value_name = "FILE", requires = "data_dir")]
-        key: Option<PathBuf>,
+        #[command(flatten)]
+        flags: doctor::DoctorFlags,
         #[command(flatten)]
         options: muster_cli::Options,
     },
@@ -120,14 +116,14 @@ fn run() -> ExitCode {
         Top::Snapshot { options, command } => in_runtime(run_with(options, command.usage(), async |connection| {
             snapshot_command::run(command, connection).await
         })),
-        Top::Doctor { options, data_dir, key } => {
-            let usage = if data_dir.is_some() {
+        Top::Doctor { options, flags } => {
+            let usage = if flags.data_dir.is_some() {
                 Usage::Offline
             } else {
                 Usage::Reads
             };
             in_runtime(run_with(options, usage, async |connection| {
-                doctor::run(data_dir.as_deref(), key.as_deref(), connection).await
+                doctor::run(flags, connection).await
             }))
         }
         Top::Completion { shell } => {

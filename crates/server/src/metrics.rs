@@ -54,6 +54,10 @@ metric!(pub(crate) BACKUP_NEWEST: IntGauge = register_int_gauge!(
     "muster_backup_newest_seconds",
     "The Unix time of the newest backup of this node, or 0 if it has not read it back. It stays while no data changes"
 ));
+metric!(pub(crate) BACKUP_ITEMS: IntGauge = register_int_gauge!(
+    "muster_backup_newest_items",
+    "The users, configurations, stored services and persistent instances in the newest backup of this node"
+));
 metric!(pub(crate) BACKUP_FAILING: IntGauge = register_int_gauge!(
     "muster_backup_failing",
     "1 if the last scheduled backup has failed, or has not ended within five minutes"
@@ -61,6 +65,11 @@ metric!(pub(crate) BACKUP_FAILING: IntGauge = register_int_gauge!(
 metric!(pub(crate) BACKUP_PLAIN: IntGauge = register_int_gauge!(
     "muster_backup_plain_files",
     "The backups of this node that are not encrypted, although backup.key_file is set"
+));
+metric!(pub(crate) AWAITING_RESTART: IntGaugeVec = register_int_gauge_vec!(
+    "muster_settings_awaiting_restart",
+    "1 for each setting that has another value in the settings file than in the running node",
+    &["setting"]
 ));
 metric!(pub(crate) UNUSABLE_FILES: IntGaugeVec = register_int_gauge_vec!(
     "muster_unusable_files",
@@ -92,7 +101,14 @@ pub(crate) fn register() {
         LazyLock::force(gauge);
     }
     UNUSABLE_FILES.with_label_values(&["", ""]);
-    for gauge in [&BACKUP_INTERVAL, &BACKUP_NEWEST, &BACKUP_FAILING, &BACKUP_PLAIN] {
+    AWAITING_RESTART.with_label_values(&[""]);
+    for gauge in [
+        &BACKUP_INTERVAL,
+        &BACKUP_NEWEST,
+        &BACKUP_ITEMS,
+        &BACKUP_FAILING,
+        &BACKUP_PLAIN,
+    ] {
         LazyLock::force(gauge);
     }
     muster_consensus::metrics::register();

@@ -3,8 +3,8 @@
 //! A running node keeps what it has read, so a broken file does no harm until a restart, which may come at night. The metric
 //! `muster_unusable_files` names each such file, and `muster doctor` shows it. The key of the data folder has its own check in `encryption.rs`.
 
-use crate::metrics::UNUSABLE_FILES;
-use crate::settings::{LoadError, Settings};
+use crate::metrics::{AWAITING_RESTART, UNUSABLE_FILES};
+use crate::settings::{LoadError, Settings, changed_keys};
 use crate::{backup, first_admin};
 use muster_net::tls::{self, Flaw, Members, Tls};
 use muster_outbound::{Client, Options};
@@ -20,7 +20,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(10);
 
 /// Why a file cannot be used.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Cause {
+enum Cause {
     Unreadable,
     WrongContent,
     Expired,
@@ -32,17 +32,8 @@ pub(crate) enum Cause {
 }
 
 impl Cause {
-    pub(crate) const ALL: [Self; 6] = [
-        Self::Unreadable,
-        Self::WrongContent,
-        Self::Expired,
-        Self::NotYetValid,
-        Self::Unfit,
-        Self::InvalidAuthority,
-    ];
-
     /// Returns the label in the metric.
-    pub(crate) fn label(self) -> &'static str {
+    fn label(self) -> &'static str {
         match self {
             Self::Unreadable => "unreadable",
             Self::WrongContent => "wrong_content",
@@ -110,22 +101,24 @@ pub(crate) async fn watch(running: Settings, settings_file: Option<PathBuf>, loa
     });
     let mut hangup = ReloadSignals::listen().ok();
     let mut published = Findings::default();
+    let mut awaiting = Vec::new();
     loop {
         tokio::select! {
             Some(()) = async { hangup.as_mut()?.next().await } => {}
             () = tokio::time::sleep(LOOK_EVERY) => {}
         }
-        let (running, load, mut file) = (running.clone(), load.clone(), settings_file.clone());
+        let (own, load, mut file) = (running.clone(), load.clone(), settings_file.clone());
         // The shutdown does not wait for this thread, so the mount of a file may hang.
         let looking = background(move || {
             if let Some(file) = &mut file {
                 file.refresh(&load);
             }
-            (look(&running, file.as_ref()), file)
+            (look(&own, file.as_ref()), file)
         });
         if let Ok((found, file)) = looking.await {
             publish(&published, &found);
             published = found;
+            awaiting = publish_changes(&awaiting, &running, file.as_ref());
             settings_file = file;
         }
     }
@@ -156,6 +149,22 @@ fn publish(before: &Findings, now: &Findings) {
         tracing::warn!(file, error, "repair this file before the next start of this node");
         UNUSABLE_FILES.with_label_values(&[&cause, &file]).set(1);
     }
+}
+
+/// Sets the metric of the settings that need a restart, and returns their keys.
+fn publish_changes(before: &[String], running: &Settings, file: Option<&SettingsFile>) -> Vec<String> {
+    let mut keys = match file.map(|file| &file.loaded) {
+        Some(Loaded::Changed(next)) => changed_keys(running, next),
+        _ => Vec::new(),
+    };
+    keys.retain(|key| key != crate::reload::LOG_FILTER);
+    for key in before.iter().filter(|key| !keys.contains(key)) {
+        let _ = AWAITING_RESTART.remove_label_values(&[key]);
+    }
+    for key in &keys {
+        AWAITING_RESTART.with_label_values(&[key]).set(1);
+    }
+    keys
 }
 
 /// Whether `path` is a pipe or a device. It cannot be read a second time, and the next start gets another one.

@@ -8,7 +8,7 @@ use muster_runtime::background;
 use muster_runtime::system::ReloadSignals;
 
 /// The only setting that a running node can change. The listeners read the certificate files again on their own.
-const LOG_FILTER: &str = "log.filter";
+pub(crate) const LOG_FILTER: &str = "log.filter";
 
 /// The settings of the running node.
 pub(crate) struct Reload {

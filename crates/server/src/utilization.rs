@@ -2,12 +2,11 @@
 
 use crate::core::Core;
 use crate::metrics::LIMIT_USED;
+use muster_doctor::LIMIT_WARN_FROM;
 use muster_runtime::{Clock, Full, Quota, TaskKind, Tasks};
 use std::collections::HashSet;
 use std::time::Duration;
 
-/// The used part of a limit from which operators are warned, as in the alert `MusterLimitNear`.
-pub(crate) const WARN_FROM: f64 = 0.8;
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
 /// Sets the metric now, and keeps it up to date.
@@ -34,7 +33,7 @@ fn look(core: &Core, logged: &mut HashSet<&'static str>) {
     for (limit, used) in Quota::all_watched() {
         set(limit, Full::Total, used.total);
         set(limit, Full::Source, used.busiest.map_or(0.0, |(_, ratio)| ratio));
-        match used.busiest.filter(|(_, ratio)| *ratio >= WARN_FROM) {
+        match used.busiest.filter(|(_, ratio)| *ratio >= LIMIT_WARN_FROM) {
             Some((source, _)) if logged.insert(limit) => {
                 tracing::warn!(limit, %source, "one address uses most of its share of a limit");
             }
@@ -69,7 +68,7 @@ mod tests {
             ("instances", 100, settings.ephemeral.instances_max),
             ("services", 100, settings.naming.services_max),
         ] {
-            assert!(((PODS * of_pod) as f64) < max as f64 * WARN_FROM, "{what}");
+            assert!(((PODS * of_pod) as f64) < max as f64 * LIMIT_WARN_FROM, "{what}");
         }
     }
 }

@@ -240,7 +240,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: registry, instance: a }
             exp_annotations:
-              summary: "a certificate of a ends in less than 14 days"
+              summary: "a certificate of a ends in less than 14 days; muster doctor says how to renew it"
 
   - name: a node without a leader fires although another node has one
     interval: 15s

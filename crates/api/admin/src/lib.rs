@@ -6,6 +6,7 @@ mod access;
 mod changes;
 mod cluster;
 mod configs;
+mod details;
 mod drains;
 mod edits;
 mod endpoints;
@@ -28,4 +29,6 @@ mod subscribers;
 
 pub use endpoints::apis;
 pub use relay::serve_members;
-pub use state::Admin;
+pub use services::disabled_since_ms;
+pub use snapshot::restore_rows;
+pub use state::{Admin, OwnSettings};

@@ -5,13 +5,16 @@
 
 use crate::access::{Filter, own_events};
 use crate::cluster::status_of;
+use crate::details::own_details;
 use crate::node::metrics_text;
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
+use futures_util::future::join_all;
 use hyper::StatusCode;
 use muster_admin_model::answers::{LdapServer, LdapServers, MemberReport};
+use muster_admin_model::details::SecretComparison;
 use muster_admin_model::envelopes::AccessEvents;
 use muster_admin_model::pods::PodsStatus;
 use muster_admin_model::refusals::RefusedRegistration;
@@ -30,12 +33,13 @@ use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The most time for the write of a report.
-const WRITE_WAIT: Duration = Duration::from_secs(5);
+/// The most time for the write of a report. `muster doctor` waits 3 s for the report.
+const WRITE_WAIT: Duration = Duration::from_secs(2);
 /// Longer than that, and shorter than the 8 s that the command line waits.
 const MEMBER_WAIT: Duration = Duration::from_secs(7);
 /// For a query that all members get and answer from memory. A person waits for it.
@@ -51,6 +55,7 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "admin_member_report",
                     "Lets any member try a write that changes nothing, and returns its state and its metrics",
                 )
+                .while_behind()
                 .fails_with(&[409])
                 .within(WITHIN),
         )
@@ -92,6 +97,8 @@ pub(crate) enum Query {
     Ldap,
     Pods,
     Refusals,
+    /// The digests of the secrets. They never leave the members.
+    Secrets,
     /// With the name of a user.
     Logins(Option<String>),
 }
@@ -142,13 +149,14 @@ async fn pods(
 async fn ask<T: DeserializeOwned>(admin: &Admin, target: MemberParams, query: Query) -> Result<Json<T>, Failure> {
     let local = admin.naming.membership().view().local;
     let id = target.member.map_or(local, MemberId);
-    let answer = match answering(&admin.naming).remove(&id) {
-        _ if id == local => respond(admin, query).await,
-        None => return Err(Refusal::Text(format!("the cluster has no member {id}")).into()),
-        Some(Ok(())) => call(admin, id, &query).await,
-        Some(Err(reason)) => Err(reason),
+    if id != local && !answering(&admin.naming).contains_key(&id) {
+        return Err(Refusal::Text(format!("the cluster has no member {id}")).into());
+    }
+    // A node that is behind may have old permissions, so it answers only about itself.
+    let answer = match id == local || admin.naming.conduct().authorizes {
+        true => answer_of(admin, id, query).await,
+        false => Err(format!("node {local} is behind, and asks no other member")),
     };
-    let answer = answer.and_then(|body| serde_json::from_slice(&body).map_err(|error| error.to_string()));
     // No status from 500 on: a proxy would take that for a fault of this node.
     answer.map(Json).map_err(|reason| {
         let text = format!("node {local} gets no answer from member {id}: {reason}");
@@ -158,6 +166,15 @@ async fn ask<T: DeserializeOwned>(admin: &Admin, target: MemberParams, query: Qu
             ErrorKind::NoAnswer.with(text),
         )
     })
+}
+
+async fn answer_of<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: Query) -> Result<T, String> {
+    let body = match answering(&admin.naming).remove(&id) {
+        _ if id == admin.naming.membership().view().local => respond(admin, query).await?,
+        Some(Err(reason)) => return Err(reason),
+        _ => call(admin, id, &query).await?,
+    };
+    serde_json::from_slice(&body).map_err(|error| error.to_string())
 }
 
 /// Asks another member. `None` if its version does not know the query.
@@ -222,15 +239,74 @@ async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
         Query::Logins(user) => to_json(&crate::running_clients::own_logins(admin, user.as_deref())),
         Query::Pods => to_json(&crate::pods::own_status(admin, |_| true)),
         Query::Refusals => to_json(&own_refusals(admin)),
-        Query::Report => {
-            let now = admin.server.clock.now();
-            let context = Context::unrestricted(now, now + admin.server.config.write_timeout.min(WRITE_WAIT));
-            // First, because the node also finds out whether its disk is slow.
-            let written = admin.naming.try_write(&context).await;
-            let write_error = written.err().map(|error| error.to_string());
-            let metrics = metrics_text().map_err(|error| error.to_string())?;
-            to_json(&MemberReport::new(status_of(admin), metrics, write_error))
-        }
+        Query::Report => to_json(&own_report(admin).await?),
+        Query::Secrets => to_json(&admin.settings.digests),
+    }
+}
+
+async fn own_report(admin: &Admin) -> Result<MemberReport, String> {
+    // First, because the node also finds out whether its disk is slow.
+    let (write_error, secrets) = tokio::join!(try_write(admin), compare_secrets(admin));
+    let metrics = metrics_text().map_err(|error| error.to_string())?;
+    let mut report = MemberReport::new(status_of(admin), metrics, write_error);
+    let mut details = own_details(admin);
+    details.secrets = secrets;
+    report.details = Some(details);
+    Ok(report)
+}
+
+/// Returns why the write has failed.
+async fn try_write(admin: &Admin) -> Option<String> {
+    let now = admin.server.clock.now();
+    // Without a leader, only the check of the disk can succeed.
+    let wait = admin.naming.raft_status().leader.map_or(WRITE_WAIT / 2, |_| WRITE_WAIT);
+    let context = Context::unrestricted(now, now + admin.server.config.write_timeout.min(wait));
+    let written = admin.naming.try_write(&context).await;
+    written.err().map(|error| error.to_string())
+}
+
+/// Leaves out the members that do not answer, or do not tell.
+async fn compare_secrets(admin: &Admin) -> Vec<SecretComparison> {
+    let Some(own) = admin.settings.digests.as_ref().filter(|own| !own.is_empty()) else {
+        return Vec::new();
+    };
+    let compare = |id: MemberId| async move {
+        let theirs = ask_member::<Option<BTreeMap<String, Vec<u8>>>>(admin, id, &Query::Secrets).await;
+        let theirs = theirs.ok()???;
+        let differs = |key: &&String| theirs.get(*key).is_some_and(|digest| *digest != own[*key]);
+        Some(SecretComparison::new(
+            id.0,
+            own.keys().filter(differs).cloned().collect(),
+        ))
+    };
+    let living = answering(&admin.naming)
+        .into_iter()
+        .filter(|(_, answers)| answers.is_ok());
+    let compared = join_all(living.map(|(id, _)| compare(id))).await;
+    compared.into_iter().flatten().collect()
+}
+
+/// For the console's examination of the cluster. The caller has checked the permission.
+impl Admin {
+    /// Returns the status and the metrics of this node, without trying a write.
+    pub fn glance(&self) -> MemberReport {
+        MemberReport::new(status_of(self), metrics_text().unwrap_or_default(), None)
+    }
+
+    /// Returns the report of any member.
+    ///
+    /// # Errors
+    /// The member does not answer.
+    pub async fn report_of(&self, id: MemberId) -> Result<MemberReport, String> {
+        answer_of(self, id, Query::Report).await
+    }
+
+    /// Returns what any member sees of Kubernetes and of its LDAP directory.
+    ///
+    /// # Errors
+    /// The member does not answer.
+    pub async fn surroundings_of(&self, id: MemberId) -> Result<(PodsStatus, LdapServers), String> {
+        tokio::try_join!(answer_of(self, id, Query::Pods), answer_of(self, id, Query::Ldap))
     }
 }
 

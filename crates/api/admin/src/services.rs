@@ -124,7 +124,7 @@ fn service_row(snapshot: &ServiceSnapshot) -> ServiceSummary {
 }
 
 /// When operators disabled the first of the instances that are still disabled. A later edit of that instance counts instead.
-fn disabled_since_ms(snapshot: &ServiceSnapshot) -> Option<u64> {
+pub fn disabled_since_ms(snapshot: &ServiceSnapshot) -> Option<u64> {
     let disabled = snapshot.instances.iter().filter(|instance| !instance.enabled);
     let edits = disabled.filter_map(|instance| instance.edited.as_deref());
     let by_operators = edits.filter(|edited| edited.registered.enabled);

@@ -229,13 +229,18 @@ async fn dismiss(State(admin): State<Arc<Admin>>, caller: Caller) -> Unfinished 
 }
 
 fn listed(restores: Vec<UnfinishedRestore>) -> Unfinished {
+    Ok(Json(restore_rows(restores)))
+}
+
+/// Converts restores to their rows in the admin API.
+pub fn restore_rows(restores: Vec<UnfinishedRestore>) -> Vec<answers::UnfinishedRestore> {
     let answer = |it: UnfinishedRestore| {
         let mut answer = answers::UnfinishedRestore::default();
         (answer.last_change_ms, answer.begun_ms, answer.only_missing) =
             (it.last_change_ms, it.begun_ms, it.only_missing);
         answer
     };
-    Ok(Json(restores.into_iter().map(answer).collect()))
+    restores.into_iter().map(answer).collect()
 }
 
 fn summary(summary: Summary) -> Restored {

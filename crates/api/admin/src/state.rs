@@ -8,6 +8,7 @@ use muster_naming::Naming;
 use muster_operations::Operations;
 use muster_runtime::Quota;
 use muster_sites::Sites;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::Semaphore;
@@ -19,6 +20,14 @@ const FEEDS_MAX: usize = 128;
 /// The most open requests about drains. Each asks all members several times a second.
 const DRAINS_MAX: usize = 512;
 
+/// The settings that `muster doctor` checks, by their keys.
+#[derive(Clone, Default)]
+pub struct OwnSettings {
+    pub values: BTreeMap<String, String>,
+    /// The digests of the files with secrets. Only other members get them, and `None` keeps them from those too.
+    pub digests: Option<BTreeMap<String, Vec<u8>>>,
+}
+
 /// The state of the admin API. A handler takes it as `State<Arc<Admin>>`.
 pub struct Admin {
     pub(crate) server: Arc<ServerState>,
@@ -28,6 +37,7 @@ pub struct Admin {
     pub(crate) operations: Arc<Operations>,
     pub(crate) link: Arc<Link>,
     pub(crate) sites: Arc<Sites>,
+    pub(crate) settings: OwnSettings,
     /// Limits the open requests of other sites.
     pub(crate) feeds: Arc<Quota>,
     /// Limits the open requests about drains.
@@ -53,6 +63,7 @@ impl Admin {
         sites: Arc<Sites>,
     ) -> Self {
         Self {
+            settings: OwnSettings::default(),
             opened: server.clock.now(),
             event_streams: Quota::new(EVENT_STREAMS_MAX, &server.config.source_share),
             feeds: Quota::new(FEEDS_MAX, &server.config.source_share),
@@ -67,5 +78,10 @@ impl Admin {
             link,
             sites,
         }
+    }
+
+    #[must_use]
+    pub fn with_settings(self, settings: OwnSettings) -> Self {
+        Self { settings, ..self }
     }
 }

@@ -43,7 +43,7 @@ use std::sync::Arc;
 const LONG_PAGE_BYTES: usize = 256 << 10;
 
 pub use html::label::ClusterLabel;
-pub use request::state::{Console, LoginsOf, RegisteredBy, ServiceLists};
+pub use request::state::{Audience, Console, Findings, LoginsOf, RegisteredBy, ServiceLists};
 
 /// The pages of the console. `state` is `None` while the node starts.
 pub fn api(state: Option<&Arc<Console>>) -> Api {

@@ -98,8 +98,34 @@ impl Connection {
     }
 
     /// Returns a client of a single member of the same cluster. `address` is `host:port`.
-    pub(crate) fn client_of_member(&self, address: &str) -> anyhow::Result<Client> {
+    ///
+    /// # Errors
+    /// An option is wrong.
+    pub fn client_of_member(&self, address: &str) -> anyhow::Result<Client> {
         self.client_of(vec![url_of_member(&self.server, address)])
+    }
+
+    /// Returns each server as `host:port`, with a client of only that one.
+    ///
+    /// # Errors
+    /// An option is wrong.
+    pub fn client_of_each_server(&self) -> anyhow::Result<Vec<(String, Client)>> {
+        let with_client =
+            |server: &String| Ok((without_scheme(server).to_owned(), self.client_of(vec![server.clone()])?));
+        self.server.iter().map(with_client).collect()
+    }
+
+    /// Whether `host:port` is one of the servers with `https://`.
+    pub fn uses_tls_at(&self, address: &str) -> bool {
+        self.server.contains(&format!("https://{address}"))
+    }
+
+    /// The certificates for servers with `https://`. `None`: the authorities of this machine.
+    pub fn tls(&self) -> Option<muster_sdk::Tls> {
+        self.ca.clone().map(|authority| muster_sdk::Tls {
+            authority,
+            identity: self.identity.clone(),
+        })
     }
 
     /// Whether `host:port` is one of the servers.
@@ -248,10 +274,7 @@ impl Connection {
         Ok(Client::new(&muster_sdk::Config {
             servers,
             token: self.token(),
-            tls: self.ca.clone().map(|authority| muster_sdk::Tls {
-                authority,
-                identity: self.identity.clone(),
-            }),
+            tls: self.tls(),
             prefix: self.prefix.clone(),
             ..muster_sdk::Config::default()
         })?)

@@ -40,7 +40,6 @@ pub use commands::cluster::{explain_keys, explain_level, key_problems};
 pub use commands::config::ReadBackup;
 pub use connection::Connection;
 pub use frame::{Usage, run_with};
-pub use members::{MemberAnswer, ask_members};
 pub use old_server::refuse_old_server;
 pub use options::{Options, move_options};
 pub use output::{Format, Stdout, counted};

@@ -9,43 +9,36 @@ use futures_util::future::join_all;
 use muster_sdk::answers::MemberStatus;
 use muster_sdk::{Client, Error};
 
-/// What a member has answered.
-pub struct MemberAnswer<T> {
-    pub answer: anyhow::Result<T>,
-    /// A client of only this member, if it has answered at its own address.
-    pub client: Option<Client>,
-}
-
 /// Asks all members at once, and returns their answers in the same order. `direct` gets a client of the member, and `relayed` a client
 /// of the cluster and the id of the member.
 ///
 /// # Errors
 /// An option is wrong.
-pub async fn ask_members<T>(
+pub(crate) async fn ask_members<T>(
     connection: &Connection,
     members: &[MemberStatus],
     direct: impl AsyncFn(&Client) -> Result<T, Error>,
     relayed: impl AsyncFn(&Client, u64) -> Result<T, Error>,
-) -> anyhow::Result<Vec<MemberAnswer<T>>> {
+) -> anyhow::Result<Vec<anyhow::Result<T>>> {
     let cluster = connection.client()?;
     // Behind a proxy, the addresses of the members can lead nowhere, or to strangers.
     let is_inside = members.iter().any(|member| connection.names(&member.client_address));
     let ask_directly = async |member: &MemberStatus| {
         let client = connection.client_of_member(&member.client_address)?;
-        anyhow::Ok((direct(&client).await?, Some(client)))
+        anyhow::Ok(direct(&client).await?)
     };
     let ask = async |member: &MemberStatus| {
         if is_inside {
             return match ask_directly(member).await {
                 Err(error) if !matches!(error.downcast_ref(), Some(Error::Refused { .. })) => {
                     let answer = relayed(&cluster, member.id).await;
-                    answer.map(|answer| (answer, None)).map_err(|_| error)
+                    answer.map_err(|_| error)
                 }
                 answer => answer,
             };
         }
         let reason = match relayed(&cluster, member.id).await {
-            Ok(answer) => return Ok((answer, None)),
+            Ok(answer) => return Ok(answer),
             Err(error) if error.is_denied() => return Err(error.into()),
             Err(error) if error.is_not_found() => "a node before version 0.4.0 cannot ask other members".to_owned(),
             Err(Error::Refused { message, .. }) => message,
@@ -54,10 +47,5 @@ pub async fn ask_members<T>(
         let answer = ask_directly(member).await;
         answer.map_err(|error| anyhow!("{reason}; a direct call has failed, too: {error:#}"))
     };
-    let answers = join_all(members.iter().map(ask)).await.into_iter();
-    let with_client = |answer: anyhow::Result<(T, Option<Client>)>| MemberAnswer {
-        client: answer.as_ref().ok().and_then(|(_, client)| client.clone()),
-        answer: answer.map(|(answer, _)| answer),
-    };
-    Ok(answers.map(with_client).collect())
+    Ok(join_all(members.iter().map(ask)).await)
 }

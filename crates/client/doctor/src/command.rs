@@ -52,11 +52,14 @@ pub async fn examine(connection: &Connection, goal: &Goal) -> anyhow::Result<Ver
 
 /// Whether no address leads to a node, because of a wrong login, port, path or authority, or because none runs on this machine.
 fn is_mistake_of_caller(survey: &Survey) -> bool {
-    survey.addresses.iter().all(|given| match given.told.as_ref().map_err(|failure| failure.kind) {
-        Err(FailureKind::Denied | FailureKind::Unexpected | FailureKind::Unreported) => true,
-        Err(FailureKind::Silent(Obstacle::Refused)) => given.address.starts_with("127.0.0.1:"),
-        _ => false,
-    })
+    survey
+        .addresses
+        .iter()
+        .all(|given| match given.told.as_ref().map_err(|failure| failure.kind) {
+            Err(FailureKind::Denied | FailureKind::Unexpected | FailureKind::Unreported) => true,
+            Err(FailureKind::Silent(Obstacle::Refused)) => given.address.starts_with("127.0.0.1:"),
+            _ => false,
+        })
 }
 
 /// Prints a line for each problem, and then the notes.

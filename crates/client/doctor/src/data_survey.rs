@@ -27,7 +27,12 @@ struct Asker {
 }
 
 /// Asks only members that are ready, because the others refuse these questions.
-pub(crate) async fn collect(connection: &Connection, survey: &Survey, routes: &BTreeMap<u64, Route>, time: Time) -> Data {
+pub(crate) async fn collect(
+    connection: &Connection,
+    survey: &Survey,
+    routes: &BTreeMap<u64, Route>,
+    time: Time,
+) -> Data {
     let ready = survey.ready_members().into_iter();
     let ready: Vec<_> = ready.filter_map(|id| Some((id, routes.get(&id)?))).collect();
     let is_current = |id| {
@@ -113,7 +118,10 @@ impl Asker {
     }
 
     async fn of_member(&self, id: u64, route: &Route, survey: &Survey) {
-        let (of_pods, of_ldap) = (format!("the pods at member {id}"), format!("the LDAP directory of member {id}"));
+        let (of_pods, of_ldap) = (
+            format!("the pods at member {id}"),
+            format!("the LDAP directory of member {id}"),
+        );
         let pods = async |client: &Client| client.pods_of(id).await.map(Some);
         let ldap = async |client: &Client| client.check_ldap(id).await.map(Some);
         let (pods, ldap) = tokio::join!(self.ask(&of_pods, route, pods), self.ask(&of_ldap, route, ldap));
@@ -124,9 +132,11 @@ impl Asker {
         };
 
         let mut data = self.data.borrow_mut();
-        data.pods.extend(pods.map(|status| (id, status.unwrap_or_else(pods_off))));
+        data.pods
+            .extend(pods.map(|status| (id, status.unwrap_or_else(pods_off))));
         let no_directory = || LdapServers::new(Vec::new(), Vec::new());
-        data.ldap.extend(ldap.map(|found| (id, found.unwrap_or_else(no_directory))));
+        data.ldap
+            .extend(ldap.map(|found| (id, found.unwrap_or_else(no_directory))));
         if let Some(Ok(Some(limits))) = limits {
             data.relaxed_names.insert(id, limits.relaxed_names);
         }

@@ -26,14 +26,14 @@ pub struct Facts {
 #[derive(Clone, Default)]
 pub struct Survey {
     /// The members of the cluster. Empty if no address has led to it.
-    pub nodes: Vec<Node>,
+    pub(crate) nodes: Vec<Node>,
     /// The addresses that the operator has named.
-    pub addresses: Vec<Address>,
+    pub(crate) addresses: Vec<Address>,
 }
 
 /// A member, with the answer from its address or the reason why there is none.
 #[derive(Clone)]
-pub struct Node {
+pub(crate) struct Node {
     pub(crate) id: u64,
     pub(crate) address: String,
     /// The id of the cluster that lists this member. A stranger can answer at its address.
@@ -45,14 +45,14 @@ pub struct Node {
 
 /// An address of a node or of a proxy.
 #[derive(Clone)]
-pub struct Address {
+pub(crate) struct Address {
     /// As `host:port`.
     pub(crate) address: String,
     pub(crate) told: Result<NodeReport, Failure>,
 }
 
 /// Why there is no report.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct Failure {
     pub(crate) kind: FailureKind,
     pub(crate) reason: String,
@@ -69,7 +69,9 @@ pub(crate) enum FailureKind {
     Denied,
     /// A proxy answers that it reaches no node.
     NoUpstream,
-    /// A program answers at the address, but not with a report.
+    /// A node answers probes at the address, but sends no report.
+    Unreported,
+    /// Some program answers at the address.
     Unexpected,
     /// No program answers at the address.
     Silent(Obstacle),
@@ -157,6 +159,16 @@ impl Survey {
         }
     }
 
+    /// Adds the node that has collected the survey, if it is no member.
+    #[must_use]
+    pub fn seen_from(mut self, own: NodeReport) -> Self {
+        if self.node(own.id()).is_none() {
+            let address = "this address".to_owned();
+            self.addresses.push(Address { address, told: Ok(own) });
+        }
+        self
+    }
+
     /// Returns the reports of the members, without those of other nodes at their addresses.
     pub(crate) fn reports(&self) -> Vec<&NodeReport> {
         self.nodes.iter().filter_map(Node::report).collect()
@@ -227,8 +239,12 @@ impl Node {
 }
 
 impl Failure {
+    pub(crate) fn new(kind: FailureKind, reason: String) -> Self {
+        Self { kind, reason }
+    }
+
     /// For a node that has refused the question with these words, or that names them as its reasons.
-    pub fn of_answer(reason: String) -> Self {
+    pub(crate) fn of_answer(reason: String) -> Self {
         let kinds = [
             (ErrorKind::NoRaftGroup, FailureKind::Empty),
             (ErrorKind::Starting, FailureKind::Starting),

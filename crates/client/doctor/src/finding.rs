@@ -8,9 +8,11 @@ pub(crate) enum Stage {
     /// A key, a certificate or a setting keeps members apart.
     Trust,
     Clock,
+    /// The name servers.
+    Lookup,
     /// A node does not run, hangs, or cannot be found.
     Process,
-    /// The name servers, the log, the disk or the CPU of a node.
+    /// The log, the disk or the CPU of a node.
     Machine,
     Network,
     /// What the stages above do to the cluster.

@@ -81,7 +81,7 @@ pub(crate) async fn connect(address: &str, end: Instant) -> Result<TcpStream, Fa
     };
     let wait = end.saturating_duration_since(Instant::now());
     let accept = async |stream| Ok::<_, Infallible>(stream);
-    let connecting = resolver.connect_at(host, port, addresses, wait, accept);
+    let connecting = resolver.connect_at(host, &addresses, port, wait, accept);
     let error = match timeout_at(end, connecting).await {
         Ok(Ok(stream)) => return Ok(stream),
         Ok(Err(muster_resolver::ConnectError::Connect(error))) => error,

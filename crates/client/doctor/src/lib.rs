@@ -26,7 +26,7 @@ mod survey;
 mod timing;
 
 pub use command::{examine, print};
-pub use facts::{Address, Data, DisabledService, Facts, Failure, Node, Survey};
+pub use facts::{Data, DisabledService, Facts, Failure, Survey};
 pub use finding::Verdict;
 pub use knock::ask_or_knock;
 pub use report::NodeReport;

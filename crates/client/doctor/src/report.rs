@@ -30,6 +30,11 @@ impl From<MemberReport> for NodeReport {
 }
 
 impl NodeReport {
+    pub(crate) fn with_write_error(self, error: String) -> Self {
+        let write_error = Some(error);
+        Self { write_error, ..self }
+    }
+
     pub(crate) fn id(&self) -> u64 {
         self.status.local
     }

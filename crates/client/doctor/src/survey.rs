@@ -119,7 +119,9 @@ impl<'a> Surveyor<'a> {
         };
         let listed = |told: &NodeReport| -> BTreeMap<_, _> {
             let members = told.members().iter();
-            members.map(|member| (member.id, member.client_address.clone())).collect()
+            members
+                .map(|member| (member.id, member.client_address.clone()))
+                .collect()
         };
         let has_others = listed(best) != listed(guide);
         *guide = best.clone();
@@ -193,16 +195,13 @@ async fn ask_member(
 
 /// A node before version 0.7.0 sends no report while it is behind, and tries its write for 5 s. It still tells its status then.
 async fn own_report(client: &Client, end: Instant) -> Result<NodeReport, Error> {
-    let glancing = async {
-        let told = glance(client).await?;
-        Ok(match timeout_at(end, client.own_report()).await {
-            Ok(Ok(report)) => report.into(),
-            Ok(Err(error)) if error.is_not_found() => told,
-            Ok(Err(error)) => told.with_write_error(error.to_string()),
-            Err(_) => told.with_write_error("it has not ended in time".to_owned()),
-        })
-    };
-    glancing.await
+    let told = glance(client).await?;
+    Ok(match timeout_at(end, client.own_report()).await {
+        Ok(Ok(report)) => report.into(),
+        Ok(Err(error)) if error.is_not_found() => told,
+        Ok(Err(error)) => told.with_write_error(error.to_string()),
+        Err(_) => told.with_write_error("it has not ended in time".to_owned()),
+    })
 }
 
 /// Asks for what each node tells at once.
@@ -214,8 +213,13 @@ async fn glance(client: &Client) -> Result<NodeReport, Error> {
 fn failure(error: &Error) -> Failure {
     match error {
         Error::Refused { message, .. } if error.is_denied() => Failure::new(FailureKind::Denied, message.clone()),
-        Error::Refused { status: status @ (502 | 504), .. } => Failure::new(FailureKind::NoUpstream, format!("status {status}")),
-        Error::Refused { status: 503, message, .. } => Failure::of_answer(message.clone()),
+        Error::Refused {
+            status: status @ (502 | 504),
+            ..
+        } => Failure::new(FailureKind::NoUpstream, format!("status {status}")),
+        Error::Refused {
+            status: 503, message, ..
+        } => Failure::of_answer(message.clone()),
         Error::Unreachable { .. } | Error::OutcomeUnknown { .. } => Failure::unanswered(error.to_string()),
         _ => Failure::new(FailureKind::Unexpected, error.to_string()),
     }

@@ -1,6 +1,6 @@
 //! Shares the 10 s of an examination among its steps.
 
-use futures_util::stream::{FuturesUnordered, StreamExt};
+use futures_util::future::select_ok;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -35,20 +35,24 @@ impl Time {
         has_time
     }
 
+    pub(crate) fn has_a_second_left(self) -> bool {
+        Instant::now() + Duration::from_secs(1) <= self.end
+    }
+
     /// Returns `None` if the time ends before `work` does.
     pub async fn run<T>(self, work: impl Future<Output = T>) -> Option<T> {
         tokio::time::timeout_at(self.end, work).await.ok()
     }
 }
 
-/// Repeats a request that changes nothing while it has no answer, and returns the first answer.
-pub(crate) async fn hedged<T>(request: impl AsyncFn() -> T) -> T {
+/// Repeats a request that changes nothing until it succeeds, without waiting for the earlier attempts.
+pub(crate) async fn hedged<T, E>(request: impl AsyncFn() -> Result<T, E>) -> Result<T, E> {
     let attempt = async |number| {
         sleep(ATTEMPT_EVERY * number).await;
         request().await
     };
-    let mut attempts: FuturesUnordered<_> = (0..ATTEMPTS).map(attempt).collect();
-    attempts.next().await.expect("there are attempts")
+    let attempts = (0..ATTEMPTS).map(|number| Box::pin(attempt(number)));
+    select_ok(attempts).await.map(|(answer, _)| answer)
 }
 
 #[cfg(test)]
@@ -78,8 +82,9 @@ mod tests {
                 if sent.replace(sent.get() + 1) < hanging {
                     std::future::pending::<()>().await;
                 }
+                Ok::<_, ()>(())
             };
-            hedged(request).await;
+            hedged(request).await.unwrap();
             assert_eq!(sent.get(), hanging + 1);
         }
     }

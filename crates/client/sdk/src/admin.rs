@@ -226,6 +226,16 @@ impl Client {
             .json()
     }
 
+    /// As [`Client::member_report`], for the server that answers.
+    ///
+    /// # Errors
+    /// [`Error`]. A server before version 0.4.0 answers with status 404.
+    pub async fn own_report(&self) -> Result<MemberReport, Error> {
+        self.call(Method::POST, MEMBER_REPORT, &[], Repeat::Harmless)
+            .await?
+            .json()
+    }
+
     /// Rebalances the gRPC connections: the members ask clients to reconnect until all members have about the same number of connections.
     /// Returns without waiting for the clients.
     ///

@@ -138,7 +138,7 @@ pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuild
 #[doc(hidden)]
 pub use muster_admin_model::sentences;
 pub use muster_admin_model::{
-    Confirmations, answers, approval, configs, drains, logins, migration, pods, refusals, sites,
+    Confirmations, answers, approval, configs, details, drains, logins, migration, pods, refusals, sites,
 };
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};

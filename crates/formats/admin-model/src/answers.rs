@@ -628,6 +628,9 @@ pub struct MemberReport {
     pub metrics: String,
     /// Why a persistent write that changes nothing has failed at this member.
     pub write_error: Option<String>,
+    /// Absent if the member, or the node that has asked it, has a version before 0.7.0.
+    #[serde(default)]
+    pub details: Option<crate::details::NodeDetails>,
 }
 
 impl MemberReport {
@@ -636,6 +639,7 @@ impl MemberReport {
             status,
             metrics,
             write_error,
+            details: None,
         }
     }
 }

@@ -13,8 +13,10 @@ pub struct NodeDetails {
     pub settings: BTreeMap<String, String>,
     /// The members with which this node has compared its secrets. Members do that only over TLS.
     pub secrets: Vec<SecretComparison>,
-    /// The members that have not answered since the last failed call.
+    /// The last failed call to each member whose calls still fail.
     pub failed_calls: Vec<FailedCall>,
+    /// The host names whose last lookup has failed or was slow.
+    pub lookups: Vec<LookupTrouble>,
     /// The time since the start of the node.
     pub uptime_ms: u64,
     /// The clock of the node, in milliseconds since the epoch.
@@ -37,6 +39,19 @@ impl SecretComparison {
     pub fn new(member: u64, different: Vec<String>) -> Self {
         Self { member, different }
     }
+}
+
+/// A host name whose last lookup, in the last minute, has failed or was slow.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct LookupTrouble {
+    /// Null if the name is part of a secret URL.
+    pub name: Option<String>,
+    /// What the name servers have done.
+    pub reason: String,
+    /// Whether the name servers are slow or fail. Otherwise they have answered, but with no address or a wrong one.
+    pub is_of_servers: bool,
 }
 
 /// The last call to another member, which has failed.

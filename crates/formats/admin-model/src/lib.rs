@@ -8,6 +8,7 @@ pub mod answers;
 pub mod approval;
 pub mod configs;
 mod confirmations;
+pub mod details;
 pub mod drains;
 pub mod envelopes;
 pub mod logins;

@@ -152,7 +152,7 @@ impl StandingTracker {
         self.cache.clear();
         self.components.push.set_behind(!standing.conduct().pushes);
         muster_standing::metrics::record(standing);
-        tracing::info!(standing = standing.word(), "this node has a new standing");
+        tracing::info!(standing = standing.word(), "{}", standing.sentence());
     }
 
     /// Derives the standing from fresh facts. Requests use [`Naming::conduct`](crate::Naming::conduct).

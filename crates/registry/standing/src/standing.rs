@@ -91,7 +91,24 @@ impl Standing {
         Conduct { probes, requests, authorizes, pushes, expires, grpc_clients, invites_http_clients }
     }
 
-    /// The word in the log, the metrics, `muster doctor` and the console. A combined standing has the word of its graver part.
+    /// What the log says when the node enters this standing.
+    pub const fn sentence(self) -> &'static str {
+        match self {
+            Self::Starting => "this node loads its data",
+            Self::Serving => "this node serves clients",
+            Self::Unconfirmed => "this node serves clients, but cannot tell whether it has the newest writes",
+            Self::CutOff | Self::Rejoining => {
+                "this node serves clients without a majority, and asks them to try other nodes"
+            }
+            Self::Behind | Self::BehindAndCutOff => {
+                "this node lacks writes of the cluster, and sends its clients to other nodes"
+            }
+            Self::Unfit | Self::UnfitAndBehind => "this node refuses clients; /health/ready says why",
+            Self::Leaving => "this node shuts down, and sends its clients to other nodes",
+        }
+    }
+
+    /// The word in the log, the metrics and the console. A combined standing has the word of its graver part.
     pub const fn word(self) -> &'static str {
         match self {
             Self::Starting => "starting",

@@ -1,14 +1,16 @@
 //! Scheduled backups. `series` writes and rotates the files. The metrics hold the outcome, also for `doctor` and the console.
 
+mod amounts;
 mod name;
 mod series;
 #[cfg(test)]
 mod tests;
 
 use crate::core::Core;
-use crate::metrics::{BACKUP_FAILING, BACKUP_INTERVAL, BACKUP_NEWEST, BACKUP_PLAIN};
+use crate::metrics::{BACKUP_FAILING, BACKUP_INTERVAL, BACKUP_ITEMS, BACKUP_NEWEST, BACKUP_PLAIN};
 use crate::sealed::SealKey;
 use crate::settings::Settings;
+use amounts::Amounts;
 use anyhow::{Context, bail, ensure};
 use muster_persistent::SavedState;
 use muster_runtime::{Backoff, Clock, background, blocking};
@@ -26,6 +28,13 @@ const HANGS_AFTER: Duration = Duration::from_secs(300);
 /// The pause after a failure doubles between these two.
 const RETRY_MIN: Duration = Duration::from_secs(1);
 const RETRY_MAX: Duration = Duration::from_secs(300);
+
+/// The shortest pause between two looks at the amount of data.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// Counting takes time, so that pause grows by a millisecond for each of this many items.
+const ITEMS_PER_MS: u64 = 20;
+/// An early backup waits for this many looks at most while the data still grows.
+const GROWING_LOOKS_MAX: u32 = 30;
 
 /// The task that writes the backups of a node.
 pub(crate) struct Backups {
@@ -64,8 +73,9 @@ impl Backups {
         loop {
             let outcome = self.update(&core, &clock).await;
             BACKUP_FAILING.set(outcome.is_err().into());
+            let saved = outcome.as_ref().ok().map(|(_, saved)| *saved);
             let pause = match outcome {
-                Ok(due_ms) => {
+                Ok((due_ms, _)) => {
                     backoff = after_failure.clone();
                     Duration::from_millis(due_ms)
                 }
@@ -80,12 +90,19 @@ impl Backups {
             } else {
                 Duration::MAX
             };
-            tokio::time::sleep(pause.min(pause_max)).await;
+            let pausing = tokio::time::sleep(pause.min(pause_max));
+            match saved {
+                Some(saved) => tokio::select! {
+                    () = pausing => {}
+                    () = until_outgrown(&core, saved) => {}
+                },
+                None => pausing.await,
+            }
         }
     }
 
-    /// Returns the milliseconds until the next update.
-    async fn update(&self, core: &Core, clock: &Clock) -> anyhow::Result<u64> {
+    /// Returns the milliseconds until the next update, and what the newest backup contains.
+    async fn update(&self, core: &Core, clock: &Clock) -> anyhow::Result<(u64, Amounts)> {
         let state = current_state(core, clock).await?;
         let (mut series, key_file, now_ms) = (self.series.clone(), self.key_file.clone(), clock.wall_ms());
         // The shutdown does not wait for this thread.
@@ -103,8 +120,10 @@ impl Backups {
             let key = read_key(key_file.as_deref())?;
             let updated = series.update(&state, key.as_ref(), now_ms);
             BACKUP_NEWEST.set((series.newest_ms.unwrap_or(0) / 1_000) as i64);
+            BACKUP_ITEMS.set(series.saved.items() as i64);
             BACKUP_PLAIN.set(key.map_or(0, |_| series.count_plain()) as i64);
-            updated.with_context(|| format!("backup.dir {}", series.folder.display()))
+            let due_ms = updated.with_context(|| format!("backup.dir {}", series.folder.display()))?;
+            Ok((due_ms, series.saved))
         }));
         if let Ok(done) = tokio::time::timeout(HANGS_AFTER, &mut work).await {
             return done?;
@@ -113,6 +132,22 @@ impl Backups {
         tracing::error!("a backup does not end; check the disk of backup.dir");
         // A second thread would hang, too.
         work.await?
+    }
+}
+
+/// Waits until the data has outgrown the newest backup, and then for the end of the restore or import that brings it.
+async fn until_outgrown(core: &Core, saved: Amounts) {
+    let (mut amounts, mut growing_looks) = (saved, 0);
+    loop {
+        tokio::time::sleep(LOOK_EVERY + Duration::from_millis(amounts.items() / ITEMS_PER_MS)).await;
+        let before = std::mem::replace(&mut amounts, Amounts::of(&core.persistent.saved()));
+        if !amounts.outgrow(saved) || !core.persistent.table().unfinished_restores().is_empty() {
+            continue;
+        }
+        growing_looks += 1;
+        if amounts == before || growing_looks > GROWING_LOOKS_MAX {
+            return;
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 //! Invariant: a backup is removed only when `keep` newer ones of the same series are on the disk, and the newest of them has just
 //! been read back. No other file is touched. So nodes can share `backup.dir`, and a new cluster keeps the backups of a lost one.
 
+use super::amounts::Amounts;
 use super::name::{Name, checksum};
 use crate::sealed::{SealKey, is_sealed};
 use anyhow::{Context, ensure};
@@ -42,6 +43,8 @@ pub(super) struct Series {
     pub(super) folder: PathBuf,
     /// The time of the newest backup, if the last update could read it.
     pub(super) newest_ms: Option<u64>,
+    /// What that backup contains.
+    pub(super) saved: Amounts,
 }
 
 impl Series {
@@ -53,6 +56,7 @@ impl Series {
             policy,
             folder,
             newest_ms: None,
+            saved: Amounts::default(),
         }
     }
 
@@ -64,14 +68,17 @@ impl Series {
         let mut names: Vec<_> = listed.iter().filter_map(|name| Name::parse(name)).collect();
         names.sort_unstable();
         let number = names.last().map_or(Some(1), |last| last.number.checked_add(1));
-        let saved_hash = self.check_newest(&mut names, key)?;
+        let newest = self.check_newest(&mut names, key)?;
+        let saved_hash = newest.map(|(hash, _)| hash);
+        self.saved = newest.map(|(_, amounts)| amounts).unwrap_or_default();
+        let amounts = Amounts::of(state);
         self.newest_ms = saved_hash.and(names.last()).map(|newest| newest.at_ms);
         // Otherwise a node that restarts often would soon have only backups of the last minutes.
         let age_ms = self.newest_ms.and_then(|at_ms| now_ms.checked_sub(at_ms));
-        let early_ms = age_ms.filter(|age_ms| *age_ms < self.policy.interval_ms);
+        let early_ms = age_ms.filter(|age_ms| *age_ms < self.policy.interval_ms && !amounts.outgrow(self.saved));
         if early_ms.is_none() && saved_hash != Some(state.hash()) {
             let name = self.add(state, key, number.context("no number is left")?, now_ms)?;
-            self.newest_ms = Some(name.at_ms);
+            (self.newest_ms, self.saved) = (Some(name.at_ms), amounts);
             names.push(name);
         }
         self.remove_old(&names).context("cannot remove old backups")?;
@@ -96,17 +103,17 @@ impl Series {
             .count()
     }
 
-    /// Returns the hash of the state in the newest backup, if `key` opens it. Takes damaged files out of the series.
-    fn check_newest(&self, names: &mut Vec<Name>, key: Option<&SealKey>) -> io::Result<Option<u64>> {
+    /// Returns the hash and the amounts of the state in the newest backup, if `key` opens it. Takes damaged files out of the series.
+    fn check_newest(&self, names: &mut Vec<Name>, key: Option<&SealKey>) -> io::Result<Option<(u64, Amounts)>> {
         while let Some(name) = names.last() {
             let path = self.folder.join(name.to_string());
             match self.read(&path) {
                 Ok(file) if checksum(&file) == name.checksum => {
-                    let hash = hash_in(file, key).ok();
-                    if hash.is_none() {
+                    let state = state_in(file, key).ok();
+                    if state.is_none() {
                         tracing::warn!("backup.key_file has changed; keep copies of the old and the new key");
                     }
-                    return Ok(hash);
+                    return Ok(state.map(|state| (state.hash(), Amounts::of(&state))));
                 }
                 Ok(_) => {
                     tracing::error!(file = %path.display(), "a backup is damaged; check its disk");
@@ -159,7 +166,7 @@ impl Series {
         file.sync()?;
         drop((file, content));
         let found = self.read(path)?;
-        let is_same = checksum(&found) == written && hash_in(found, key)? == state.hash();
+        let is_same = checksum(&found) == written && state_in(found, key)?.hash() == state.hash();
         ensure!(is_same, "the file does not contain what was written");
         Ok(written)
     }
@@ -184,9 +191,9 @@ impl Series {
 }
 
 /// Reads a backup as a restore does. With a key, a plain file is an error.
-fn hash_in(mut file: Vec<u8>, key: Option<&SealKey>) -> anyhow::Result<u64> {
+fn state_in(mut file: Vec<u8>, key: Option<&SealKey>) -> anyhow::Result<SavedState> {
     if let Some(key) = key {
         file = key.open(&file)?;
     }
-    Ok(SavedState::read(&file)?.hash())
+    Ok(SavedState::read(&file)?)
 }

@@ -68,7 +68,14 @@ impl Findings for Examiner {
 }
 
 impl Examiner {
-    pub(crate) fn new(admin: Arc<Admin>, naming: Naming, configs: Store, sites: Arc<Sites>, clock: Clock, tasks: Tasks) -> Self {
+    pub(crate) fn new(
+        admin: Arc<Admin>,
+        naming: Naming,
+        configs: Store,
+        sites: Arc<Sites>,
+        clock: Clock,
+        tasks: Tasks,
+    ) -> Self {
         Self {
             admin,
             naming,
@@ -87,11 +94,12 @@ impl Examiner {
             return;
         };
         let examiner = self.clone();
-        self.tasks.spawn_until_shutdown("doctor", TaskKind::Contained, async move {
-            let examined = examiner.examine().await;
-            examiner.latest.send_replace(Some(examined));
-            drop(turn);
-        });
+        self.tasks
+            .spawn_until_shutdown("doctor", TaskKind::Contained, async move {
+                let examined = examiner.examine().await;
+                examiner.latest.send_replace(Some(examined));
+                drop(turn);
+            });
     }
 
     async fn examine(&self) -> Examined {
@@ -150,7 +158,9 @@ impl Examiner {
                     data.pods.push((*id, pods));
                     data.ldap.push((*id, ldap));
                 }
-                Err(why) => data.unexamined.push((format!("the pods and the LDAP directory of member {id}"), why)),
+                Err(why) => data
+                    .unexamined
+                    .push((format!("the pods and the LDAP directory of member {id}"), why)),
             }
         }
         data

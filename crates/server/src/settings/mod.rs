@@ -20,6 +20,7 @@ mod peer;
 mod peer_port;
 mod pods;
 mod print;
+mod reported;
 mod section;
 mod sites;
 mod spelling;

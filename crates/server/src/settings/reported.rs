@@ -67,7 +67,11 @@ impl Settings {
             }
             // A URL can contain a login.
             "eureka.peers" => {
-                let hosts = self.eureka.peers.iter().map(|url| url.rsplit('@').next().unwrap_or(url));
+                let hosts = self
+                    .eureka
+                    .peers
+                    .iter()
+                    .map(|url| url.rsplit('@').next().unwrap_or(url));
                 return Some(text_of(&hosts.collect()));
             }
             _ => return None,

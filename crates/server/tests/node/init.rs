@@ -52,12 +52,15 @@ async fn the_printed_steps_start_an_encrypted_cluster_with_logins_and_tls_and_re
     let operator = Operator(tempfile::tempdir().unwrap());
     let ports = [(); 4].map(|()| free_port().unwrap());
     let [one, two, three, four] = ports.map(|port| format!("127.0.0.1:{port}"));
+    let backups = operator.path().join("backups");
+    std::fs::create_dir(&backups).unwrap();
+    let options = format!("--out prod --backup-dir {}", backups.display());
     let steps = operator
-        .run(&format!("cluster init {one} {two} {three} --out prod"))
+        .run(&format!("cluster init {one} {two} {three} {options}"))
         .unwrap();
     let mut nodes = Vec::from_iter((1..=3).zip(ports).map(|(id, port)| operator.start(id, port)));
     operator.follow(&steps, "login").await;
-    let found = operator.follow(&steps, "doctor").await;
+    let found = operator.follow(&steps, "doctor --production").await;
     assert!(
         found.contains("keys of the data folders") && !found.contains("none"),
         "{found}"

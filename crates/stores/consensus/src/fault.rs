@@ -189,7 +189,7 @@ impl fmt::Display for Fault {
         match fault {
             LinkFault::NoAnswer => write!(
                 f,
-                "calls to member {member} at {address} fail: check that it runs, and that no firewall blocks this port"
+                "calls to member {member} at {address} fail: `muster doctor` says why"
             ),
             LinkFault::NoCalls => write!(
                 f,

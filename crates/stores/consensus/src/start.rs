@@ -70,7 +70,7 @@ impl Consensus {
         }
         metrics::UNSYNCED.set((config.sync == Sync::Never).into());
         if config.founders.is_empty() {
-            return Err(StartError::Refused("the list of founders is empty".into()));
+            return Err(StartError::Refused("the list of members is empty".into()));
         }
         // Raft makes no calls before `claim`: a copy of a member's folder must not vote under the member's id.
         transport.gate().set(Affiliation::Pending);

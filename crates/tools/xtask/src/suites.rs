@@ -27,6 +27,7 @@ impl Suite {
             "api" => Self::Package("muster-api-tests"),
             "compat" => Self::Program("compat"),
             "console" => Self::ScriptWithVariable("interfaces/console/run.sh"),
+            "doctor" => Self::ScriptWithServer("guarantees/doctor/run.py"),
             "history" => Self::Package("muster-history"),
             "infra" => Self::ScriptWithServer("integrations/infra/run.sh"),
             "kubernetes" => Self::ScriptWithServer("packaging/kubernetes.py"),

@@ -256,6 +256,8 @@ impl Rig {
             // Tests that are about caches name a time.
             caller_cache: Duration::ZERO,
             console_label: Default::default(),
+            settings: Default::default(),
+            tasks: self.bed.tasks.clone(),
             balancer: None,
             collector: self.collector.clone(),
         };

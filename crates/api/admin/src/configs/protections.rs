@@ -70,7 +70,7 @@ async fn list(
     freshness.catch_up(&admin.naming, &caller).await?;
     let protections = admin.configs.protections(&caller)?;
     let mut answer = answers::ProtectionList::default();
-    answer.protections = protections.into_iter().map(|it| protection_of(&admin, it)).collect();
+    answer.protections = protections.into_iter().map(|it| admin.protection_row(it)).collect();
     answer.is_linked = admin.naming.is_linked();
     answer.raises_level = admin.configs.approval_raises_level();
     Ok(Json(answer))
@@ -97,7 +97,7 @@ async fn protect(
     answer.configs = plan.configs as u64;
     answer.gaps = plan.gaps.iter().map(ToString::to_string).collect();
     answer.writers = plan.writers.into_iter().map(writer_of).collect();
-    answer.replaces = plan.replaces.map(|it| protection_of(&admin, it));
+    answer.replaces = plan.replaces.map(|it| admin.protection_row(it));
     answer.is_linked = admin.naming.is_linked();
     Ok(Json(answer))
 }
@@ -114,13 +114,16 @@ async fn unprotect(
     Ok(Json(DONE))
 }
 
-fn protection_of(admin: &Admin, protection: Protection) -> answers::ConfigProtection {
-    let mut answer = answers::ConfigProtection::default();
-    answer.lacks_reviewers = admin.configs.lacks_reviewers(&protection);
-    answer.pattern = protection.pattern.to_string();
-    answer.reviewers = protection.reviewers;
-    answer.exempt = protection.exempt;
-    answer
+impl Admin {
+    /// Converts a protection to its row in the admin API.
+    pub fn protection_row(&self, protection: Protection) -> answers::ConfigProtection {
+        let mut answer = answers::ConfigProtection::default();
+        answer.lacks_reviewers = self.configs.lacks_reviewers(&protection);
+        answer.pattern = protection.pattern.to_string();
+        answer.reviewers = protection.reviewers;
+        answer.exempt = protection.exempt;
+        answer
+    }
 }
 
 fn writer_of(writer: RecentWriter) -> answers::RecentWriter {

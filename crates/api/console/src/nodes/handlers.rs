@@ -7,8 +7,10 @@ use crate::html::notice::FormError;
 use crate::request::failure::{form_error, not_found, show_again};
 use crate::request::forms::Confirmation;
 use crate::request::frame::{comparison_with, frame};
+use crate::request::state::Audience;
 use crate::request::visit::{Visit, may, page, see_other};
 use hyper::StatusCode;
+use muster_auth::Mode;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -37,6 +39,7 @@ struct NewNodeForm {
 }
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
+    let findings = call.findings.latest(audience(&call)).await;
     let naming = &call.naming;
     let (status, view, counts) = (naming.raft_status(), naming.membership().view(), naming.counts());
     let members = member_statuses(&call, &status, &view);
@@ -45,6 +48,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         leader: status.leader.map(|id| id.0),
         quorum: view.quorum,
         standing: naming.standing().current().word(),
+        findings,
         restores: naming.unfinished_restores(&call.context)?,
         now_ms: call.server.clock.wall_ms(),
         nodes: members.into_iter().map(|member| row(&call, member)).collect(),
@@ -57,6 +61,15 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         may_write: may(&call, ADMIN_WRITE, Resource::Cluster),
     };
     Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
+}
+
+/// A node that is behind may have old permissions.
+fn audience(call: &Visit) -> Audience {
+    let is_admin = call.server.config.access == Mode::Open || call.context.caller.permissions.is_admin();
+    match is_admin && call.naming.conduct().authorizes {
+        true => Audience::Administrator,
+        false => Audience::Operator,
+    }
 }
 
 fn row(call: &Visit, member: MemberStatus) -> NodeRow {

@@ -6,6 +6,9 @@ use crate::html::texts::{sentences, texts};
 texts! {
     not_ready "not ready" "未就绪"
     node_standing "Standing" "运行状态"
+    findings "Findings of" "诊断结果："
+    being_examined "The cluster is being examined." "正在诊断集群。"
+    no_problem "No problem found." "未发现问题。"
     silent "no answer" "无响应"
     encrypted_with "Encrypted with key" "已加密，密钥指纹"
     not_encrypted "The data folder is not encrypted" "数据目录未加密"

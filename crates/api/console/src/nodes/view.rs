@@ -31,6 +31,8 @@ pub(crate) struct NodesPage {
     pub quorum: bool,
     /// Not translated, because the metrics and the log have the same word.
     pub standing: &'static str,
+    /// `None` while the cluster is being examined.
+    pub findings: Option<Vec<String>>,
     pub restores: Vec<UnfinishedRestore>,
     pub now_ms: u64,
     pub nodes: Vec<NodeRow>,
@@ -86,6 +88,12 @@ impl NodesPage {
                     @if self.may_write { th.acts-column scope="col" { span.hidden { (texts.actions()) } } }
                 } }
                 tbody { @for node in &self.nodes { (self.node(texts, node)) } }
+            } }
+            h2.part { (texts.findings()) " " code { "muster doctor" } }
+            div.card #findings { @match &self.findings {
+                None => p.reason.dim { (texts.being_examined()) },
+                Some(problems) if problems.is_empty() => p.reason.well { (texts.no_problem()) },
+                Some(problems) => ol lang="en" { @for problem in problems { li { (problem) } } },
             } }
             h2.part { (texts.this_node(self.local)) }
             dl.card.figures {

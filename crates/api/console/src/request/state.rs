@@ -29,6 +29,20 @@ pub type RegisteredBy = fn(&Instance) -> Option<&'static str>;
 /// Asks all members for the running clients of a user.
 pub type LoginsOf = Box<dyn Fn(String) -> BoxFuture<'static, Logins> + Send + Sync>;
 
+/// What `muster doctor` says about the cluster.
+pub trait Findings: Send + Sync {
+    /// Returns a sentence for each problem, or `None` while the cluster is being examined.
+    fn latest(&self, audience: Audience) -> BoxFuture<'_, Option<Vec<String>>>;
+}
+
+/// Who reads the findings.
+#[derive(Clone, Copy)]
+pub enum Audience {
+    Administrator,
+    /// May read the state of the cluster, but perhaps not the names of services, configurations and users.
+    Operator,
+}
+
 /// The state of the console. Handlers reach it through their `Visit`.
 pub struct Console {
     pub server: Arc<ServerState>,
@@ -42,6 +56,7 @@ pub struct Console {
     pub traces: Option<Arc<Traces>>,
     pub registered_by: RegisteredBy,
     pub logins_of: LoginsOf,
+    pub findings: Box<dyn Findings>,
     pub label: ClusterLabel,
     pub lists: ServiceLists,
 }

@@ -20,11 +20,7 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
             (Ok(told), None) => found.extend(Stage::Identity, of_outsider(address, told, survey)),
             (Err(failure), Some(node)) => found.add(
                 Stage::Process,
-                format!(
-                    "member {} runs, but {}",
-                    node.id,
-                    of_members_address(address, failure)
-                ),
+                format!("member {} runs, but {}", node.id, of_members_address(address, failure)),
             ),
             (Err(failure), None) => {
                 let (stage, problem) = of_failure(address, failure, survey);
@@ -84,9 +80,10 @@ fn of_failure(address: &str, failure: &Failure, survey: &Survey) -> (Stage, Stri
             stage_of_waiting,
             format!("the node at {address} runs, but has not joined a cluster: {reason}"),
         ),
-        FailureKind::Starting | FailureKind::Stopping => {
-            (stage_of_waiting, format!("the node at {address} is not ready: {reason}"))
-        }
+        FailureKind::Starting | FailureKind::Stopping => (
+            stage_of_waiting,
+            format!("the node at {address} is not ready: {reason}"),
+        ),
         FailureKind::NoUpstream => (
             Stage::Process,
             format!(
@@ -101,6 +98,8 @@ fn of_failure(address: &str, failure: &Failure, survey: &Survey) -> (Stage, Stri
                  cluster as the other addresses"
             ),
         ),
-        FailureKind::Unexpected => (Stage::Process, format!("{address} sends no report: {reason}")),
+        FailureKind::Unexpected | FailureKind::Unreported => {
+            (Stage::Process, format!("{address} sends no report: {reason}"))
+        }
     }
 }

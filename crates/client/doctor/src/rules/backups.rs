@@ -23,7 +23,8 @@ pub(super) fn judge(reports: &[&NodeReport], now_ms: u64, found: &mut Findings) 
     for told in reports {
         let id = told.id();
         if told.metric("muster_backup_failing") > 0.0 {
-            let problem = format!("the backups of member {id} fail: the line \"backup failed\" in its log gives the reason");
+            let problem =
+                format!("the backups of member {id} fail: the line \"backup failed\" in its log gives the reason");
             found.add(Stage::Upkeep, problem);
         }
         found.extend(Stage::Upkeep, plain_files(told));

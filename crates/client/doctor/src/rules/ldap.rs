@@ -11,7 +11,12 @@ pub(super) fn judge(answers: &[(u64, LdapServers)], found: &mut Findings) {
     let mut problems = Vec::new();
     for (id, directory) in &with {
         for server in &directory.servers {
-            let sentence = |problem| format!("member {id} has a problem with the LDAP server {}: {problem}", server.url);
+            let sentence = |problem| {
+                format!(
+                    "member {id} has a problem with the LDAP server {}: {problem}",
+                    server.url
+                )
+            };
             problems.extend(server.problem.as_ref().map(sentence));
         }
     }

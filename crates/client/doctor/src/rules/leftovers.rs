@@ -37,9 +37,9 @@ pub(super) fn judge(facts: &Facts, found: &mut Findings) {
 
 fn without_reviewers(protection: &ConfigProtection) -> Option<String> {
     let ConfigProtection { pattern, reviewers, .. } = protection;
-    protection
-        .lacks_reviewers
-        .then(|| format!("nobody can approve changes of {pattern}: name a reviewer with `muster role add {reviewers} USER`"))
+    protection.lacks_reviewers.then(|| {
+        format!("nobody can approve changes of {pattern}: name a reviewer with `muster role add {reviewers} USER`")
+    })
 }
 
 fn unfinished(restore: &UnfinishedRestore, now_ms: u64) -> String {
@@ -48,7 +48,11 @@ fn unfinished(restore: &UnfinishedRestore, now_ms: u64) -> String {
          unless it still runs, repeat `muster snapshot restore`{}, or accept the part with `muster snapshot dismiss`",
         past_time(restore.begun_ms, now_ms),
         past_time(restore.last_change_ms, now_ms),
-        if restore.only_missing { " with --only-missing" } else { "" }
+        if restore.only_missing {
+            " with --only-missing"
+        } else {
+            ""
+        }
     )
 }
 
@@ -69,14 +73,22 @@ fn lacking_relaxed_names(facts: &Facts) -> Option<String> {
         let value = told.setting("naming.relaxed_names");
         relaxed.extend(value.map(|value| (told.id(), value == "true")));
     }
-    let lacking: Vec<_> = relaxed.iter().filter(|(_, is_set)| !**is_set).map(|(id, _)| *id).collect();
+    let lacking: Vec<_> = relaxed
+        .iter()
+        .filter(|(_, is_set)| !**is_set)
+        .map(|(id, _)| *id)
+        .collect();
     if lacking.is_empty() {
         return None;
     }
     let reason = if lacking.len() < relaxed.len() {
         "other members have it".to_owned()
     } else {
-        let mut ids = facts.data.namespaces.iter().filter_map(|id| NamespaceId::parse(id).ok());
+        let mut ids = facts
+            .data
+            .namespaces
+            .iter()
+            .filter_map(|id| NamespaceId::parse(id).ok());
         format!("the namespace {} needs it", ids.find(|id| id.check_plain().is_err())?)
     };
     Some(format!(

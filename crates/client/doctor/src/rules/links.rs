@@ -1,6 +1,6 @@
 //! The faults between two members.
 
-use crate::facts::Survey;
+use crate::facts::{FailureKind, Survey};
 use crate::finding::{Findings, Stage, members};
 use crate::report::NodeReport;
 use muster_admin_model::answers::Fault;
@@ -35,19 +35,20 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
     judge_refusals(&refusals, survey, found);
 
     let is_named_elsewhere = |link: &&Link| {
-        let has_peer_report = survey.node(link.to).is_some_and(|peer| match &peer.told {
+        let does_peer_run = survey.node(link.to).is_some_and(|peer| match &peer.told {
             Ok(_) => peer.report().is_some_and(|told| !told.is_retired()),
-            Err(_) => peer.is_alive,
+            Err(failure) => peer.is_alive || failure.kind == FailureKind::Unreported,
         });
         // The caller knows why its calls fail, and the receiver only misses them.
         let is_callers = |other: &Link| other.from.id() == link.to && other.to == link.from.id();
         let caller_says_why = links.iter().any(|it| is_callers(it) && it.fault.cause != "no_calls");
-        !has_peer_report || link.fault.cause == "no_calls" && caller_says_why
+        !does_peer_run || link.fault.cause == "no_calls" && caller_says_why
     };
     let faults: Vec<_> = faults.into_iter().filter(|link| !is_named_elsewhere(link)).collect();
     let mut problems: Vec<_> = faults.iter().map(|link| of_network(link)).collect();
     if let (Some(id), Some(first)) = (common_end(&faults), problems.first_mut()) {
-        *first = format!("all links with a fault lead to member {id}, so begin with its machine. One is that of {first}");
+        *first =
+            format!("all links with a fault lead to member {id}, so begin with its machine. One is that of {first}");
     }
     found.extend(Stage::Network, problems);
 }

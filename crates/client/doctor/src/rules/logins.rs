@@ -11,9 +11,15 @@ use std::collections::BTreeMap;
 pub(super) fn judge(facts: &Facts, found: &mut Findings) {
     let Some(logins) = &facts.data.logins else {
         let (survey, advice) = (&facts.survey, "an administrator sees them with `muster user logins`");
-        let ended = survey.has_logins("ended").then(|| format!("the logins of running clients have ended: {advice}"));
+        let ended = survey
+            .has_logins("ended")
+            .then(|| format!("the logins of running clients have ended: {advice}"));
         found.extend(Stage::Upkeep, ended);
-        found.note(survey.has_logins("old").then(|| format!("running clients use an old password: {advice}")));
+        found.note(
+            survey
+                .has_logins("old")
+                .then(|| format!("running clients use an old password: {advice}")),
+        );
         return;
     };
     let mut groups: BTreeMap<_, Vec<&RunningClient>> = BTreeMap::new();

@@ -42,12 +42,20 @@ fn of_failure(node: &Node, failure: &Failure, survey: &Survey, found: &mut Findi
         FailureKind::Denied => format!(
             "member {id} refuses the login that the others accept ({reason}): read /health/ready at {address}, which needs no login"
         ),
+        // The findings about its links say why.
+        FailureKind::Unreported if !node.is_alive && is_called_in_vain(*id, survey) => return,
+        FailureKind::Unreported => format!("member {id} runs, but sends no report: {reason}"),
         FailureKind::Unexpected | FailureKind::NoUpstream => {
             format!("a program answers at {address}, but member {id} sends no report: {reason}")
         }
         FailureKind::Silent(obstacle) => silence::of_member(node, obstacle, reason, survey),
     };
     found.add(Stage::Process, problem);
+}
+
+fn is_called_in_vain(id: u64, survey: &Survey) -> bool {
+    let mut faults = survey.reports().into_iter().flat_map(|told| &told.status.faults);
+    faults.any(|fault| fault.peer == Some(id))
 }
 
 fn of_stranger(node: &Node, told: &NodeReport) -> String {

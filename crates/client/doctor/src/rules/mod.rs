@@ -16,6 +16,7 @@ mod production;
 mod reasons;
 mod settings;
 mod silence;
+mod surroundings;
 mod symptoms;
 #[cfg(test)]
 mod tests;
@@ -48,6 +49,7 @@ pub fn judge(facts: &Facts, goal: &Goal) -> Verdict {
     }
     settings::judge(reports, &mut found);
     links::judge(survey, &mut found);
+    surroundings::judge(reports, &mut found);
     clocks::judge(reports, &mut found);
     symptoms::judge(facts, &mut found);
 

@@ -114,7 +114,9 @@ fn too_few_nodes(reports: &[&NodeReport]) -> Option<String> {
 }
 
 fn open_access(reports: &[&NodeReport]) -> Option<String> {
-    let names = those(reports, |told| told.setting("access.mode").is_some_and(|mode| mode != "enforced"))?;
+    let names = those(reports, |told| {
+        told.setting("access.mode").is_some_and(|mode| mode != "enforced")
+    })?;
     Some(format!(
         "anybody who can connect may change services and configurations at {names}: give each application a user, set access.mode = \
          \"enforced\", and restart one node at a time"
@@ -122,7 +124,11 @@ fn open_access(reports: &[&NodeReport]) -> Option<String> {
 }
 
 fn plain_clients(reports: &[&NodeReport]) -> Option<String> {
-    let is_off = |told: &NodeReport| ["tls.http", "tls.grpc"].iter().any(|key| told.setting(key) == Some("off"));
+    let is_off = |told: &NodeReport| {
+        ["tls.http", "tls.grpc"]
+            .iter()
+            .any(|key| told.setting(key) == Some("off"))
+    };
     Some(format!(
         "clients cannot use TLS at {}, so they send passwords in plain text: set tls.certificate and tls.key, with \
          tls.http_plaintext_too and tls.grpc_plaintext_too for running clients, and restart one node at a time",

@@ -101,15 +101,19 @@ pub fn reported_settings() -> impl Iterator<Item = &'static str> {
 
 pub(super) fn judge(reports: &[&NodeReport], found: &mut Findings) {
     if let Some(difference) = difference(reports, "cluster_name") {
-        let problem = format!("{difference}, so the members refuse each other's calls: {}", advice(reports, "cluster_name"));
+        let problem = format!(
+            "{difference}, so the members refuse each other's calls: {}",
+            advice(reports, "cluster_name")
+        );
         found.add(Stage::Identity, problem);
     }
     for (keys, effect) in MUST_AGREE {
         for key in *keys {
             let problem = match difference(reports, key) {
                 Some(difference) => Some(format!("{difference}, so {effect}: {}", advice(reports, key))),
-                None => other_secret(reports, key)
-                    .map(|it| format!("{it}, so {effect}: give all nodes the same file, and restart those that get another one")),
+                None => other_secret(reports, key).map(|it| {
+                    format!("{it}, so {effect}: give all nodes the same file, and restart those that get another one")
+                }),
             };
             found.extend(Stage::Settings, problem);
         }
@@ -141,7 +145,9 @@ fn difference(reports: &[&NodeReport], key: &str) -> Option<String> {
         return None;
     }
     values.sort_by_key(|(_, ids)| ids.len());
-    let each = values.into_iter().map(|(value, ids)| format!("{value} at {}", members(ids)));
+    let each = values
+        .into_iter()
+        .map(|(value, ids)| format!("{value} at {}", members(ids)));
     let name = match key {
         "grpc.port_offset" => "the distance from the port of listen to that of grpc.listen",
         key => key,
@@ -150,14 +156,18 @@ fn difference(reports: &[&NodeReport], key: &str) -> Option<String> {
 }
 
 fn advice(reports: &[&NodeReport], key: &str) -> String {
-    let lacking = reports.iter().filter(|told| told.setting(key).is_some_and(|value| value != "enforced"));
+    let lacking = reports
+        .iter()
+        .filter(|told| told.setting(key).is_some_and(|value| value != "enforced"));
     match key {
         // The value of most nodes can be the one that lets everybody in.
         "access.mode" if values(reports, key).contains_key("enforced") => format!(
             "when all clients log in, set it to enforced at {}, and restart one node at a time",
             members(lacking.map(|told| told.id()))
         ),
-        "tls.http" | "tls.grpc" => "use the same section [tls] on all nodes, and restart the changed nodes one at a time".to_owned(),
+        "tls.http" | "tls.grpc" => {
+            "use the same section [tls] on all nodes, and restart the changed nodes one at a time".to_owned()
+        }
         _ => "use the same on all nodes, and restart the changed nodes one at a time".to_owned(),
     }
 }
@@ -170,7 +180,12 @@ fn other_secret(reports: &[&NodeReport], key: &str) -> Option<String> {
         (told.id(), different.map(|it| it.member).collect::<Vec<_>>())
     };
     let (id, others) = reports.iter().map(differing).max_by_key(|(_, others)| others.len())?;
-    (!others.is_empty()).then(|| format!("the file {key} has another content at member {id} than at {}", members(others)))
+    (!others.is_empty()).then(|| {
+        format!(
+            "the file {key} has another content at member {id} than at {}",
+            members(others)
+        )
+    })
 }
 
 /// Says that a node does not run with the settings in its file.

@@ -21,9 +21,11 @@ pub(super) fn of_member(node: &Node, own: Obstacle, reason: &str, survey: &Surve
              If a node runs there, it listens on another address, as with the packaged settings: restart it with the settings of member \
              {id}{removal}"
         ),
-        Obstacle::NoAnswer => "its machine accepts the connection, but the process hangs: resume it if it is stopped or frozen, or \
+        Obstacle::NoAnswer => {
+            "its machine accepts the connection, but the process hangs: resume it if it is stopped or frozen, or \
                                else kill it and start it again"
-            .to_owned(),
+                .to_owned()
+        }
         Obstacle::ConnectTimeout | Obstacle::NoRoute => format!(
             "nothing comes back from its machine ({seen}). Check that the machine is on, that this is its address, and that the network \
              and firewalls let the other members reach it{removal}"

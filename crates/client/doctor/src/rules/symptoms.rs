@@ -72,7 +72,11 @@ pub(super) fn judge(facts: &Facts, found: &mut Findings) {
     let now_seconds = facts.now_ms / 1_000;
     for (owner, end_seconds) in certificate_ends(facts) {
         // An expired certificate makes connections fail.
-        let stage = if end_seconds <= now_seconds { Stage::Trust } else { Stage::Upkeep };
+        let stage = if end_seconds <= now_seconds {
+            Stage::Trust
+        } else {
+            Stage::Upkeep
+        };
         if end_seconds < now_seconds + CERTIFICATE_DAYS * DAY_SECONDS {
             found.add(stage, ending_certificate(&owner, end_seconds, now_seconds));
         }
@@ -140,8 +144,9 @@ fn of_raft(told: &NodeReport, found: &mut Findings) {
         found.add(Stage::Machine, problem);
     }
     for outdated in status.feature_level.iter().flat_map(|level| &level.outdated_members) {
-        let problem =
-            format!("member {outdated} does not know the feature level of the cluster, so it gets no changes: upgrade it");
+        let problem = format!(
+            "member {outdated} does not know the feature level of the cluster, so it gets no changes: upgrade it"
+        );
         found.add(Stage::Trust, problem);
     }
 }

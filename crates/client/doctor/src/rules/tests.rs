@@ -1,10 +1,43 @@
 //! The problems that given answers lead to.
 
+mod causes;
+
+use super::symptoms::DAY_SECONDS;
 use super::*;
-use crate::doctor::answers::parse;
-use crate::doctor::symptoms::DAY_SECONDS;
-use muster_sdk::answers::MemberStatus;
+use crate::facts::{Failure, FailureKind, Node, Survey};
+use crate::report::{NodeReport, parse};
+use muster_admin_model::answers::{Fault, MemberStatus};
+use muster_admin_model::details::Obstacle;
 use serde_json::json;
+
+fn survey(nodes: &[Node]) -> Survey {
+    Survey {
+        nodes: nodes.to_vec(),
+        addresses: Vec::new(),
+    }
+}
+
+fn problems(nodes: &[Node], now_seconds: u64) -> Vec<String> {
+    let facts = Facts {
+        now_ms: now_seconds * 1_000,
+        survey: survey(nodes),
+        ..Facts::default()
+    };
+    judge(&facts, &Goal::Health).problems
+}
+
+fn is_unsettled(nodes: &[Node]) -> bool {
+    super::is_unsettled(&survey(nodes), &Goal::Health)
+}
+
+impl From<&str> for Failure {
+    fn from(reason: &str) -> Self {
+        match reason {
+            "connection refused" => Self::new(FailureKind::Silent(Obstacle::Refused), reason.to_owned()),
+            _ => Self::of_answer(reason.to_owned()),
+        }
+    }
+}
 
 fn node(id: u64, change: impl FnOnce(&mut NodeReport)) -> Node {
     let status = json!({
@@ -17,6 +50,7 @@ fn node(id: u64, change: impl FnOnce(&mut NodeReport)) -> Node {
     let mut told = NodeReport {
         status: serde_json::from_value(status).unwrap(),
         write_error: None,
+        details: None,
         metrics: parse("# HELP a b\nmuster_raft_disk_low 0\nmuster_tls_certificate_end_seconds 0\nc{d=\"e\"} 1\n"),
     };
     change(&mut told);
@@ -39,38 +73,18 @@ fn fault(peer: u64) -> Fault {
 
 #[test]
 fn the_address_for_members_is_the_one_that_the_node_has() {
-    let member = json!({
-        "id": 1, "client_address": "a:1", "peer_address": "a:7777", "role": "leader", "voter": true, "alive": true, "ready": true,
+    let caller = node(1, |told| {
+        (told.status.members, told.status.faults) = (members(1..=2), vec![fault(2)]);
     });
-    let cut_off = node(1, |told| {
-        told.status.members = vec![serde_json::from_value(member).unwrap()];
-        (told.status.leader, told.status.quorum) = (None, false);
-    });
-    let found = problems(&[cut_off], 0);
-    assert!(
-        found.len() == 2 && found.iter().all(|problem| problem.contains("a:7777")),
-        "{found:?}"
-    );
-}
-
-#[test]
-fn without_a_leader_nodes_that_refuse_calls_point_to_their_settings() {
-    let alone = node(1, |told| {
-        told.status.leader = None;
-        told.status.faults = vec![Fault {
-            cause: "refused".into(),
-            ..fault(2)
-        }];
-    });
-    let found = problems(&[alone], 0);
-    assert!(found[0].contains("check the settings data_dir, members"), "{found:?}");
+    let found = problems(&[caller, node(2, |_| {})], 0);
+    assert!(found.len() == 1 && found[0].contains("member 2 at a:2"), "{found:?}");
 }
 
 #[test]
 fn the_member_at_which_all_faulty_links_end_is_named_first() {
     let with_fault = |id| node(id, |told| told.status.faults = vec![fault(2)]);
     let found = problems(&[with_fault(1), node(2, |_| {}), with_fault(3)], 0);
-    assert!(found.len() == 3 && found[0].contains("lead to member 2"), "{found:?}");
+    assert!(found.len() == 2 && found[0].contains("lead to member 2"), "{found:?}");
 }
 
 #[test]
@@ -106,7 +120,7 @@ fn a_member_that_has_no_majority_because_of_the_clocks_does_not_blame_the_networ
     });
     let found = problems(&[alone], 0);
     assert!(
-        found.len() == 2 && found.iter().all(|it| it.contains("the clocks")),
+        found.len() == 2 && found[0].contains("the clocks") && !found.concat().contains("network"),
         "{found:?}"
     );
 }
@@ -213,10 +227,11 @@ fn no_firewall_is_blamed_for_a_call_that_the_settings_forbid() {
 }
 
 #[test]
-fn a_failed_write_is_tried_again_while_the_members_still_name_a_leader() {
-    let failed = |leader| {
+fn a_failed_write_is_tried_again_while_the_members_have_a_majority() {
+    let failed = |leader: Option<u64>| {
         node(1, |told| {
-            (told.status.leader, told.write_error) = (leader, Some(String::new()))
+            (told.status.leader, told.write_error) = (leader, Some(String::new()));
+            told.status.quorum = leader.is_some();
         })
     };
     assert!(is_unsettled(&[failed(Some(2))]));
@@ -272,7 +287,7 @@ fn each_problem_is_one_sentence_with_its_member() {
         ),
         (
             with(Box::new(|told| told.status.faults = vec![fault(1)])),
-            "member 2: calls to member 1 fail",
+            "member 2: calls to member 1 at",
         ),
         (
             with(Box::new(|told| told.status.committed_index = 20_000)),
@@ -349,15 +364,15 @@ fn each_problem_is_one_sentence_with_its_member() {
 }
 
 #[test]
-fn members_that_do_not_answer_are_named_and_without_a_leader_that_comes_first() {
+fn members_that_do_not_answer_are_named_before_the_missing_leader() {
     let silent = |is_alive| Node {
         is_alive,
         told: Err("connection refused".into()),
         ..node(3, |_| {})
     };
     let found = problems(&[node(1, |told| told.status.leader = None), silent(false)], 0);
-    assert!(found.len() == 2 && found[0].contains("there is no leader"), "{found:?}");
-    assert!(found[1].contains("member 3 at 10.0.0.3:8848 does not answer (connection refused)"));
+    assert!(found.len() == 2 && found[1].contains("there is no leader"), "{found:?}");
+    assert!(found[0].contains("member 3 at 10.0.0.3:8848 does not answer: its machine refuses"));
     let unreachable = problems(&[silent(true)], 0);
     assert!(
         unreachable.len() == 1 && unreachable[0].contains("member 3 runs"),
@@ -434,9 +449,9 @@ fn the_leader_of_another_cluster_does_not_count_for_this_one() {
     let mut survivor = answering(1, 1, "own", 3);
     survivor.told.iter_mut().for_each(|told| told.status.leader = None);
     let found = problems(&[survivor, answering(2, 2, "other", 3), mistakes(3).remove(5)], 0);
-    assert!(found[0].contains("there is no leader"), "{found:?}");
-    assert!(found[1].contains("member 2 of another cluster"), "{found:?}");
-    assert!(!found[2].contains("cluster remove"), "{found:?}");
+    assert!(found[2].contains("there is no leader"), "{found:?}");
+    assert!(found[0].contains("member 2 of another cluster"), "{found:?}");
+    assert!(!found[1].contains("cluster remove"), "{found:?}");
 }
 
 #[test]
@@ -473,34 +488,4 @@ fn an_expired_authority_is_not_said_to_make_peers_refuse_the_member() {
         "{found:?}"
     );
     assert!(!found[0].contains("would refuse"), "{found:?}");
-}
-
-#[test]
-fn the_standing_of_a_member_in_trouble_is_the_word_of_its_metric() {
-    let note = |quorum, metrics| {
-        let member = node(2, |told| (told.status.quorum, told.metrics) = (quorum, parse(metrics)));
-        member.told.ok()?.standing_note()
-    };
-    let metrics = "muster_node_standing{standing=\"behind\"} 0\nmuster_node_standing{standing=\"cut_off\"} 1";
-    assert_eq!(note(false, metrics).unwrap(), "the standing of member 2 is cut_off");
-    assert_eq!(note(true, "muster_node_standing{standing=\"serving\"} 1"), None);
-    assert!(note(true, "muster_node_standing{standing=\"unconfirmed\"} 1").is_some());
-    assert_eq!(note(false, ""), None);
-}
-
-#[test]
-fn without_a_leader_slow_disks_are_blamed_only_if_a_majority_is_in_contact() {
-    let advice = |quorum| {
-        let slow = node(1, |told| {
-            (told.status.leader, told.status.quorum) = (None, quorum);
-            told.status.faults = vec![Fault {
-                cause: "slow_disk".into(),
-                peer: None,
-                ..fault(2)
-            }];
-        });
-        problems(&[slow], 0).remove(0)
-    };
-    assert!(advice(true).contains("slow disks") && !advice(true).contains("reach each other"));
-    assert!(advice(false).contains("reach each other"));
 }

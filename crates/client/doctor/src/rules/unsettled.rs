@@ -1,8 +1,8 @@
 //! Decides whether the members must be asked again.
 
+use super::backups;
 use super::clocks::excess_skew_ms;
 use super::production::{Check, Goal};
-use super::backups;
 use crate::facts::{FailureKind, Node, Survey};
 use muster_model::ErrorKind;
 
@@ -25,7 +25,11 @@ fn has_passing_symptom(node: &Node, survey: &Survey) -> bool {
     let told = match &node.told {
         Ok(told) => told,
         Err(failure) => {
-            return node.is_alive || matches!(failure.kind, FailureKind::Starting | FailureKind::Empty | FailureKind::Stopping);
+            return node.is_alive
+                || matches!(
+                    failure.kind,
+                    FailureKind::Starting | FailureKind::Empty | FailureKind::Stopping
+                );
         }
     };
     let status = &told.status;

@@ -142,7 +142,7 @@ async fn find_entrance(node: &Node, identity: &mut Identity) -> Result<Entrance,
             Next::AskFounders if known.is_founder => propose(node, repeat_proposal(&answers)),
             Next::ListsDiffer(other) if !identity.rejoining => {
                 node.fatal.set(format!(
-                    "member {other} was started with other founders than this one; use the same list on all founders"
+                    "member {other} was started with another setting members than this node; use the same list on all nodes of a new cluster"
                 ));
                 return Err(Stopped);
             }
@@ -198,13 +198,13 @@ fn log_waiting(next: Next, others: &[MemberId], answers: &Answers) {
     match (silent.is_empty(), next) {
         (true, Next::AskLeader) => tracing::warn!("waiting for the leader of the cluster to admit this member"),
         (true, _) => tracing::warn!(
-            "all founders answer, but have not agreed on a cluster; check that they reach each other, and have the same addresses \
+            "all nodes answer, but have not agreed on a cluster; check that they reach each other, and have the same addresses \
              in the setting members"
         ),
         (false, _) => tracing::warn!(
-            founders = ?silent,
-            "waiting for these founders; start them, or correct their entries in the setting members. In a new cluster you can also \
-             remove a founder from the list on all members, and add it later. Never do that in an existing cluster: it may \
+            members = ?silent,
+            "waiting for these members; start them, or correct their entries in the setting members. In a new cluster you can also \
+             remove a node from the list on all members, and add it later. Never do that in an existing cluster: it may \
              hold the only copy of the data"
         ),
     }
@@ -281,7 +281,7 @@ async fn initialize(node: &Node) {
     let founders = &node.config.founders;
     let voters: BTreeMap<u64, Peer> = founders.iter().map(|member| (member.id.0, member.into())).collect();
     match node.raft.initialize(voters).await {
-        Ok(()) => tracing::info!(founders = founders.len(), "raft group initialized"),
+        Ok(()) => tracing::info!(members = founders.len(), "the members have formed a new cluster"),
         // A leader was faster.
         Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
         Err(error) => node.fatal.set(format!("cannot initialize the raft group: {error}")),

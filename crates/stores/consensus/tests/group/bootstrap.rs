@@ -52,7 +52,7 @@ async fn founders_with_different_lists_do_not_bootstrap() {
         [1, 2].into_iter().find_map(|id| Some((id, cluster.status(id).fatal?)))
     })
     .await;
-    assert!(reason.contains("other founders"), "{reason}");
+    assert!(reason.contains("another setting members"), "{reason}");
     assert_eq!(cluster.status(at).role, Role::Stopped);
     assert!([1, 2].into_iter().all(|id| !cluster.status(id).initialized));
     cluster.stop().await;

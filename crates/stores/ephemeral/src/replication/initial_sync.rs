@@ -166,7 +166,7 @@ pub(crate) async fn run(node: Arc<Node>) {
     let mut views = node.membership.watch();
     loop {
         if !node.is_ready() {
-            let reason = "this node is not a member of a group yet".to_owned();
+            let reason = "this node waits to join its cluster".to_owned();
             node.loading.send_replace(Loading::Waiting { reason });
             if views.wait_for(|view| view.belongs).await.is_err() {
                 return;

@@ -42,6 +42,8 @@ pub(crate) fn http(input: &[u8]) {
             may_have_served: false,
             caller_cache: std::time::Duration::ZERO,
             console_label: Default::default(),
+            settings: Default::default(),
+            tasks: node.tasks.clone(),
             balancer: None,
             collector: Some(Arc::new(Collector::new(muster_collector::Config::default()))),
         };

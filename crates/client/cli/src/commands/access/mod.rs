@@ -113,7 +113,7 @@ async fn of_all_members(
         .iter()
         .zip(ask_members(connection, &members, direct, relayed).await?)
     {
-        match asked.answer {
+        match asked {
             Ok(found) => events.extend(found),
             Err(error) => missing.push((member.id, error)),
         }

@@ -16,11 +16,11 @@ pub(super) fn of_new_cluster(folder: &Path, plan: &Plan) -> Vec<String> {
     steps.start(plan.nodes.iter());
     let connection = steps.connection(plan.nodes.values());
     steps.add(
-        "Log in, and check the cluster:",
-        [
-            format!("muster login nacos {connection} < {}", steps.file("admin-password")),
-            format!("muster doctor {connection}"),
-        ],
+        "Log in:",
+        [format!(
+            "muster login nacos {connection} < {}",
+            steps.file("admin-password")
+        )],
     );
     steps.add(
         "For Prometheus, create its user, and give it prometheus.yml, prometheus-password, rules.yaml and ca.crt:",
@@ -47,6 +47,13 @@ pub(super) fn of_new_cluster(folder: &Path, plan: &Plan) -> Vec<String> {
     ];
     let secrets = secrets.into_iter().chain(plan.backup_dir.as_ref().map(|_| backup_key));
     steps.lines.extend(secrets.map(|line| format!("  {line}")));
+    let title = match plan.backup_dir {
+        Some(_) => "Check that the cluster is fit for production:",
+        None => {
+            "Check that the cluster is fit for production. For that it needs backups, so first run this command again with --backup-dir:"
+        }
+    };
+    steps.add(title, [format!("muster doctor --production {connection}")]);
     steps.lines
 }
 

@@ -1,0 +1,229 @@
+//! Mishaps as tables: what the first finding must name, and what no finding may say.
+
+use super::*;
+use crate::facts::Address;
+use muster_admin_model::details::{FailedCall, LookupTrouble, NodeDetails, SecretComparison};
+
+const NOW_SECONDS: u64 = 1_000 * DAY_SECONDS;
+
+/// Three healthy members, as `muster cluster init` sets them up.
+struct Cluster(Facts);
+
+impl Cluster {
+    fn new() -> Self {
+        let member = |id| {
+            node(id, |told| {
+                told.status.members = members(1..=3);
+                for member in &mut told.status.members {
+                    (member.last_seen_ms, member.skew_ms) = (Some(0), Some(0));
+                    member.storage_key = Some("key".to_owned());
+                }
+                told.metrics = parse(
+                    "muster_raft_cluster_info{id=\"own\"} 1\nmuster_open_files_max 1048576\nmuster_backup_interval_seconds 3600\n\
+                     muster_backup_newest_seconds 1\nmuster_backup_newest_items 1",
+                );
+                let mut details = NodeDetails::default();
+                let settings = [
+                    ("cluster_name", "muster"),
+                    ("access.mode", "enforced"),
+                    ("sources.proxies", "[nginx]"),
+                    ("peer.proof", "cluster key"),
+                    ("tls.http", "optional"),
+                    ("backup.key_file", "set"),
+                ];
+                details.settings = settings.map(|(key, value)| (key.to_owned(), value.to_owned())).into();
+                (details.clock_ms, details.uptime_ms) = (NOW_SECONDS * 1_000, u64::MAX);
+                told.details = Some(details);
+            })
+        };
+        Self(Facts {
+            now_ms: NOW_SECONDS * 1_000,
+            survey: survey(&[1, 2, 3].map(member)),
+            ..Facts::default()
+        })
+    }
+
+    fn at(mut self, ids: &[u64], change: impl Fn(&mut NodeReport)) -> Self {
+        let nodes = self.0.survey.nodes.iter_mut().filter(|node| ids.contains(&node.id));
+        nodes.flat_map(|node| &mut node.told).for_each(change);
+        self
+    }
+
+    fn details(self, ids: &[u64], change: impl Fn(&mut NodeDetails)) -> Self {
+        self.at(ids, |told| change(told.details.as_mut().unwrap()))
+    }
+
+    fn setting(self, ids: &[u64], key: &str, value: &str) -> Self {
+        self.details(ids, |it| drop(it.settings.insert(key.to_owned(), value.to_owned())))
+    }
+
+    fn metric(self, ids: &[u64], name: &str, value: u64) -> Self {
+        self.at(ids, |told| told.metrics.extend([(name.to_owned(), value as f64)]))
+    }
+
+    fn calls_fail(self, from: &[u64], to: u64, obstacle: Obstacle) -> Self {
+        let is_refusal = matches!(obstacle, Obstacle::Untrusted | Obstacle::WrongNode);
+        let cause = if is_refusal { "refused" } else { "no_answer" }.to_owned();
+        let fault = Fault { cause, ..fault(to) };
+        let call = FailedCall::new(to, obstacle, "reason".to_owned());
+        self.at(from, |told| told.status.faults.push(fault.clone()))
+            .details(from, |details| details.failed_calls.push(call.clone()))
+    }
+
+    /// Member 3 sends no report. The examiner meets `own`, and the other members `theirs`.
+    fn silent(mut self, own: FailureKind, theirs: Obstacle) -> Self {
+        let node = &mut self.0.survey.nodes[2];
+        (node.is_alive, node.told) = (false, Err(Failure::new(own, "reason".to_owned())));
+        self.calls_fail(&[1, 2], 3, theirs)
+    }
+
+    /// Member 3 reports, but no call passes in either direction.
+    fn apart(mut self, obstacle: Obstacle) -> Self {
+        self.0.survey.nodes[2].is_alive = false;
+        self.0.data.unexamined = vec![("the pods".to_owned(), "not ready".to_owned())];
+        let cluster = self.calls_fail(&[1, 2], 3, obstacle);
+        let cluster = cluster.calls_fail(&[3], 1, obstacle).calls_fail(&[3], 2, obstacle);
+        cluster.at(&[3], |told| {
+            (told.status.ready, told.status.quorum, told.status.leader) = (false, false, None);
+            told.status.reasons = vec!["start this node once with --force-open".to_owned()];
+            told.write_error = Some("no leader".to_owned());
+        })
+    }
+
+    fn given(mut self, told: Result<NodeReport, Failure>) -> Self {
+        let address = "given:8848".to_owned();
+        self.0.survey.addresses.push(Address { address, told });
+        self
+    }
+
+    fn verdict(&self, goal: &Goal) -> Verdict {
+        judge(&self.0, goal)
+    }
+}
+
+fn report(id: u64, cluster: &str) -> NodeReport {
+    answering(id, id, cluster, 3).told.unwrap()
+}
+
+/// Each row has the words of the first finding, and the words that would be false advice.
+fn check(rows: Vec<(Cluster, &str, &[&str])>) {
+    for (cluster, cause, false_advice) in rows {
+        let found = cluster.verdict(&Goal::Health).problems;
+        assert!(
+            found.first().is_some_and(|it| it.contains(cause)),
+            "{cause}: {found:#?}"
+        );
+        for words in false_advice.iter().chain(&["--force-open", "cannot be examined"]) {
+            assert!(!found.concat().contains(words), "{words}: {found:#?}");
+        }
+    }
+}
+
+#[test]
+#[rustfmt::skip]
+fn the_first_finding_names_why_a_member_is_not_reached() {
+    use FailureKind::{Silent, Unreported};
+    use Obstacle::{ConnectTimeout, Lookup, NoAnswer, Refused, Untrusted, WrongNode};
+    let new = Cluster::new;
+    check(vec![
+        (new().silent(Silent(Refused), Refused),               "does not run: start it",          &["firewall", "hangs"]),
+        (new().silent(Silent(ConnectTimeout), Refused),        "does not run: start it",          &["firewall"]),
+        (new().silent(Silent(NoAnswer), NoAnswer),             "the process hangs",               &["firewall", "remove"]),
+        (new().silent(Silent(ConnectTimeout), NoAnswer),       "nothing comes back",              &["hangs", "start it"]),
+        (new().silent(Silent(Refused), ConnectTimeout),        "nothing comes back",              &["does not run"]),
+        (new().silent(Silent(Lookup), Lookup),                 "lookup of its host name fails",   &["firewall", "start it"]),
+        (new().silent(Silent(Lookup), NoAnswer),               "Look whether it runs",            &["hangs", "DNS"]),
+        (new().silent(Unreported, ConnectTimeout),             "no firewall blocks this port",    &["start it", "hangs"]),
+        (new().silent(Unreported, Untrusted),                  "3 does not have the cluster key", &["firewall"]),
+        (new().apart(Untrusted),                               "3 does not have the cluster key", &["firewall", "write"]),
+        (new().apart(ConnectTimeout),                          "lead to member 3",                &["start it", "write"]),
+        (new().apart(Lookup),                                  "lookup of that name fails",       &["firewall"]),
+        (new().apart(WrongNode).setting(&[3], "cluster_name", "test"), "test at member 3",        &["firewall", "calls to"]),
+        (new().calls_fail(&[1], 3, Refused),                   "its peer_listen",                 &["start it"]),
+    ]);
+}
+
+#[test]
+#[rustfmt::skip]
+fn the_first_finding_names_what_is_wrong_with_running_members() {
+    let new = Cluster::new;
+    let mut slow = LookupTrouble::default();
+    slow.is_of_servers = true;
+    let other_key = |member| SecretComparison::new(member, vec!["webhook.key_file".to_owned()]);
+    let skewed = new().metric(&[1, 2, 3], "muster_clock_skew_max_milliseconds", 9_000);
+    let skewed = skewed.at(&[1, 2], |told| told.status.members[2].skew_ms = Some(-9_000));
+    let secrets = new().details(&[1, 3], |it| it.secrets = vec![other_key(2)]);
+    let secrets = secrets.details(&[2], |it| it.secrets = vec![other_key(1), other_key(3)]);
+    let mut expiring = new();
+    expiring.0.data.proxy_certificates = vec![("nginx:443".to_owned(), NOW_SECONDS + DAY_SECONDS)];
+    check(vec![
+        (new().setting(&[3], "access.mode", "open"),      "access.mode is open at member 3",          &[]),
+        (new().setting(&[1, 2], "access.mode", "open"),   "enforced at member 1 and member 2, and",   &[]),
+        (new().setting(&[2], "sources.proxies", "[]"),    "sources.proxies is [] at member 2",        &[]),
+        (secrets,                                         "another content at member 2 than",         &[]),
+        (skewed,                                          "member 3 is 9000 ms behind",               &["network"]),
+        (new().metric(&[2], "muster_log_blocked", 1),     "the log of member 2 is blocked",           &["firewall"]),
+        (new().details(&[1, 2], |it| it.lookups = vec![slow.clone()]), "DNS fails at member 1 and",   &["firewall"]),
+        (expiring,                                        "the server at nginx:443 ends in 1 day",    &[]),
+        (new().given(Ok(report(1, "other"))),             "given:8848 is member 1 of another cluster", &[]),
+        (new().given(Ok(report(4, "own"))),               "has removed or replaced it",               &["add it"]),
+        (new().given(Err("connection refused".into())),   "given:8848 does not answer",               &["firewall"]),
+    ]);
+}
+
+#[test]
+fn a_proxy_a_release_without_details_and_a_fresh_restart_are_no_problems() {
+    let uneven = |told: &mut NodeReport| {
+        for (member, count) in told.status.members.iter_mut().zip([900, 900, 0]) {
+            member.connections = Some(count);
+        }
+    };
+    let restarted = Cluster::new().at(&[1, 2, 3], uneven);
+    assert!(restarted.verdict(&Goal::Health).problems[0].contains("uneven"));
+    for (cluster, note) in [
+        (Cluster::new().given(Ok(report(2, "own"))), "the newest backup"),
+        (
+            Cluster::new().at(&[2], |told| told.details = None),
+            "settings of member 2 are not compared",
+        ),
+        (restarted.details(&[3], |it| it.uptime_ms = 5_000), "uneven"),
+        (
+            Cluster::new().metric(&[1], "muster_backup_newest_items", 0),
+            "has no data",
+        ),
+    ] {
+        let verdict = cluster.verdict(&Goal::Health);
+        assert!(
+            verdict.problems.is_empty() && verdict.notes.concat().contains(note),
+            "{verdict:?}"
+        );
+    }
+}
+
+#[test]
+#[rustfmt::skip]
+fn each_gap_fails_only_its_own_check_for_production_unless_that_is_waived() {
+    let (new, all) = (Cluster::new, &[1, 2, 3]);
+    let production = |waived: &[Check]| Goal::Production { waived: waived.to_vec() };
+    assert_eq!(new().verdict(&production(&[])).problems, [""; 0]);
+    let plain = |told: &mut NodeReport| told.status.members.iter_mut().for_each(|it| it.storage_key = None);
+    let soon = NOW_SECONDS + 20 * DAY_SECONDS;
+    for (check, cluster) in [
+        (Check::Nodes,        new().at(all, |told| told.status.members[2].voter = false)),
+        (Check::Access,       new().setting(all, "access.mode", "observe")),
+        (Check::Tls,          new().setting(all, "tls.http", "off")),
+        (Check::Tls,          new().setting(all, "peer.plaintext_too", "true")),
+        (Check::Certificates, new().metric(&[2], "muster_tls_certificate_end_seconds", soon)),
+        (Check::Encryption,   new().at(all, plain)),
+        (Check::Encryption,   new().setting(all, "backup.key_file", "unset")),
+        (Check::Backups,      new().metric(&[2], "muster_backup_interval_seconds", 0)),
+        (Check::Backups,      new().metric(&[2], "muster_backup_interval_seconds", 2 * DAY_SECONDS)),
+        (Check::Backups,      new().metric(&[2], "muster_backup_newest_items", 0)),
+        (Check::OpenFiles,    new().metric(&[2], "muster_open_files_max", 4_096)),
+        (Check::Clocks,       new().details(all, |it| it.clock_ms += 60_000)),
+    ] {
+        assert_eq!(cluster.verdict(&production(&[])).problems.len(), 1, "{check:?}");
+        assert_eq!(cluster.verdict(&production(&[check])).problems, [""; 0], "{check:?}");
+        assert_eq!(cluster.verdict(&Goal::Health).problems, [""; 0], "{check:?}");
+    }
+}

@@ -1,0 +1,50 @@
+//! Decides when a backup is due before its time.
+//!
+//! The first data, a restore and an import all make the newest backup nearly worthless. What they have in common is that one kind of
+//! data at least doubles. That cannot happen often in a row, so early backups do not displace the older ones.
+
+use muster_persistent::SavedState;
+
+/// The starts of the keys. They are part of the stored format.
+const USERS: &str = "auth/user/";
+const CONFIGS: &str = "config/";
+
+/// How much a state has of each kind of data.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
+pub(super) struct Amounts([u64; 4]);
+
+impl Amounts {
+    pub(super) fn of(state: &SavedState) -> Self {
+        let count = |prefix| state.values(prefix).count() as u64;
+        let (services, instances) = state.services_and_instances();
+        Self([count(USERS), count(CONFIGS), services, instances])
+    }
+
+    pub(super) fn items(self) -> u64 {
+        self.0.iter().sum()
+    }
+
+    pub(super) fn outgrow(self, saved: Self) -> bool {
+        let has_doubled = |(now, saved): (u64, u64)| now > 0 && now >= 2 * saved;
+        self.0.into_iter().zip(saved.0).any(has_doubled)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_first_item_of_a_kind_and_twice_as_many_outgrow_a_backup() {
+        for (saved, now, expected) in [
+            ([0, 0, 0, 0], [0, 0, 0, 0], false),
+            ([0, 0, 0, 0], [1, 0, 0, 0], true),
+            ([9, 0, 9, 9], [9, 1, 9, 9], true),
+            ([1, 50, 0, 0], [1, 99, 0, 0], false),
+            ([1, 50, 0, 0], [1, 100, 0, 0], true),
+            ([1, 50, 0, 0], [0, 0, 0, 0], false),
+        ] {
+            assert_eq!(Amounts(now).outgrow(Amounts(saved)), expected, "{saved:?} to {now:?}");
+        }
+    }
+}
