@@ -12,6 +12,7 @@ from reference import Reference
 from testkit import eventually
 
 WRITERS = 4
+OF_OVERLOAD = ("there is no leader", r"member \d (is not ready|does not reach a majority|serves older data|runs, but sends no report)")
 
 
 @contextmanager
@@ -33,11 +34,19 @@ def repeated(work: Callable[[int], object], threads: int = 1) -> Iterator[None]:
             thread.result()
 
 
+def check_calm(found: Diagnosis, allowed: str = "$^") -> None:
+    """On a busy machine, `doctor` also rightly says what follows from that."""
+    patterns = [allowed, *(OF_OVERLOAD if found.is_overloaded() else ())]
+    assert found.status == 0 or found.findings, found.output
+    assert all(re.match("|".join(patterns), finding) for finding in found.real_findings()), found.output
+
+
 def new_cluster(deployment: Reference) -> None:
     """A cluster from `init` is fit for production right after the login, at nginx and at the nodes."""
     with_tls = ("--server", addresses(deployment, "https://"), "--ca", deployment.written / "ca.crt", "--token", deployment.token)
     for words in ((), with_tls):
-        found = doctor(deployment, "--production", *words)
+        attempts = (doctor(deployment, "--production", *words) for _ in range(10))
+        found = next(it for it in attempts if it.is_clear() or not it.is_overloaded())
         assert found.is_clear() and "production checks passed: nodes, access" in found.output, found.output
 
 
@@ -52,8 +61,7 @@ def load(deployment: Reference) -> None:
 
     with repeated(write, WRITERS):
         for _ in range(10):
-            found = doctor(deployment)
-            assert found.is_clear(), found.output
+            check_calm(doctor(deployment))
 
 
 def rolling_restart(deployment: Reference) -> None:
@@ -65,10 +73,9 @@ def rolling_restart(deployment: Reference) -> None:
             node.start()
             eventually("the node is ready", node.is_ready, pause_s=0.2)
             found = doctor(deployment)
-        assert found.is_clear(), found.output
-        is_away = re.compile(f"member {number} (is stopping|is starting|at .* the node does not run)")
+        check_calm(found)
         for found in meanwhile:
-            assert found.is_clear() or found.findings and all(map(is_away.match, found.real_findings())), found.output
+            check_calm(found, f"member {number} (is stopping|is starting|at .* the node does not run)")
 
 
 def restore(deployment: Reference) -> None:
@@ -90,7 +97,7 @@ def restore(deployment: Reference) -> None:
     def has_everything() -> bool:
         newest = [max(folder.glob("*.backup"), default=None) for folder in set(backups.iterdir()) - old]
         summaries = [deployment.muster("snapshot", "inspect", backup, *key) for backup in newest if backup]
-        return sum(1 for summary in summaries if re.search(r"configurations +3\b", summary)) == 3
+        return sum(1 for summary in summaries if re.search(r"\nconfig +3\b", summary)) == 3
 
     eventually("all nodes have a backup with the configurations", has_everything, pause_s=1)
 

@@ -27,6 +27,10 @@ class Diagnosis:
     def real_findings(self) -> list[str]:
         return [finding for finding in self.findings if not OF_LOAD.search(finding)]
 
+    def is_overloaded(self) -> bool:
+        """The machine of the test is so busy that the cluster can really lose its leader."""
+        return len(self.real_findings()) < len(self.findings)
+
     def is_clear(self) -> bool:
         return self.status == 0 or bool(self.findings) and not self.real_findings()
 

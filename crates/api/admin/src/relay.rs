@@ -39,7 +39,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The most time for the write of a report. `muster doctor` waits 3 s for the report.
-const WRITE_WAIT: Duration = Duration::from_secs(2);
+const WRITE_WAIT: Duration = Duration::from_millis(1_500);
 /// Longer than that, and shorter than the 8 s that the command line waits.
 const MEMBER_WAIT: Duration = Duration::from_secs(7);
 /// For a query that all members get and answer from memory. A person waits for it.

@@ -20,7 +20,7 @@ use std::io::Write;
 pub async fn examine(connection: &Connection, goal: &Goal) -> anyhow::Result<Verdict> {
     let time = Time::begin();
     let mut surveyor = Surveyor::begin(connection, time).await?;
-    let first = surveyor.look().await;
+    let first = surveyor.look(time.end_of_look(&Survey::default())).await;
     // Every command explains such a mistake in the same way.
     if is_mistake_of_caller(&first) {
         time.run(connection.client()?.cluster_status()).await.transpose()?;
@@ -30,7 +30,7 @@ pub async fn examine(connection: &Connection, goal: &Goal) -> anyhow::Result<Ver
     let settling = async {
         let mut survey = first.clone();
         while (surveyor.follow_members(&survey) || is_unsettled(&survey, goal)) && time.next_look().await {
-            survey = surveyor.look().await;
+            survey = surveyor.look(time.end_of_look(&survey)).await;
         }
         survey
     };

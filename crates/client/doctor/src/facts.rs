@@ -196,6 +196,14 @@ impl Survey {
         self.reports().into_iter().map(of_member).sum()
     }
 
+    /// Whether a member that runs has needed more time than it got.
+    pub(crate) fn has_slow_member(&self) -> bool {
+        self.nodes.iter().any(|node| match &node.told {
+            Ok(told) => told.is_partial,
+            Err(failure) => node.is_alive && failure.kind == FailureKind::Unreported,
+        })
+    }
+
     pub(crate) fn has_leader(&self) -> bool {
         self.reports().iter().any(|told| told.status.leader.is_some())
     }

@@ -31,4 +31,4 @@ pub use finding::Verdict;
 pub use knock::ask_or_knock;
 pub use report::NodeReport;
 pub use rules::{Check, Goal, LIMIT_WARN_FROM, is_unsettled, judge, reported_settings};
-pub use timing::{LOOK_WAIT, Time};
+pub use timing::Time;

@@ -6,6 +6,8 @@ use muster_admin_model::sentences::mentions;
 use muster_model::ErrorKind;
 use std::collections::BTreeMap;
 
+const YOUNG_MS: u64 = 15_000;
+
 /// The answer of a node.
 #[derive(Clone)]
 pub struct NodeReport {
@@ -16,6 +18,8 @@ pub struct NodeReport {
     pub(crate) write_error: Option<String>,
     /// `None` if the node, or the one that has relayed its answer, has a version before 0.7.0.
     pub(crate) details: Option<NodeDetails>,
+    /// Whether the node has told only its status and its metrics in time.
+    pub(crate) is_partial: bool,
 }
 
 impl From<MemberReport> for NodeReport {
@@ -25,14 +29,24 @@ impl From<MemberReport> for NodeReport {
             metrics: parse(&report.metrics),
             write_error: report.write_error,
             details: report.details,
+            is_partial: false,
         }
     }
 }
 
 impl NodeReport {
-    pub(crate) fn with_write_error(self, error: String) -> Self {
-        let write_error = Some(error);
-        Self { write_error, ..self }
+    /// For the status and the metrics of a node whose report has failed with `error`.
+    pub(crate) fn partial(self, error: String) -> Self {
+        Self {
+            write_error: Some(error),
+            is_partial: true,
+            ..self
+        }
+    }
+
+    /// Whether the node has started so lately that the members may not have noticed each other yet.
+    pub(crate) fn is_young(&self) -> bool {
+        self.details.as_ref().is_some_and(|details| details.uptime_ms < YOUNG_MS)
     }
 
     pub(crate) fn id(&self) -> u64 {

@@ -92,10 +92,9 @@ impl<'a> Surveyor<'a> {
     }
 
     /// Asks all members, and the addresses that have not answered yet.
-    pub(crate) async fn look(&mut self) -> Survey {
+    pub(crate) async fn look(&mut self, end: Instant) -> Survey {
         let mut survey = Survey::default();
         if let Some((guide, entry)) = &self.guide {
-            let end = Instant::now() + LOOK_WAIT;
             let members = guide.members().iter();
             let of_members = members.map(|member| ask_member(self.connection, entry, member, end));
             let silent = self.given.iter_mut().filter(|given| given.seen.told.is_err());
@@ -199,8 +198,8 @@ async fn own_report(client: &Client, end: Instant) -> Result<NodeReport, Error> 
     Ok(match timeout_at(end, client.own_report()).await {
         Ok(Ok(report)) => report.into(),
         Ok(Err(error)) if error.is_not_found() => told,
-        Ok(Err(error)) => told.with_write_error(error.to_string()),
-        Err(_) => told.with_write_error("it has not ended in time".to_owned()),
+        Ok(Err(error)) => told.partial(error.to_string()),
+        Err(_) => told.partial("it has not ended in time".to_owned()),
     })
 }
 

@@ -1,17 +1,18 @@
 //! Shares the 10 s of an examination among its steps.
 
+use crate::facts::Survey;
 use futures_util::future::select_ok;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// Leaves some of the 10 s for starting the program and for printing.
 const TOTAL: Duration = Duration::from_millis(8_800);
-/// The longest time for one round of questions. A node tries its write for 2 s.
-pub const LOOK_WAIT: Duration = Duration::from_secs(3);
+/// The longest time for one round of questions. A node tries its write for 1.5 s.
+pub(crate) const LOOK_WAIT: Duration = Duration::from_secs(3);
 const PAUSE_BETWEEN_LOOKS: Duration = Duration::from_millis(700);
 /// A proxy passes some requests to a node that hangs. Among three nodes, it chooses the same one so often once in 243 calls.
 const ATTEMPTS: u32 = 5;
-const ATTEMPT_EVERY: Duration = Duration::from_millis(400);
+const ATTEMPT_EVERY: Duration = Duration::from_millis(500);
 
 /// The time that an examination has left.
 #[derive(Clone, Copy)]
@@ -33,6 +34,14 @@ impl Time {
             sleep(PAUSE_BETWEEN_LOOKS).await;
         }
         has_time
+    }
+
+    /// Returns the end of a round of questions that begins now. After a round with a slow member, the next one gets all the time.
+    pub fn end_of_look(self, last: &Survey) -> Instant {
+        match last.has_slow_member() {
+            true => self.end,
+            false => Instant::now() + LOOK_WAIT,
+        }
     }
 
     pub(crate) fn has_a_second_left(self) -> bool {

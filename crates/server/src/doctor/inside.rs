@@ -7,7 +7,7 @@ use muster_admin::Admin;
 use muster_config::Store;
 use muster_console::{Audience, Findings};
 use muster_doctor::{
-    Data, DisabledService, Facts, Failure, Goal, LOOK_WAIT, NodeReport, Survey, Time, ask_or_knock, is_unsettled, judge,
+    Data, DisabledService, Facts, Failure, Goal, NodeReport, Survey, Time, ask_or_knock, is_unsettled, judge,
 };
 use muster_model::MemberId;
 use muster_naming::{Context, Naming, ServiceFilter};
@@ -104,9 +104,9 @@ impl Examiner {
 
     async fn examine(&self) -> Examined {
         let (time, goal) = (Time::begin(), Goal::Health);
-        let mut survey = self.look().await;
+        let mut survey = self.look(time.end_of_look(&Survey::default())).await;
         while is_unsettled(&survey, &goal) && time.next_look().await {
-            survey = self.look().await;
+            survey = self.look(time.end_of_look(&survey)).await;
         }
         let data = self.data(&survey).await;
         let now_ms = self.clock.wall_ms();
@@ -120,9 +120,8 @@ impl Examiner {
         }
     }
 
-    async fn look(&self) -> Survey {
+    async fn look(&self, end: tokio::time::Instant) -> Survey {
         let guide = NodeReport::from(self.admin.glance());
-        let end = tokio::time::Instant::now() + LOOK_WAIT;
         let answers = join_all(guide.members().iter().map(|member| self.ask(member, end))).await;
         Survey::new(&guide, answers).seen_from(guide)
     }
@@ -138,7 +137,7 @@ impl Examiner {
     async fn data(&self, survey: &Survey) -> Data {
         let mut data = Data::default();
         let now = self.clock.now();
-        let context = Context::unrestricted(now, now + LOOK_WAIT);
+        let context = Context::unrestricted(now, now + PAUSE);
         if let Err(error) = self.read_stores(&context, &mut data).await {
             data.unexamined.push(("the data".to_owned(), format!("{error:#}")));
         }

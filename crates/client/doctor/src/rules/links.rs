@@ -5,6 +5,7 @@ use crate::finding::{Findings, Stage, members};
 use crate::report::NodeReport;
 use muster_admin_model::answers::Fault;
 use muster_admin_model::details::Obstacle;
+use muster_model::ErrorKind;
 use std::collections::BTreeSet;
 
 /// A fault that `from` reports about its link to `to`.
@@ -34,23 +35,35 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
     let (refusals, faults): (Vec<_>, Vec<_>) = links.iter().partition(|link| link.fault.cause == "refused");
     judge_refusals(&refusals, survey, found);
 
-    let is_named_elsewhere = |link: &&Link| {
-        let does_peer_run = survey.node(link.to).is_some_and(|peer| match &peer.told {
-            Ok(_) => peer.report().is_some_and(|told| !told.is_retired()),
-            Err(failure) => peer.is_alive || failure.kind == FailureKind::Unreported,
-        });
-        // The caller knows why its calls fail, and the receiver only misses them.
-        let is_callers = |other: &Link| other.from.id() == link.to && other.to == link.from.id();
-        let caller_says_why = links.iter().any(|it| is_callers(it) && it.fault.cause != "no_calls");
-        !does_peer_run || link.fault.cause == "no_calls" && caller_says_why
-    };
-    let faults: Vec<_> = faults.into_iter().filter(|link| !is_named_elsewhere(link)).collect();
+    let is_open = |link: &&Link| does_peer_serve(link, survey) && !is_left_by_restart(link, survey) && !is_told_by_caller(link, &links);
+    let faults: Vec<_> = faults.into_iter().filter(is_open).collect();
     let mut problems: Vec<_> = faults.iter().map(|link| of_network(link)).collect();
     if let (Some(id), Some(first)) = (common_end(&faults), problems.first_mut()) {
         *first =
             format!("all links with a fault lead to member {id}, so begin with its machine. One is that of {first}");
     }
     found.extend(Stage::Network, problems);
+}
+
+/// A member that is down, starts or is another node has a finding of its own.
+fn does_peer_serve(link: &Link, survey: &Survey) -> bool {
+    survey.node(link.to).is_some_and(|peer| match &peer.told {
+        Ok(_) => peer.report().is_some_and(|told| !told.is_retired() && !told.has_reason(ErrorKind::Stopping)),
+        Err(failure) => failure.kind == FailureKind::Unreported,
+    })
+}
+
+/// A node reports the silence of a member for some seconds after it has ended.
+fn is_left_by_restart(link: &Link, survey: &Survey) -> bool {
+    let peer = survey.node(link.to).and_then(|peer| peer.report());
+    let has_restarted = link.from.is_young() || peer.is_some_and(NodeReport::is_young);
+    has_restarted && link.from.details.is_some() && link.obstacle().is_none()
+}
+
+/// The caller knows why its calls fail, and the receiver only misses them.
+fn is_told_by_caller(link: &Link, links: &[Link]) -> bool {
+    let mut reverse = links.iter().filter(|other| other.from.id() == link.to && other.to == link.from.id());
+    link.fault.cause == "no_calls" && reverse.any(|other| other.fault.cause != "no_calls")
 }
 
 fn judge_refusals(refusals: &[&Link], survey: &Survey, found: &mut Findings) {

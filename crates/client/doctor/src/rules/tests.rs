@@ -51,6 +51,7 @@ fn node(id: u64, change: impl FnOnce(&mut NodeReport)) -> Node {
         status: serde_json::from_value(status).unwrap(),
         write_error: None,
         details: None,
+        is_partial: false,
         metrics: parse("# HELP a b\nmuster_raft_disk_low 0\nmuster_tls_certificate_end_seconds 0\nc{d=\"e\"} 1\n"),
     };
     change(&mut told);
