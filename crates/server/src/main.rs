@@ -120,7 +120,7 @@ fn run() -> ExitCode {
             let usage = if flags.data_dir.is_some() {
                 Usage::Offline
             } else {
-                Usage::Reads
+                Usage::Examines
             };
             in_runtime(run_with(options, usage, async |connection| {
                 doctor::run(flags, connection).await

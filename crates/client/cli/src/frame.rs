@@ -18,6 +18,8 @@ pub enum Usage {
     Offline,
     LogsIn,
     Reads,
+    /// Reads, and asks each server itself.
+    Examines,
     Writes,
 }
 
@@ -69,10 +71,12 @@ pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Co
     let logins = Logins::load();
     let choice = choose_with_servers(options, &contexts, &logins).await?;
     // A login sends a password to its cluster, but uses no namespace.
-    tell_doubt(choice.cluster_doubt, usage != Usage::Reads)?;
+    tell_doubt(choice.cluster_doubt, !matches!(usage, Usage::Reads | Usage::Examines))?;
     tell_doubt(choice.namespace_doubt, usage == Usage::Writes)?;
     let mut connection = choice.connection;
-    connection.find_responsive_server().await;
+    if usage != Usage::Examines {
+        connection.find_responsive_server().await;
+    }
     if usage != Usage::LogsIn {
         connection.bind_released_login(&logins).await;
         connection.extend_login(logins).await;

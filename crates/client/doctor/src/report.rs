@@ -46,7 +46,9 @@ impl NodeReport {
 
     /// Whether the node has started so lately that the members may not have noticed each other yet.
     pub(crate) fn is_young(&self) -> bool {
-        self.details.as_ref().is_some_and(|details| details.uptime_ms < YOUNG_MS)
+        self.details
+            .as_ref()
+            .is_some_and(|details| details.uptime_ms < YOUNG_MS)
     }
 
     pub(crate) fn id(&self) -> u64 {

@@ -329,7 +329,7 @@ impl Rig {
         Ok((output.status.code(), said))
     }
 
-    /// Waits until one sentence of `doctor` has the node and the cause. Either end stands for a single link.
+    /// Waits until the first finding of `doctor` has the node and the cause. Either end stands for a single link.
     async fn doctor_names_the_fault(&self) -> anyhow::Result<()> {
         let At(node, others) = self.at;
         let ends = [node, if let [other] = others { *other } else { node }];
@@ -344,7 +344,12 @@ impl Rig {
             let _ = self.write_at_ready_nodes().await;
             sleep(Duration::from_secs(1)).await;
             let (code, said) = self.doctor()?;
-            ensure!(code == Some(1) && said.lines().any(|line| names_it(&line)), "{said}");
+            let is_load = |line: &&str| [LOSS, SLOW_DISK, STARVED].iter().any(|words| line.contains(words));
+            let mut findings = said.lines().filter(|line| line.starts_with("- "));
+            let first = findings.find(|line| names_it(line) || !is_load(line));
+            ensure!(code == Some(1) && first.is_some_and(|line| names_it(&line)), "{said}");
+            let has_firewall = matches!(self.fault, Fault::Incoming(_) | Fault::Outgoing(_));
+            ensure!(has_firewall || !said.contains("firewall"), "false advice: {said}");
             ensure!(!said.contains("9849"), "another port is named: {said}");
             Ok(said)
         });

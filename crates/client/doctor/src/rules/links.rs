@@ -35,7 +35,9 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
     let (refusals, faults): (Vec<_>, Vec<_>) = links.iter().partition(|link| link.fault.cause == "refused");
     judge_refusals(&refusals, survey, found);
 
-    let is_open = |link: &&Link| does_peer_serve(link, survey) && !is_left_by_restart(link, survey) && !is_told_by_caller(link, &links);
+    let is_open = |link: &&Link| {
+        does_peer_serve(link, survey) && !is_left_by_restart(link, survey) && !is_told_by_caller(link, &links)
+    };
     let faults: Vec<_> = faults.into_iter().filter(is_open).collect();
     let mut problems: Vec<_> = faults.iter().map(|link| of_network(link)).collect();
     if let (Some(id), Some(first)) = (common_end(&faults), problems.first_mut()) {
@@ -48,7 +50,9 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
 /// A member that is down, starts or is another node has a finding of its own.
 fn does_peer_serve(link: &Link, survey: &Survey) -> bool {
     survey.node(link.to).is_some_and(|peer| match &peer.told {
-        Ok(_) => peer.report().is_some_and(|told| !told.is_retired() && !told.has_reason(ErrorKind::Stopping)),
+        Ok(_) => peer
+            .report()
+            .is_some_and(|told| !told.is_retired() && !told.has_reason(ErrorKind::Stopping)),
         Err(failure) => failure.kind == FailureKind::Unreported,
     })
 }
@@ -62,7 +66,9 @@ fn is_left_by_restart(link: &Link, survey: &Survey) -> bool {
 
 /// The caller knows why its calls fail, and the receiver only misses them.
 fn is_told_by_caller(link: &Link, links: &[Link]) -> bool {
-    let mut reverse = links.iter().filter(|other| other.from.id() == link.to && other.to == link.from.id());
+    let mut reverse = links
+        .iter()
+        .filter(|other| other.from.id() == link.to && other.to == link.from.id());
     link.fault.cause == "no_calls" && reverse.any(|other| other.fault.cause != "no_calls")
 }
 

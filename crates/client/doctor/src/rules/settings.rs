@@ -218,7 +218,10 @@ fn uncompared(reports: &[&NodeReport]) -> Vec<String> {
         return notes;
     }
     for told in reports.iter().filter(|told| told.is_partial) {
-        notes.push(format!("the settings of member {} are not compared: it has sent no full report", told.id()));
+        notes.push(format!(
+            "the settings of member {} are not compared: it has sent no full report",
+            told.id()
+        ));
     }
     let silent = reports.iter().filter(|told| told.details.is_none() && !told.is_partial);
     let silent: BTreeSet<_> = silent.map(|told| told.id()).collect();
