@@ -75,7 +75,7 @@ def rolling_restart(deployment: Reference) -> None:
             found = doctor(deployment)
         check_calm(found)
         for found in meanwhile:
-            check_calm(found, f"member {number} (is stopping|is starting|at .* the node does not run)")
+            check_calm(found, f"member {number} (is stopping|is starting|at .* refuses the connection)")
 
 
 def restore(deployment: Reference) -> None:

@@ -23,7 +23,7 @@ def stopped_node(deployment: Reference) -> Mishap:
     """Node 3 has crashed."""
     node = deployment.nodes[2]
     node.kill()
-    return Mishap("member 3 at .* the node does not run: start it", lambda _: node.start(), "firewall|hangs")
+    return Mishap("member 3 at .* refuses the connection.*start it", lambda _: node.start(), "firewall|hangs")
 
 
 @mishap
@@ -32,7 +32,7 @@ def stopped_majority(deployment: Reference) -> Mishap:
     stopped = deployment.nodes[1:]
     for node in stopped:
         node.kill()
-    cause = "member 2 at .* the node does not run: start it"
+    cause = "member 2 at .* refuses the connection.*start it"
     return Mishap(cause, lambda _: [node.start() for node in stopped], "firewall|hangs", consoles=(1,))
 
 

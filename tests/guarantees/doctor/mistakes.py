@@ -42,8 +42,9 @@ def unnamed_proxy(deployment: Reference) -> Mishap:
 @mishap
 def other_cluster_name(deployment: Reference) -> Mishap:
     """Node 3 has another `cluster_name`."""
-    found = wrong_setting(deployment, "^cluster_name = .*", 'cluster_name = "test"', 'cluster_name is "test" at member 3')
-    return Mishap(found.cause, found.repair, consoles=())
+    # The console of another node gets no report from node 3.
+    cause = 'cluster_name is "test" at member 3|is not member 3 .*another cluster'
+    return wrong_setting(deployment, "^cluster_name = .*", 'cluster_name = "test"', cause)
 
 
 @mishap
@@ -56,7 +57,7 @@ def forgotten_listen(deployment: Reference) -> Mishap:
 def narrow_egress(deployment: Reference) -> Mishap:
     """`egress.allowed` of node 3 lacks node 2."""
     allowed = f'[egress]\nallowed = ["{deployment.nodes[0].name}"]\n[peer]'
-    return wrong_setting(deployment, r"^\[peer\]", allowed, "member 3: this node cannot use member 2 .*egress.allowed")
+    return wrong_setting(deployment, r"^\[peer\]", allowed, "member 3: .*this node cannot use member 2 .*egress.allowed")
 
 
 @mishap
@@ -160,7 +161,7 @@ def lost_disk_without_members(deployment: Reference) -> Mishap:
         wipe(node)
         restart_with_own_files(deployment, node)
 
-    return Mishap("member 3.*cluster of its own", start_empty, words=at_each_node(deployment))
+    return Mishap("is not member 3.*cluster of its own", start_empty, words=at_each_node(deployment))
 
 
 @mishap
@@ -170,7 +171,7 @@ def copied_id(deployment: Reference) -> Mishap:
     wipe(node)
     shutil.copy(settings_of(deployment.nodes[1]), settings_of(node))
     node.start()
-    return Mishap("it has the id 2, not 3", lambda _: restart_with_own_files(deployment, node), words=at_each_node(deployment))
+    return Mishap("is not member 3.*its own settings|is not member 3, but has the id 2", lambda _: restart_with_own_files(deployment, node), words=at_each_node(deployment))
 
 
 @mishap

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 const KNOCK_AFTER: Duration = Duration::from_millis(800);
 const ANSWER_BYTES_MAX: u64 = 16 * 1_024;
 
-/// Waits for `asking` until `end`. If that gets no answer, the failure says what is at `address`.
+/// Waits for `asking` until `end`. If that gets no answer, or its login is refused, the failure says what is at `address`.
 ///
 /// # Errors
 /// There is no report.
@@ -29,28 +29,37 @@ pub async fn ask_or_knock<T>(
     // `Err` ends both branches: with an answer, a knock would show nothing new.
     let asking = async {
         match timeout_at(end, asking).await {
-            Ok(Err(failure)) if failure.is_silence() => Ok(failure.reason),
+            Ok(Err(failure)) if failure.is_silence() || failure.kind == FailureKind::Denied => Ok(failure),
             Ok(answer) => Err(answer),
-            Err(_) => Ok(format!("no answer within {:.0} s", wait.as_secs_f64())),
+            Err(_) => Ok(Failure::unanswered(format!(
+                "no answer within {:.0} s",
+                wait.as_secs_f64()
+            ))),
         }
     };
     let knocking = async {
         sleep(KNOCK_AFTER).await;
         Ok(knock(address, end).await)
     };
-    let (reason, knocked) = match try_join(asking, knocking).await {
+    let (failure, knocked) = match try_join(asking, knocking).await {
         Ok(both) => both,
         Err(answer) => return answer,
     };
     Err(match knocked {
-        Ok(Some(readiness)) if !readiness.ready => match Failure::of_answer(readiness.reasons.join("; ")) {
-            failure if failure.kind == FailureKind::Unexpected => Failure::new(FailureKind::Unreported, failure.reason),
-            failure => failure,
-        },
-        Ok(Some(_)) => Failure::new(FailureKind::Unreported, reason),
-        Ok(None) => Failure::new(FailureKind::Unexpected, reason),
-        Err(failure) => failure,
+        Ok(Some(readiness)) if !readiness.ready => of_unready(&readiness),
+        _ if !failure.is_silence() => failure,
+        Ok(Some(_)) => Failure::new(FailureKind::Unreported, failure.reason),
+        Ok(None) => Failure::new(FailureKind::Unexpected, failure.reason),
+        Err(obstacle) => obstacle,
     })
+}
+
+fn of_unready(readiness: &Readiness) -> Failure {
+    let mut failure = Failure::of_answer(readiness.reasons.join("; "));
+    if failure.kind == FailureKind::Unexpected {
+        failure.kind = FailureKind::Unreported;
+    }
+    failure
 }
 
 /// Asks for the readiness without TLS. `None` for any other sign of life, such as an alert of TLS.

@@ -75,6 +75,11 @@ impl NodeReport {
         self.details.as_ref()?.settings.get(key).map(String::as_str)
     }
 
+    /// Whether the port for members takes calls without TLS.
+    pub(crate) fn accepts_plain_members(&self) -> bool {
+        self.setting("peer.proof") == Some("none") || self.setting("peer.plaintext_too") == Some("true")
+    }
+
     pub(crate) fn failed_call(&self, member: u64) -> Option<&FailedCall> {
         let calls = &self.details.as_ref()?.failed_calls;
         calls.iter().find(|call| call.member == member)

@@ -1,5 +1,6 @@
 //! Whether each address that the operator has named leads to a member of the one cluster.
 
+use super::reasons::of_start;
 use super::silence;
 use crate::facts::{Address, Failure, FailureKind, Survey};
 use crate::finding::{Findings, Stage};
@@ -73,17 +74,27 @@ fn of_failure(address: &str, failure: &Failure, survey: &Survey) -> (Stage, Stri
     let has_cluster = !survey.nodes.is_empty();
     // A cluster of one says itself why the others wait.
     let stage_of_waiting = if has_cluster { Stage::Machine } else { Stage::Effect };
+    let advice = match has_cluster {
+        true => "",
+        false => {
+            ". A new cluster waits for all nodes in the setting members: start each, and check that setting on all of them"
+        }
+    };
     match failure.kind {
         _ if reason == ON_LOOPBACK => (Stage::Identity, format!("this node {ON_LOOPBACK}")),
         FailureKind::Silent(obstacle) => (Stage::Process, silence::of_address(address, obstacle, reason)),
         FailureKind::Empty => (
             stage_of_waiting,
-            format!("the node at {address} runs, but has not joined a cluster: {reason}"),
+            format!(
+                "the node at {address} runs, but has not joined a cluster: {}{advice}",
+                of_start(reason)
+            ),
         ),
-        FailureKind::Starting | FailureKind::Stopping => (
+        FailureKind::Starting => (
             stage_of_waiting,
-            format!("the node at {address} is not ready: {reason}"),
+            format!("the node at {address} is starting: {}", of_start(reason)),
         ),
+        FailureKind::Stopping => (stage_of_waiting, format!("the node at {address} is stopping")),
         FailureKind::NoUpstream => (
             Stage::Process,
             format!(

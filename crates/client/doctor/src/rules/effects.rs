@@ -10,8 +10,6 @@ use muster_model::ErrorKind;
 const DIVERGENCE_MS_MAX: f64 = 10_000.0;
 /// Committed writes that a node may still have to apply: one second of writes at full load.
 const LAG_MAX: u64 = 10_000;
-/// The members spread their connections within this time after a restart.
-const BALANCED_AFTER_MS: u64 = 180_000;
 
 pub(super) fn judge(survey: &Survey, found: &mut Findings) {
     let has_cause = found.has_cause_of(Stage::Effect);
@@ -27,17 +25,6 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
         }
     }
     found.extend(Stage::Effect, held_instances(&reports));
-
-    let Some(guide) = reports.iter().max_by_key(|told| told.authority()) else {
-        return;
-    };
-    let uneven = muster_cli::uneven_connections(guide.members());
-    let mut details = reports.iter().filter_map(|told| told.details.as_ref());
-    if has_cause || details.any(|details| details.uptime_ms < BALANCED_AFTER_MS) {
-        found.note(uneven);
-    } else {
-        found.extend(Stage::Upkeep, uneven);
-    }
 }
 
 fn without_leader(reports: &[&NodeReport], has_cause: bool) -> Vec<String> {

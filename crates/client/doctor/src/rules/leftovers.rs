@@ -25,6 +25,14 @@ pub(super) fn judge(facts: &Facts, found: &mut Findings) {
     problems.extend(forgotten(&data.disabled, *now_ms));
     found.extend(Stage::Upkeep, problems);
 
+    // After each restart or fault the connections are uneven, until the members have spread them.
+    let guide = facts.survey.reports().into_iter().max_by_key(|told| told.authority());
+    let uneven = guide.and_then(|guide| muster_cli::uneven_connections(guide.members()));
+    match data.switches.get("balanceConnections") {
+        Some(Value::Bool(false)) => found.extend(Stage::Upkeep, uneven),
+        _ => found.note(uneven),
+    }
+
     // Any client can cause the following, so they are no problems.
     found.note(unanswered_pushes(facts));
     found.note(data.refusals.iter().take(REFUSALS_NAMED_MAX).map(ToString::to_string));

@@ -76,7 +76,8 @@ fn judge_refusals(refusals: &[&Link], survey: &Survey, found: &mut Findings) {
     // The finding about that node, or about its cluster_name, is the reason.
     let is_explained = |link: &&Link| {
         let Some(Ok(told)) = survey.node(link.to).map(|peer| &peer.told) else {
-            return false;
+            return link.obstacle() == Some(Obstacle::WrongNode)
+                && survey.node(link.to).is_some_and(|peer| !peer.is_alive);
         };
         let is_member = survey.node(link.to).is_some_and(|peer| peer.report().is_some());
         let names = told.setting("cluster_name").zip(link.from.setting("cluster_name"));

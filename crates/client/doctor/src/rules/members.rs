@@ -1,9 +1,13 @@
 //! Whether the node at each member's address is that member, and has its data.
 
+use super::reasons::of_start;
 use super::silence;
 use crate::facts::{Failure, FailureKind, Node, Survey};
 use crate::finding::{Findings, Stage, members};
 use crate::report::NodeReport;
+use muster_admin_model::details::{FailedCall, Obstacle};
+use muster_admin_model::sentences::mentions;
+use muster_model::ErrorKind;
 
 pub(super) fn judge(survey: &Survey, found: &mut Findings) {
     for node in &survey.nodes {
@@ -26,8 +30,6 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
                 ),
             ),
             Ok(_) => {}
-            // Its callers name the reason. What answers at its address can be a member of another cluster.
-            Err(_) if !node.is_alive && survey.nodes.iter().any(|caller| caller.cannot_use(*id)) => {}
             Err(failure) => of_failure(node, failure, survey, found),
         }
     }
@@ -35,9 +37,25 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
 
 fn of_failure(node: &Node, failure: &Failure, survey: &Survey, found: &mut Findings) {
     let (Node { id, address, .. }, reason) = (node, &failure.reason);
+    if !node.is_alive {
+        if let Some(refusal) = wrong_node(*id, survey) {
+            return found.add(Stage::Identity, of_wrong_node(node, failure, &refusal.reason));
+        }
+        // Its callers name the reason. What answers at its address can be a member of another cluster.
+        if survey.nodes.iter().any(|caller| caller.cannot_use(*id)) {
+            return;
+        }
+    }
     let problem = match failure.kind {
-        FailureKind::Empty => format!("member {id} runs, but has not joined the cluster ({reason})"),
-        FailureKind::Starting => format!("member {id} is starting: wait until it is ready. It says: {reason}"),
+        FailureKind::Empty => format!("member {id} runs, but has not joined the cluster: {}", of_start(reason)),
+        // Waiting does not help such a node.
+        FailureKind::Starting if mentions(reason, ErrorKind::MemberUnusable) => {
+            return found.add(Stage::Trust, format!("member {id}: {}", of_start(reason)));
+        }
+        FailureKind::Starting => format!(
+            "member {id} is starting: wait until it is ready. It says: {}",
+            of_start(reason)
+        ),
         FailureKind::Stopping => format!("member {id} is stopping: start it again when it has ended"),
         FailureKind::Denied => format!(
             "member {id} refuses the login that the others accept ({reason}): read /health/ready at {address}, which needs no login"
@@ -51,6 +69,27 @@ fn of_failure(node: &Node, failure: &Failure, survey: &Survey, found: &mut Findi
         FailureKind::Silent(obstacle) => silence::of_member(node, obstacle, reason, survey),
     };
     found.add(Stage::Process, problem);
+}
+
+/// Returns what a member was told by another node at the address of member `id`.
+fn wrong_node(id: u64, survey: &Survey) -> Option<&FailedCall> {
+    let mut calls = survey.reports().into_iter().filter_map(|told| told.failed_call(id));
+    calls.find(|call| call.obstacle == Obstacle::WrongNode)
+}
+
+/// For a node that sends no report, usually because it has other users.
+fn of_wrong_node(node: &Node, failure: &Failure, refusal: &str) -> String {
+    let Node { id, address, .. } = node;
+    let own_words = match failure.kind {
+        FailureKind::Unreported | FailureKind::Starting | FailureKind::Empty => {
+            &format!(". It says: {}", of_start(&failure.reason))
+        }
+        _ => "",
+    };
+    format!(
+        "the node at {address} is not member {id} ({refusal}): keep the data folder that it uses, and start member {id} with its own \
+         settings and data folder. Only if that folder is lost, start it with its own settings and a new, empty folder{own_words}"
+    )
 }
 
 fn is_called_in_vain(id: u64, survey: &Survey) -> bool {

@@ -142,10 +142,7 @@ fn plain_clients(reports: &[&NodeReport]) -> Option<String> {
 }
 
 fn plain_members(reports: &[&NodeReport]) -> Option<String> {
-    let is_plain = |told: &NodeReport| {
-        told.setting("peer.proof") == Some("none") || told.setting("peer.plaintext_too") == Some("true")
-    };
-    let names = those(reports, |told| told.members().len() > 1 && is_plain(told))?;
+    let names = those(reports, |told| told.members().len() > 1 && told.accepts_plain_members())?;
     Some(format!(
         "the port for members accepts calls without TLS at {names}: set peer.cluster_key with peer.plaintext_too on all nodes, and then \
          remove peer.plaintext_too. Restart one node at a time after each step"

@@ -2,7 +2,7 @@
 
 use crate::finding::{Findings, Stage, members};
 use crate::report::NodeReport;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The settings with which a client fares differently at each node, and what the difference does.
 const MUST_AGREE: &[(&[&str], &str)] = &[
@@ -124,7 +124,10 @@ pub(super) fn judge(reports: &[&NodeReport], found: &mut Findings) {
     for told in reports {
         awaited_restart(told, found);
     }
-    found.note(uncompared(reports));
+    if reports.len() > 1 {
+        found.note(uncompared_settings(reports));
+        found.note(uncompared_secrets(reports));
+    }
 }
 
 /// Returns the members by their values of a setting.
@@ -212,31 +215,20 @@ fn awaited_restart(told: &NodeReport, found: &mut Findings) {
     }
 }
 
-fn uncompared(reports: &[&NodeReport]) -> Vec<String> {
-    let mut notes = Vec::new();
-    if reports.len() < 2 {
-        return notes;
-    }
-    for told in reports.iter().filter(|told| told.is_partial) {
-        notes.push(format!(
-            "the settings of member {} are not compared: it has sent no full report",
-            told.id()
-        ));
-    }
-    let silent = reports.iter().filter(|told| told.details.is_none() && !told.is_partial);
-    let silent: BTreeSet<_> = silent.map(|told| told.id()).collect();
-    if !silent.is_empty() {
-        notes.push(format!(
-            "the settings of {} are not compared: a node before version 0.7.0 neither tells nor relays them",
-            members(silent)
-        ));
-    }
-    let has_secret = |told: &&NodeReport| reported_settings().any(|key| told.setting(key) == Some("set"));
-    let is_plain = |told: &&NodeReport| {
-        told.setting("peer.proof") == Some("none") || told.setting("peer.plaintext_too") == Some("true")
+fn uncompared_settings(reports: &[&NodeReport]) -> Vec<String> {
+    let sentence = |told: &&NodeReport| {
+        let why = match told.is_partial {
+            true => "it has sent no full report",
+            false => "a node before version 0.7.0 neither tells nor relays them",
+        };
+        format!("the settings of member {} are not compared: {why}", told.id())
     };
-    if reports.iter().any(has_secret) && reports.iter().any(is_plain) {
-        notes.push("the files with secrets are not compared, because the members talk without TLS".to_owned());
-    }
-    notes
+    let silent = reports.iter().filter(|told| told.details.is_none());
+    silent.map(sentence).collect()
+}
+
+fn uncompared_secrets(reports: &[&NodeReport]) -> Option<String> {
+    let has_secret = |told: &&NodeReport| reported_settings().any(|key| told.setting(key) == Some("set"));
+    let is_skipped = reports.iter().any(has_secret) && reports.iter().any(|told| told.accepts_plain_members());
+    is_skipped.then(|| "the files with secrets are not compared, because the members talk without TLS".to_owned())
 }

@@ -17,8 +17,8 @@ pub(super) fn of_member(node: &Node, own: Obstacle, reason: &str, survey: &Surve
     };
     let what = match obstacle {
         Obstacle::Refused => format!(
-            "its machine refuses the connection, so the node does not run: start it. If it ends again, the last line of its log says why. \
-             If a node runs there, it listens on another address, as with the packaged settings: restart it with the settings of member \
+            "its machine refuses the connection. If the node does not run, start it; if it ends again, the last line of its log says why. \
+             If it runs, it listens on another address, as with the packaged settings: restart it with the settings of member \
              {id}{removal}"
         ),
         Obstacle::NoAnswer => {

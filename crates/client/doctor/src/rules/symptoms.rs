@@ -118,7 +118,12 @@ fn own_faults(told: &NodeReport, found: &mut Findings) {
             // These have sentences of their own.
             "disk_full" | "missing_writes" => continue,
             "second_cluster" | "cluster_of_one" | "duplicate" => Stage::Identity,
-            "refused_duplicate" | "lost_writes" => Stage::Upkeep,
+            "lost_writes" => Stage::Upkeep,
+            // The second node does no harm, and this fault stays for ten minutes after the repair.
+            "refused_duplicate" => {
+                found.note([format!("member {}: {}", told.id(), fault.text)]);
+                continue;
+            }
             _ => Stage::Machine,
         };
         found.add(stage, format!("member {}: {}", told.id(), fault.text));

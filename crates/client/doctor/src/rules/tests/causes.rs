@@ -126,8 +126,8 @@ fn the_first_finding_names_why_a_member_is_not_reached() {
     use Obstacle::{ConnectTimeout, Lookup, NoAnswer, Refused, Untrusted, WrongNode};
     let new = Cluster::new;
     check(vec![
-        (new().silent(Silent(Refused), Refused),               "does not run: start it",          &["firewall", "hangs"]),
-        (new().silent(Silent(ConnectTimeout), Refused),        "does not run: start it",          &["firewall"]),
+        (new().silent(Silent(Refused), Refused),               "does not run, start it",          &["firewall", "hangs"]),
+        (new().silent(Silent(ConnectTimeout), Refused),        "does not run, start it",          &["firewall"]),
         (new().silent(Silent(NoAnswer), NoAnswer),             "the process hangs",               &["firewall", "remove"]),
         (new().silent(Silent(ConnectTimeout), NoAnswer),       "nothing comes back",              &["hangs", "start it"]),
         (new().silent(Silent(Refused), ConnectTimeout),        "nothing comes back",              &["does not run"]),
@@ -139,6 +139,7 @@ fn the_first_finding_names_why_a_member_is_not_reached() {
         (new().apart(ConnectTimeout),                          "lead to member 3",                &["start it", "write"]),
         (new().apart(Lookup),                                  "lookup of that name fails",       &["firewall"]),
         (new().apart(WrongNode).setting(&[3], "cluster_name", "test"), "test at member 3",        &["firewall", "calls to"]),
+        (new().silent(FailureKind::Denied, WrongNode),         "is not member 3 (reason)",        &["firewall", "login"]),
         (new().calls_fail(&[1], 3, Refused),                   "its peer_listen",                 &["start it"]),
     ]);
 }
@@ -178,8 +179,11 @@ fn a_proxy_a_release_without_details_and_a_fresh_restart_are_no_problems() {
             member.connections = Some(count);
         }
     };
+    let mut unbalanced = Cluster::new().at(&[1, 2, 3], uneven);
+    unbalanced.0.data.switches = [("balanceConnections".to_owned(), json!(false))].into();
+    assert!(unbalanced.verdict(&Goal::Health).problems[0].contains("uneven"));
     let restarted = Cluster::new().at(&[1, 2, 3], uneven);
-    assert!(restarted.verdict(&Goal::Health).problems[0].contains("uneven"));
+    let restarted = restarted.at(&[1], |told| told.status.faults = vec![fault(3)]);
     for (cluster, note) in [
         (Cluster::new().given(Ok(report(2, "own"))), "the newest backup"),
         (
