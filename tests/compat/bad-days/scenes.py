@@ -8,6 +8,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
+import diagnoses
 from clusters import PASSWORD, USER, Muster, until
 from jvms import Jvm
 from limits import Limits
@@ -42,7 +43,7 @@ def stalled_provider(stage: Stage) -> None:
             time.sleep(3)
             lost += stage.network.heal()
             time.sleep(6)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.FEW_SILENT_INSTANCES)
     assert lost > 0
 
 
@@ -55,7 +56,7 @@ def paused_provider(stage: Stage) -> None:
             with paused(*(jvm.process for jvm in stage.site.providers)):
                 time.sleep(10)
             time.sleep(7)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.FEW_SILENT_INSTANCES)
 
 
 # The lease of a client 1.x lasts 15 s.
@@ -69,7 +70,7 @@ def dead_machine(stage: Stage) -> None:
         for group, place, _ in stage.callers():
             stage.note(stage.service(group, place), "dead", group.first_port + place)
         time.sleep(30)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.FEW_SILENT_INSTANCES)
         time.sleep(10)
     assert stage.network.heal() > 0
 
@@ -117,7 +118,7 @@ def slow_health_url(stage: Stage) -> None:
         stage.note(service, "dead", HealthUrl.BROKEN)
         stage.wait_until_right()
         stage.note(service, "alive", HealthUrl.SLOW)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.HEALTHY)
         stage.watch("checks", 20)
         assert servers[HealthUrl.SLOW].checks >= 3
 
@@ -144,7 +145,7 @@ def silent_dubbo_providers(stage: Stage) -> None:
         time.sleep(40)
         if isinstance(stage.cluster, Muster):
             until("muster holds them", lambda: stage.cluster.held_instances() >= silent_count, 30)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.SILENT_INSTANCES)
         stage.watch("silent", 15)
         consumers.tell("rest")
         assert stage.network.heal() > 0
@@ -159,7 +160,7 @@ def restarted_nginx(stage: Stage) -> None:
     stage.open_applications()
     with stage.period("restart"):
         stage.site.nginx.kill()
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.HEALTHY)
         time.sleep(3)
         stage.cluster.start_nginx()
         time.sleep(15)
@@ -181,7 +182,7 @@ def paused_node(stage: Stage) -> None:
     with stage.period("pause"):
         with paused(stage.cluster.services[node].process):
             time.sleep(PAUSE_S / 2)
-            stage.ask_doctor()
+            stage.ask_doctor(diagnoses.HUNG_NODE)
             time.sleep(PAUSE_S / 2)
         time.sleep(15)
     stage.watch("afterwards", 12)
@@ -207,7 +208,7 @@ def partition(stage: Stage) -> None:
     with stage.period("partition"):
         stage.network.cut(node, stage.reachable)
         time.sleep(10)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.CUT_LINKS)
         stage.changed_configs = [stage.changing, stage.late]
         ends_at = time.monotonic() + 35
         until("the majority takes a change of a list", lambda: stage.change(quiet, 2), 30)
@@ -227,7 +228,7 @@ def new_password(stage: Stage) -> None:
     stage.open_applications()
     with stage.period("change"):
         cluster.rotate_password(user, "another-password")
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.HEALTHY)
         time.sleep(45)
     node = cluster.leader()
     assert cluster.can_log_in(node, user, "another-password"), "the password has not changed"
@@ -254,7 +255,7 @@ def killed_node(stage: Stage) -> None:
     with stage.period("failure"):
         stage.cluster.kill(node)
         time.sleep(30)
-    stage.ask_doctor()
+    stage.ask_doctor(diagnoses.STOPPED_NODE)
     stage.watch("afterwards", 12)
 
 
@@ -267,7 +268,7 @@ def rolling_restart(stage: Stage) -> None:
             stage.cluster.stop(node)
             stage.cluster.start(node)
             stage.cluster.wait_for_all()
-            stage.ask_doctor()
+            stage.ask_doctor(diagnoses.HEALTHY)
             time.sleep(10)
     stage.watch("afterwards", 12)
 
@@ -285,7 +286,7 @@ def power_failure(stage: Stage) -> None:
         time.sleep(POWER_OFF_S)
         stage.cluster.start(*stage.cluster.nodes)
         time.sleep(30)
-    stage.ask_doctor()
+    stage.ask_doctor(diagnoses.HEALTHY)
     stage.watch("afterwards", 12)
 
 
@@ -297,7 +298,7 @@ def two_nodes_down(stage: Stage) -> None:
     with stage.period("failure"):
         stage.cluster.kill(*stage.cluster.nodes[:2])
         time.sleep(25)
-    stage.ask_doctor()
+    stage.ask_doctor(diagnoses.STOPPED_NODE)
     stage.watch("alone", 45)
 
 
@@ -314,7 +315,7 @@ def last_node_restarts(stage: Stage) -> None:
         cluster.stop(cluster.nodes[2])
         cluster.start(cluster.nodes[2])
         time.sleep(40)
-    stage.ask_doctor()
+    stage.ask_doctor(diagnoses.STOPPED_NODE)
     with stage.period("new applications"):
         for group, place, app in stage.callers():
             newcomer = f"{group.name}-new{place}"
@@ -337,7 +338,7 @@ def lost_volumes(stage: Stage) -> None:
         cluster.start(*cluster.nodes)
         cluster.wait_for_all()
         time.sleep(20)
-    stage.ask_doctor()
+    stage.ask_doctor(diagnoses.HEALTHY)
     stage.watch("empty", 20)
     api = cluster.api(cluster.nodes[0])
     assert api.config(stage.constant) is None, "the cluster has kept its data"
@@ -363,7 +364,7 @@ def dead_node_machine(stage: Stage) -> None:
         stage.network.cut(node)
         stage.cluster.kill(node)
         time.sleep(50)
-    stage.ask_doctor()
+    stage.ask_doctor(diagnoses.DEAD_MACHINE)
     stage.watch("afterwards", 12)
     assert stage.network.heal() > 0
 
@@ -379,7 +380,7 @@ def two_node_machines_dead(stage: Stage) -> None:
             stage.network.cut(node)
         stage.cluster.kill(*stage.cluster.nodes[:2])
         time.sleep(50)
-    stage.ask_doctor()
+    stage.ask_doctor(diagnoses.DEAD_MACHINE)
     stage.watch("afterwards", 20)
     assert stage.network.heal() > 0
 
@@ -403,7 +404,7 @@ def early_node(stage: Stage) -> None:
         cluster.stop(*late)
         cluster.start(early)
         time.sleep(35)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.STOPPED_NODE)
         time.sleep(10)
         cluster.start(*late)
         cluster.wait_for_all()
@@ -425,6 +426,6 @@ def cut_off_node(stage: Stage) -> None:
         stage.network.set_rules(*(f"{rule} meta l4proto tcp reject with tcp reset" for rule in refused))
         stage.network.cut(node, [*others, stage.site.provider_machine])
         time.sleep(20)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.CUT_LINKS)
         time.sleep(10)
     assert stage.network.heal() > 0

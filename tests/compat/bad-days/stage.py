@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from itertools import count
 
 from clusters import PASSWORD, USER, Cluster, Muster, host_name, until
+from diagnoses import Diagnosis
 from jvms import Jvm
 from network import Machine
 from proxy import GRPC_PORT, PORT
@@ -201,18 +202,16 @@ class Stage:
             if group.name.startswith("1."):
                 group.callers.tell("health", app)
 
-    def ask_doctor(self, says: str | None = None) -> None:
-        """Runs `muster doctor` while the scene goes on. Its output must match the regular expression, and is kept in the lane's folder."""
+    def ask_doctor(self, expected: Diagnosis) -> None:
+        """Runs `muster doctor` while the scene goes on. Its output is checked at the end, and kept in the lane's folder."""
         if not isinstance(self.cluster, Muster):
             return
         doctor = self.cluster.doctor()
 
         def check() -> None:
-            if says is None:
-                doctor.kill()
             output, _ = doctor.communicate()
             (self.network.folder / f"doctor-{self.name}.log").write_text(output)
-            assert says is None or re.search(says, output), f"doctor does not say {says!r}:\n{output}"
+            expected.check(output)
 
         self.cleanup.callback(check)
 

@@ -8,6 +8,7 @@ import subprocess
 import time
 from pathlib import Path
 
+import diagnoses
 from clusters import Muster, host_name
 from isolation import mount
 from limits import Limits
@@ -42,7 +43,7 @@ def slow_name_server(stage: Stage) -> None:
     stage.open_applications()
     stage.add_second_providers()
     stage.watch("slow", max(counts_from - time.monotonic(), 0) + 80)
-    stage.ask_doctor()
+    stage.ask_doctor(diagnoses.SLOW_DNS)
     stage.watch("afterwards", 12)
 
 
@@ -56,7 +57,7 @@ def slow_name_server_restart(stage: Stage) -> None:
         assert lookup_s(cluster.nodes[0]) >= 5
         restart(stage, cluster.nodes[0])
         time.sleep(30)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.SLOW_DNS)
         restart(stage, cluster.nodes[1])
         time.sleep(20)
     stage.watch("afterwards", 12)
@@ -79,7 +80,7 @@ def dead_name_servers(stage: Stage) -> None:
         cluster.nginx.kill()
         cluster.start_nginx()
         time.sleep(20)
-    stage.ask_doctor()
+    stage.ask_doctor(diagnoses.DEAD_DNS)
     stage.watch("afterwards", 12)
 
 
@@ -94,7 +95,7 @@ def blocked_log(stage: Stage) -> None:
         cluster.pipes[node].block()
         restart(stage, next(other for other in cluster.nodes if other != node))
         time.sleep(45)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.BLOCKED_LOG)
         time.sleep(15)
         if isinstance(cluster, Muster):
             threads = Path(f"/proc/{cluster.services[node].process.pid}/task")
@@ -129,7 +130,7 @@ def full_disk(stage: Stage) -> None:
             except OSError as error:
                 assert error.errno == errno.ENOSPC
         time.sleep(30)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.FULL_DISK)
         time.sleep(10)
         filler.unlink()
         time.sleep(10)
@@ -149,7 +150,7 @@ def few_open_files(stage: Stage) -> None:
         _, hard = usual = resource.prlimit(pid, resource.RLIMIT_NOFILE)
         resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, hard))
         time.sleep(10)
-        stage.ask_doctor()
+        stage.ask_doctor(diagnoses.NO_OPEN_FILES)
         time.sleep(10)
         assert service.is_running(), "the node has ended"
         resource.prlimit(pid, resource.RLIMIT_NOFILE, usual)

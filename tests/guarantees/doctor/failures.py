@@ -1,6 +1,7 @@
 """Failures of processes, machines, links and of what surrounds the nodes."""
 
 import glob
+import resource
 import shutil
 import subprocess
 
@@ -135,6 +136,16 @@ def full_disk(deployment: Reference) -> Mishap:
     filler = disk / "core.dump"
     subprocess.run(["fallocate", f"--length={shutil.disk_usage(disk).free - (90 << 20)}", filler], check=True)
     return Mishap("the disk of member 3 is almost full", lambda _: filler.unlink())
+
+
+@mishap
+def no_more_open_files(deployment: Reference) -> Mishap:
+    """Node 3 can open no further file or connection."""
+    pid = deployment.nodes[2].process.pid
+    _, hard = usual = resource.prlimit(pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, hard))
+    words = ("--server", addresses(deployment))
+    return Mishap("member 3 .*open files", lambda _: resource.prlimit(pid, resource.RLIMIT_NOFILE, usual), "firewall|start it", words)
 
 
 @mishap

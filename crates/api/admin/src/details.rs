@@ -12,6 +12,7 @@ pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
     details.settings = admin.settings.values.clone();
     details.uptime_ms = clock.now().saturating_duration_since(admin.server.started).as_millis() as u64;
     details.clock_ms = clock.wall_ms();
+    details.is_out_of_files = is_out_of_files();
     details.lookups = Resolver::shared().troubles().into_iter().map(lookup).collect();
     for member in admin.naming.membership().view().peers() {
         let failure = admin.operations.parts.transport.last_failure(member.id);
@@ -21,6 +22,12 @@ pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
         details.failed_calls.extend(call);
     }
     details
+}
+
+/// Opens a socket, which sends nothing.
+fn is_out_of_files() -> bool {
+    // `ENFILE` and `EMFILE`, which have no `ErrorKind`.
+    tokio::net::TcpSocket::new_v4().is_err_and(|error| matches!(error.raw_os_error(), Some(23 | 24)))
 }
 
 fn lookup(trouble: Trouble) -> LookupTrouble {

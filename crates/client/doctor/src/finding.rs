@@ -8,8 +8,8 @@ pub(crate) enum Stage {
     /// A key, a certificate or a setting keeps members apart.
     Trust,
     Clock,
-    /// The name servers.
-    Lookup,
+    /// What each new connection needs: name servers and open files.
+    Resources,
     /// A node does not run, hangs, or cannot be found.
     Process,
     /// The log, the disk or the CPU of a node.

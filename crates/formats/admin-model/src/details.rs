@@ -17,6 +17,8 @@ pub struct NodeDetails {
     pub failed_calls: Vec<FailedCall>,
     /// The host names whose last lookup has failed or was slow.
     pub lookups: Vec<LookupTrouble>,
+    /// Whether the node has reached its limit of open files, or the machine has.
+    pub is_out_of_files: bool,
     /// The time since the start of the node.
     pub uptime_ms: u64,
     /// The clock of the node, in milliseconds since the epoch.

@@ -5,6 +5,7 @@ use super::silence;
 use crate::facts::{Address, Failure, FailureKind, Survey};
 use crate::finding::{Findings, Stage};
 use crate::report::NodeReport;
+use muster_admin_model::details::Obstacle;
 
 /// The mark that the survey puts in place of the reasons of a node on loopback, because those blame the other members.
 pub(crate) const ON_LOOPBACK: &str = "listens on loopback, so the other members cannot reach it at its member address: start each \
@@ -61,6 +62,10 @@ fn of_outsider(address: &str, told: &NodeReport, survey: &Survey) -> Option<Stri
 fn of_members_address(address: &str, failure: &Failure) -> String {
     let reason = &failure.reason;
     match failure.kind {
+        FailureKind::Silent(Obstacle::Lookup) => format!(
+            "the lookup of its name in {address} fails on this machine ({reason}): check the name servers of this machine"
+        ),
+        FailureKind::Silent(Obstacle::NoAnswer) => format!("it does not answer a new connection to {address}"),
         FailureKind::Silent(_) => format!(
             "this machine does not reach it at {address} ({reason}): check its setting listen, that address, and the firewalls on the \
              way to that port"

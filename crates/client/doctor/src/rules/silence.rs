@@ -8,7 +8,7 @@ use muster_model::ErrorKind;
 pub(super) fn of_member(node: &Node, own: Obstacle, reason: &str, survey: &Survey) -> String {
     let Node { id, address, .. } = node;
     if node.is_alive {
-        return of_living(node, reason, survey);
+        return of_living(node, own, reason, survey);
     }
     let (obstacle, seen) = weigh(node, own, reason, survey);
     let removal = match may_remove(survey) {
@@ -58,11 +58,14 @@ fn weigh<'a>(node: &Node, own: Obstacle, reason: &'a str, survey: &'a Survey) ->
 }
 
 /// For a member that still answers the pings of the others, which carry its problems.
-fn of_living(node: &Node, reason: &str, survey: &Survey) -> String {
+fn of_living(node: &Node, own: Obstacle, reason: &str, survey: &Survey) -> String {
     let reports = survey.reports();
     let mut views = reports.iter().flat_map(|told| told.members());
     let advice = match views.find(|seen| seen.id == node.id && !seen.reasons.is_empty()) {
         Some(seen) => format!("It tells them: {}", seen.reasons.join("; ")),
+        None if own == Obstacle::NoAnswer => {
+            "It takes no new connection: read its log, and compare its open files with its limit".to_owned()
+        }
         None => "Read its log, and look at the load of its machine".to_owned(),
     };
     format!(

@@ -1,4 +1,4 @@
-//! The name servers and the log of each member.
+//! The name servers, the log and the open files of each member.
 
 use crate::finding::{Findings, Stage, members};
 use crate::report::NodeReport;
@@ -15,6 +15,13 @@ pub(super) fn judge(reports: &[&NodeReport], found: &mut Findings) {
             );
             found.add(Stage::Machine, problem);
         }
+        if told.details.as_ref().is_some_and(|details| details.is_out_of_files) {
+            let problem = format!(
+                "member {id} has reached its limit of open files, so it accepts no connection: raise that limit, with prlimit for the \
+                 running process and with LimitNOFILE in the systemd unit"
+            );
+            found.add(Stage::Resources, problem);
+        }
         let lookups = || told.details.iter().flat_map(|details| &details.lookups);
         of_servers.extend(lookups().find(|it| it.is_of_servers).map(|it| (id, it)));
         // The name of a pod is missing or outdated during each of its restarts. If calls fail for that reason, a finding says so.
@@ -28,7 +35,7 @@ pub(super) fn judge(reports: &[&NodeReport], found: &mut Findings) {
             members(of_servers.iter().map(|(id, _)| *id)),
             in_last_minute(example)
         );
-        found.add(Stage::Lookup, problem);
+        found.add(Stage::Resources, problem);
     }
 }
 

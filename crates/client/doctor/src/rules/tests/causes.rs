@@ -165,6 +165,7 @@ fn the_first_finding_names_what_is_wrong_with_running_members() {
         (skewed,                                          "member 3 is 9000 ms behind",               &["network"]),
         (new().metric(&[2], "muster_log_blocked", 1),     "the log of member 2 is blocked",           &["firewall"]),
         (new().details(&[1, 2], |it| it.lookups = vec![slow.clone()]), "DNS fails at member 1 and",   &["firewall"]),
+        (new().details(&[3], |it| it.is_out_of_files = true), "3 has reached its limit of open files", &["firewall"]),
         (expiring,                                        "the server at nginx:443 ends in 1 day",    &[]),
         (new().given(Ok(report(1, "other"))),             "given:8848 is member 1 of another cluster", &[]),
         (new().given(Ok(report(4, "own"))),               "has removed or replaced it",               &["add it"]),
