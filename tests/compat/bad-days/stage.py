@@ -2,7 +2,6 @@
 
 import contextlib
 import http.client
-import re
 import subprocess
 import threading
 import time
