@@ -86,7 +86,7 @@ def main() -> None:
     parser.add_argument("--list", action="store_true", help="list the mishaps")
     parser.add_argument("--leave", nargs=2, metavar=("MISHAP", "FOLDER"), help="set up a mishap for a person, with its tools in a new folder")
     parser.add_argument("--one", help=argparse.SUPPRESS)
-    given = parser.parse_args()
+    given = parser.parse_intermixed_args()
     if given.list:
         print("\n".join(f"{name:28} {set_up.__doc__}" for name, set_up in MISHAPS.items()))
     elif given.leave:
