@@ -145,7 +145,7 @@ def no_more_open_files(deployment: Reference) -> Mishap:
     _, hard = usual = resource.prlimit(pid, resource.RLIMIT_NOFILE)
     resource.prlimit(pid, resource.RLIMIT_NOFILE, (3, hard))
     words = ("--server", addresses(deployment))
-    return Mishap("member 3 .*open files", lambda _: resource.prlimit(pid, resource.RLIMIT_NOFILE, usual), "firewall|start it", words)
+    return Mishap("member 3 .*open files", lambda _: resource.prlimit(pid, resource.RLIMIT_NOFILE, usual), "firewall|start it|repair the file|DNS", words)
 
 
 @mishap

@@ -43,7 +43,7 @@ def unnamed_proxy(deployment: Reference) -> Mishap:
 def other_cluster_name(deployment: Reference) -> Mishap:
     """Node 3 has another `cluster_name`."""
     # The console of another node gets no report from node 3.
-    cause = 'cluster_name is "test" at member 3|is not member 3 .*another cluster'
+    cause = 'cluster_name is "test" at member 3|is not member 3 .*another cluster_name'
     return wrong_setting(deployment, "^cluster_name = .*", 'cluster_name = "test"', cause)
 
 

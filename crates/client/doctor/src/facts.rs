@@ -3,7 +3,7 @@
 use crate::report::NodeReport;
 use muster_admin_model::answers::{LdapServers, MemberStatus, UnfinishedRestore};
 use muster_admin_model::approval::ConfigProtection;
-use muster_admin_model::details::Obstacle;
+use muster_admin_model::details::{FailedCall, Obstacle};
 use muster_admin_model::logins::Logins;
 use muster_admin_model::pods::PodsStatus;
 use muster_admin_model::refusals::RefusedRegistration;
@@ -204,6 +204,12 @@ impl Survey {
         })
     }
 
+    /// Returns how another node at the address of member `id` has refused a member.
+    pub(crate) fn wrong_node_at(&self, id: u64) -> Option<&FailedCall> {
+        let mut calls = self.reports().into_iter().filter_map(|told| told.failed_call(id));
+        calls.find(|call| call.obstacle == Obstacle::WrongNode)
+    }
+
     pub(crate) fn has_leader(&self) -> bool {
         self.reports().iter().any(|told| told.status.leader.is_some())
     }
@@ -259,7 +265,7 @@ impl Failure {
             (ErrorKind::Stopping, FailureKind::Stopping),
         ];
         let named = kinds.into_iter().find(|(kind, _)| mentions(&reason, *kind));
-        let kind = named.map_or(FailureKind::Unexpected, |(_, kind)| kind);
+        let kind = named.map_or(FailureKind::Unreported, |(_, kind)| kind);
         Self { kind, reason }
     }
 

@@ -46,20 +46,12 @@ pub async fn ask_or_knock<T>(
         Err(answer) => return answer,
     };
     Err(match knocked {
-        Ok(Some(readiness)) if !readiness.ready => of_unready(&readiness),
+        Ok(Some(readiness)) if !readiness.ready => Failure::of_answer(readiness.reasons.join("; ")),
         _ if !failure.is_silence() => failure,
         Ok(Some(_)) => Failure::new(FailureKind::Unreported, failure.reason),
         Ok(None) => Failure::new(FailureKind::Unexpected, failure.reason),
         Err(obstacle) => obstacle,
     })
-}
-
-fn of_unready(readiness: &Readiness) -> Failure {
-    let mut failure = Failure::of_answer(readiness.reasons.join("; "));
-    if failure.kind == FailureKind::Unexpected {
-        failure.kind = FailureKind::Unreported;
-    }
-    failure
 }
 
 /// Asks for the readiness without TLS. `None` for any other sign of life, such as an alert of TLS.

@@ -75,6 +75,11 @@ impl NodeReport {
         self.details.as_ref()?.settings.get(key).map(String::as_str)
     }
 
+    /// Such a node also fails to read its files and to look up names, although nothing is wrong with them.
+    pub(crate) fn is_out_of_files(&self) -> bool {
+        self.details.as_ref().is_some_and(|details| details.is_out_of_files)
+    }
+
     /// Whether the port for members takes calls without TLS.
     pub(crate) fn accepts_plain_members(&self) -> bool {
         self.setting("peer.proof") == Some("none") || self.setting("peer.plaintext_too") == Some("true")

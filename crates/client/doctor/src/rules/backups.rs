@@ -22,8 +22,8 @@ fn lacks_data(told: &NodeReport) -> bool {
 pub(super) fn judge(reports: &[&NodeReport], now_ms: u64, found: &mut Findings) {
     for told in reports {
         let id = told.id();
-        // A backup needs a leader, and a node that is ready.
-        let can_back_up = told.status.ready && told.status.leader.is_some();
+        // A backup needs a leader, and a node that is ready and can open files.
+        let can_back_up = told.status.ready && told.status.leader.is_some() && !told.is_out_of_files();
         if can_back_up && told.metric("muster_backup_failing") > 0.0 {
             let problem =
                 format!("the backups of member {id} fail: the line \"backup failed\" in its log gives the reason");

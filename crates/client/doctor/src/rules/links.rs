@@ -73,23 +73,28 @@ fn is_told_by_caller(link: &Link, links: &[Link]) -> bool {
 }
 
 fn judge_refusals(refusals: &[&Link], survey: &Survey, found: &mut Findings) {
-    // The finding about that node, or about its cluster_name, is the reason.
-    let is_explained = |link: &&Link| {
-        let Some(Ok(told)) = survey.node(link.to).map(|peer| &peer.told) else {
-            return link.obstacle() == Some(Obstacle::WrongNode)
-                && survey.node(link.to).is_some_and(|peer| !peer.is_alive);
-        };
-        let is_member = survey.node(link.to).is_some_and(|peer| peer.report().is_some());
-        let names = told.setting("cluster_name").zip(link.from.setting("cluster_name"));
-        !is_member || told.is_retired() || names.is_some_and(|(one, other)| one != other)
-    };
-    let open = refusals.iter().copied().filter(|link| !is_explained(link));
+    let open = refusals.iter().copied().filter(|link| !is_explained(link, survey));
     let (untrusted, others): (Vec<_>, Vec<_>) = open.partition(|link| link.obstacle() == Some(Obstacle::Untrusted));
     match common_end(&untrusted) {
         Some(id) => found.add(Stage::Trust, of_outcast(id, &untrusted)),
         None => found.extend(Stage::Trust, untrusted.iter().map(|link| link.quote())),
     }
     found.extend(Stage::Trust, others.iter().map(|link| link.quote()));
+}
+
+/// Whether a finding about the other node, or about its `cluster_name`, gives the reason of a refusal.
+fn is_explained(link: &Link, survey: &Survey) -> bool {
+    let Some(peer) = survey.node(link.to) else {
+        return false;
+    };
+    if peer.told.is_err() {
+        return !peer.is_alive && survey.wrong_node_at(peer.id).is_some();
+    }
+    let Some(told) = peer.report() else {
+        return true;
+    };
+    let names = told.setting("cluster_name").zip(link.from.setting("cluster_name"));
+    told.is_retired() || names.is_some_and(|(one, other)| one != other)
 }
 
 /// For the one member with which several others have no key or authority in common.

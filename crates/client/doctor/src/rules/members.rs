@@ -5,7 +5,6 @@ use super::silence;
 use crate::facts::{Failure, FailureKind, Node, Survey};
 use crate::finding::{Findings, Stage, members};
 use crate::report::NodeReport;
-use muster_admin_model::details::{FailedCall, Obstacle};
 use muster_admin_model::sentences::mentions;
 use muster_model::ErrorKind;
 
@@ -38,7 +37,7 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
 fn of_failure(node: &Node, failure: &Failure, survey: &Survey, found: &mut Findings) {
     let (Node { id, address, .. }, reason) = (node, &failure.reason);
     if !node.is_alive {
-        if let Some(refusal) = wrong_node(*id, survey) {
+        if let Some(refusal) = survey.wrong_node_at(*id) {
             return found.add(Stage::Identity, of_wrong_node(node, failure, &refusal.reason));
         }
         // Its callers name the reason. What answers at its address can be a member of another cluster.
@@ -69,12 +68,6 @@ fn of_failure(node: &Node, failure: &Failure, survey: &Survey, found: &mut Findi
         FailureKind::Silent(obstacle) => silence::of_member(node, obstacle, reason, survey),
     };
     found.add(Stage::Process, problem);
-}
-
-/// Returns what a member was told by another node at the address of member `id`.
-fn wrong_node(id: u64, survey: &Survey) -> Option<&FailedCall> {
-    let mut calls = survey.reports().into_iter().filter_map(|told| told.failed_call(id));
-    calls.find(|call| call.obstacle == Obstacle::WrongNode)
 }
 
 /// For a node that sends no report, usually because it has other users.

@@ -26,7 +26,8 @@ pub(super) fn of_start(reasons: &str) -> String {
         let part = part.rsplit("no raft group yet: ").next().unwrap_or(part);
         let part = part.trim_start_matches("this node is starting: ");
         let is_usual = [ErrorKind::Starting, ErrorKind::NoLeader, ErrorKind::EphemeralNotLoaded];
-        if !is_usual.iter().any(|kind| mentions(part, *kind)) && !part.starts_with("no answer from") {
+        let is_filler = part.starts_with("no answer from") || part.ends_with("this node takes part in no cluster");
+        if !is_filler && !is_usual.iter().any(|kind| mentions(part, *kind)) {
             telling.push(part);
         }
     }

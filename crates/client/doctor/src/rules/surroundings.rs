@@ -15,12 +15,13 @@ pub(super) fn judge(reports: &[&NodeReport], found: &mut Findings) {
             );
             found.add(Stage::Machine, problem);
         }
-        if told.details.as_ref().is_some_and(|details| details.is_out_of_files) {
+        if told.is_out_of_files() {
             let problem = format!(
                 "member {id} has reached its limit of open files, so it accepts no connection: raise that limit, with prlimit for the \
                  running process and with LimitNOFILE in the systemd unit"
             );
             found.add(Stage::Resources, problem);
+            continue;
         }
         let lookups = || told.details.iter().flat_map(|details| &details.lookups);
         of_servers.extend(lookups().find(|it| it.is_of_servers).map(|it| (id, it)));

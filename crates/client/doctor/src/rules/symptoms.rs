@@ -66,7 +66,7 @@ pub(super) fn judge(facts: &Facts, found: &mut Findings) {
         own_faults(told, found);
         found.extend(Stage::Upkeep, super::limits::nearly_reached(id, &told.metrics));
         found.extend(Stage::Upkeep, missed_events(told));
-        let files = told.raised("muster_unusable_files");
+        let files = told.raised("muster_unusable_files").filter(|_| !told.is_out_of_files());
         found.extend(Stage::Upkeep, files.filter_map(|labels| unusable_file(id, labels)));
     }
     let now_seconds = facts.now_ms / 1_000;
@@ -94,7 +94,9 @@ fn of_all(reports: &[&NodeReport], found: &mut Findings) {
     let Some(guide) = reports.iter().max_by_key(|told| told.authority()) else {
         return;
     };
-    found.extend(Stage::Upkeep, muster_cli::key_problems(guide.members()));
+    if !reports.iter().any(|told| told.is_out_of_files()) {
+        found.extend(Stage::Upkeep, muster_cli::key_problems(guide.members()));
+    }
     found.note(muster_cli::explain_keys(guide.members()));
     if guide.members().iter().filter(|member| member.voter).count() == 2 {
         found.note(["with two members, writes stop if either fails: add a third".to_owned()]);
