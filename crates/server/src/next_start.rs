@@ -4,6 +4,7 @@
 //! `muster_unusable_files` names each such file, and `muster doctor` shows it. The key of the data folder has its own check in `encryption.rs`.
 
 use crate::metrics::{AWAITING_RESTART, UNUSABLE_FILES};
+use crate::settings::log_filter::LOG_FILTER;
 use crate::settings::{LoadError, Settings, changed_keys};
 use crate::{backup, first_admin};
 use muster_net::tls::{self, Flaw, Members, Tls};
@@ -157,7 +158,7 @@ fn publish_changes(before: &[String], running: &Settings, file: Option<&Settings
         Some(Loaded::Changed(next)) => changed_keys(running, next),
         _ => Vec::new(),
     };
-    keys.retain(|key| key != crate::reload::LOG_FILTER);
+    keys.retain(|key| key != LOG_FILTER);
     for key in before.iter().filter(|key| !keys.contains(key)) {
         let _ = AWAITING_RESTART.remove_label_values(&[key]);
     }

@@ -2,13 +2,11 @@
 
 use crate::logging::LogLevels;
 use crate::next_start::Load;
+use crate::settings::log_filter::LOG_FILTER;
 use crate::settings::{Settings, changed_keys};
 use crate::systemd;
 use muster_runtime::background;
 use muster_runtime::system::ReloadSignals;
-
-/// The only setting that a running node can change. The listeners read the certificate files again on their own.
-pub(crate) const LOG_FILTER: &str = "log.filter";
 
 /// The settings of the running node.
 pub(crate) struct Reload {

@@ -6,7 +6,17 @@ import shutil
 import signal
 
 from mishap import Mishap, mishap
-from operator_tools import addresses, copy_files, edit, issue, log_in, restart, run_commands, settings_of, wipe
+from operator_tools import (
+    addresses,
+    copy_files,
+    edit,
+    issue,
+    log_in,
+    restart,
+    run_commands,
+    settings_of,
+    wipe,
+)
 from reference import PORT, PROXY_NAME, Node, Reference
 from testkit import eventually
 

@@ -2,6 +2,9 @@
 
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
+/// The only setting that a running node can change. The listeners read the certificate files again on their own.
+pub(crate) const LOG_FILTER: &str = "log.filter";
+
 /// Targets that look like a word. Other crates have `_` in their names, and modules `::`.
 const ONE_WORD_TARGETS: [&str; 11] = [
     "muster", "openraft", "tokio", "tonic", "tower", "hyper", "h2", "axum", "rustls", "sled", "ldap3",

@@ -31,6 +31,7 @@ async fn a_node_that_is_behind_answers_only_beats_logins_spans_and_questions_abo
     answering.sort_unstable();
     let expected = [
         "admin_cluster",
+        "admin_member_report",
         "admin_try_write",
         "eureka_renew",
         "instance_beat",

@@ -61,7 +61,7 @@ fn of_failure(node: &Node, failure: &Failure, survey: &Survey, found: &mut Findi
         ),
         // The findings about its links say why.
         FailureKind::Unreported if !node.is_alive && is_called_in_vain(*id, survey) => return,
-        FailureKind::Unreported => format!("member {id} runs, but sends no report: {reason}"),
+        FailureKind::Unreported => format!("member {id} runs, but sends no report: {}", of_start(reason)),
         FailureKind::Unexpected | FailureKind::NoUpstream => {
             format!("a program answers at {address}, but member {id} sends no report: {reason}")
         }

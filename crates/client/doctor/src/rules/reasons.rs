@@ -18,16 +18,18 @@ pub(super) fn is_consequence(reason: &str) -> bool {
     reason.contains("--force-open") || CONSEQUENCES.iter().any(|kind| mentions(reason, *kind))
 }
 
-/// Returns the reasons of a node that starts, without those that each start has.
+/// Returns the reasons of a node that is not ready, without those that each start has.
 pub(super) fn of_start(reasons: &str) -> String {
     let mut telling = Vec::new();
     for part in reasons.split("; ") {
         // These two introduce further reasons.
         let part = part.rsplit("no raft group yet: ").next().unwrap_or(part);
         let part = part.trim_start_matches("this node is starting: ");
+        let part = part.trim_start_matches("this node is down: ");
         let is_usual = [ErrorKind::Starting, ErrorKind::NoLeader, ErrorKind::EphemeralNotLoaded];
         let is_filler = part.starts_with("no answer from") || part.ends_with("this node takes part in no cluster");
-        if !is_filler && !is_usual.iter().any(|kind| mentions(part, *kind)) {
+        // The other members run, so that way out is the wrong one.
+        if !is_filler && !part.contains("--force-open") && !is_usual.iter().any(|kind| mentions(part, *kind)) {
             telling.push(part);
         }
     }
