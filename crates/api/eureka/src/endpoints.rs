@@ -5,7 +5,6 @@
 
 use crate::cut_off;
 use crate::loaded::LazyEureka;
-use crate::lone_start;
 use crate::{Answer, Eureka, Format, IDENTITY, List, Refusal, Request, RequestBody};
 use hyper::StatusCode;
 use hyper::header::{self, HeaderValue};
@@ -256,11 +255,10 @@ async fn applications(call: &Call<'_>) -> Result<Reply, Failure> {
 }
 
 async fn changes(call: &Call<'_>) -> Result<Reply, Failure> {
-    let (eureka, request) = eureka(call)?;
+    let (eureka, _) = eureka(call)?;
     let answer = list(call, eureka.changes(call.context.received)).await?;
-    if answer.status == StatusCode::OK && lone_start::has_only_its_file(&request) {
+    if answer.status == StatusCode::SERVICE_UNAVAILABLE {
         call.api.refused_deltas.note(call.context.received);
-        return reply(Err(Refusal::NotKnownYet));
     }
     Ok(call.api.refused_deltas.after_delta(call, answer))
 }

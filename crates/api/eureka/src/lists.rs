@@ -3,7 +3,7 @@
 use crate::answer::{Answer, Refusal};
 use crate::calls::{Eureka, Request, unknown};
 use crate::entry::{Entry, Filter};
-use crate::lone_start::check_known;
+use crate::lone_start::{check_complete, check_known};
 use crate::render;
 use crate::rendered::List;
 use crate::snapshot::is_shown;
@@ -61,6 +61,7 @@ impl Eureka {
         request.check_read()?;
         let snapshot = self.registry.for_lists(request.context.received);
         self.asked(request);
+        check_complete(request)?;
         check_known(request, &snapshot, |_| true)?;
         let permissions = &request.context.caller.permissions;
         let body = snapshot.rendered.get(list, request.format, permissions);
@@ -144,6 +145,7 @@ impl Eureka {
         self.asked(request);
         let visible = request.naming.visible(request.context);
         let is_named = |entry: &Entry| entry.is_named(name, is_secure) && visible.contains(&entry.service);
+        check_complete(request)?;
         check_known(request, &snapshot, is_named)?;
         let body = render::selection(snapshot.entries().filter(|entry| is_named(entry)), request.format);
         Ok(request.format.answer(body))

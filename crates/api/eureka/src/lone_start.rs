@@ -1,11 +1,15 @@
 //! What a node that has started alone does not tell Eureka's clients (G7). They replace their copies by its lists, but keep them after 503.
 //!
-//! A client without a copy still gets all that the node knows, so that applications can start.
+//! A first fetch looks like that of a client with a copy. So all clients wait, but only until the providers have had time to come.
 
 use crate::answer::Refusal;
 use crate::calls::Request;
 use crate::entry::Entry;
 use crate::snapshot::Snapshot;
+use std::time::Duration;
+
+/// The usual duration of a lease, or three heartbeats. Any server would remove a provider that has not reached it for this time.
+const PROVIDERS_COME_WITHIN: Duration = Duration::from_secs(90);
 
 /// Refuses a list that would be empty only because this node has never heard of an instance that `is_meant`.
 pub(crate) fn check_known(
@@ -23,8 +27,11 @@ pub(crate) fn check_known(
     }
 }
 
-/// Whether the copy of a client is probably newer than the lists of this node. A delta would then make the client fetch them all.
-pub(crate) fn has_only_its_file(request: &Request<'_>) -> bool {
-    let isolation = request.naming.membership().isolation();
-    isolation.is_alone_since_start() && isolation.awaits_providers(request.context.received)
+/// Refuses a list that would replace the copy of a client, while it may lack providers that are still on their way to this node.
+pub(crate) fn check_complete(request: &Request<'_>) -> Result<(), Refusal> {
+    let (isolation, now) = (request.naming.membership().isolation(), request.context.received);
+    match isolation.is_alone_since_start() && isolation.has_opened_within(PROVIDERS_COME_WITHIN, now) {
+        true => Err(Refusal::NotKnownYet),
+        false => Ok(()),
+    }
 }

@@ -113,8 +113,15 @@ impl CheckedRequest<'_> {
         self.server.cut_off.follow(self.naming.conduct())
     }
 
+    /// Whether this node asks clients to repeat their beats at another node.
+    pub fn sends_beats_on(&self) -> bool {
+        let conduct = self.naming.conduct();
+        self.server.cut_off.follow(conduct);
+        conduct.sends_beats_on(self.naming.has_quorum())
+    }
+
     /// Returns the reply that sends the client to another node, or `None` if the client gets `answer`. Call it only while the node
-    /// [is cut off](Self::is_cut_off) or has no quorum. `description` tells the clients at one address apart.
+    /// [is cut off](Self::is_cut_off) or [sends beats on](Self::sends_beats_on). `description` tells the clients at one address apart.
     pub fn send_on(&self, answer: Dispensable, description: impl Hash) -> Option<Reply> {
         let cut_off = &self.server.cut_off;
         let is_withheld = cut_off.withholds(answer, self.peer.ip(), description, self.context.received);

@@ -1,7 +1,7 @@
 //! What a node keeps from its subscribers while they may know more than the node (G7): without a majority, or just after a start.
 
 use muster_membership::Isolation;
-use muster_model::ServiceSnapshot;
+use muster_model::{BeatTimings, ServiceSnapshot};
 use std::time::Instant;
 
 /// Whether a list may be empty only because this node has started alone, and has never heard of the service's instances.
@@ -10,9 +10,9 @@ pub(crate) fn may_be_unknown(isolation: &Isolation, list: &ServiceSnapshot) -> b
 }
 
 /// Whether a list may be empty only because its providers have not registered again yet. A node that starts cannot tell whether the
-/// cluster has lost its disks, or the last changes before a power failure.
+/// cluster has lost its disks, or the last changes before a power failure. Every start comes here, so it waits only for three heartbeats.
 pub(crate) fn may_refill(isolation: &Isolation, list: &ServiceSnapshot, now: Instant) -> bool {
-    is_empty_without_cause(list) && isolation.awaits_providers(now)
+    is_empty_without_cause(list) && isolation.has_opened_within(3 * BeatTimings::default().interval, now)
 }
 
 /// See [`muster_push::Snapshots::may_mislead`].
@@ -57,13 +57,13 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_starts_expects_instances_until_providers_have_registered_again() {
+    fn a_node_that_starts_expects_instances_for_three_heartbeats() {
         let (isolation, now) = (Isolation::default(), Clock::system().now());
         let mut empty = ServiceSnapshot::new(service("s"), 1, []);
         assert!(!may_refill(&isolation, &empty, now));
         isolation.note_opened(now);
-        assert!(may_refill(&isolation, &empty, now + Duration::from_secs(29)));
-        assert!(!may_refill(&isolation, &empty, now + Duration::from_secs(30)));
+        assert!(may_refill(&isolation, &empty, now + Duration::from_secs(14)));
+        assert!(!may_refill(&isolation, &empty, now + Duration::from_secs(15)));
         empty.trace = Some(trace(1));
         assert!(!may_refill(&isolation, &empty, now), "its last instance has left");
     }

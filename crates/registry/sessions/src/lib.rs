@@ -10,23 +10,36 @@
 //! | --- | --- | --- | --- | --- |
 //! | gRPC | the connection closes | | at once | [`Session::ending`] |
 //! | | it closes just after the client has come from another connection | | the move timeout, 10 s | [`Session::ending`] |
-//! | | the machine acknowledges no packets | 3 s | 25 to 27 s | [`Session::look`] |
+//! | | the machine acknowledges no packets, on a direct connection | 3 s | 25 to 27 s | [`Session::look`] |
+//! | | the machine dies behind a proxy such as nginx | as if the program hangs | 25 to 27 s | [`Session::check`] |
 //! | | the program hangs, and its library is known to answer probes | 10 s | 25 to 27 s | [`Session::check`] |
 //! | | the program hangs, with any other library | | 25 to 27 s | [`Session::check`] |
 //! | | another connection publishes the instance, and the client answers no probe | | never: the newer connection has it | [`Session::suspect`] |
-//! | | the node sends the client away, stops or dies, and the client does not register again | | 30 s | `muster-ephemeral` |
+//! | | the node sends the client away or stops, and the client does not register again | | 30 s | `muster-ephemeral` |
 //! | HTTP, ephemeral | no beat arrives | 15 s | 30 s; the metadata can set both times | `muster-ephemeral` |
 //! | Eureka | no heartbeat arrives | | the duration of its lease, usually 90 s | `muster-ephemeral` |
 //! | persistent | health checks fail | as its cluster's check says | never | `muster-naming` |
+//!
+//! When the client's node dies, the other nodes keep its instances:
+//!
+//! | client | if it reaches another node | if it does not |
+//! | --- | --- | --- |
+//! | gRPC | it registers again, and stays listed | removed within 35 s of the node's death, and healthy until then |
+//! | HTTP, ephemeral | its beats count there | removed within 35 s of the node's death, and can be healthy until then |
+//! | Eureka | its heartbeats count there | removed within the duration of its lease and 5 s |
+//! | persistent | nothing changes | nothing changes: another node takes over its health checks |
+//!
+//! The node that takes over a lease gives it its full time. If that node dies too, the time starts again (G6).
 //!
 //! Silence counts against a client only if the client is its likely cause:
 //!
 //! | if | then | rule |
 //! | --- | --- | --- |
 //! | the node has no majority | it marks nothing and ends no lease; the instances of a silent connection get a lease of 30 s | [`Marking`], [`Ending`] |
-//! | that has lasted for 30 s | it keeps calls from instances without beats, and after 180 s from those of other nodes' connections | `suspicion` in `muster-ephemeral` |
+//! | it lost the majority longer ago than an instance's delete timeout: 30 s, or usually 90 s for Eureka | it keeps calls from the instance if its beats are overdue; for another node's connection it waits 180 s | `suspicion` in `muster-ephemeral` |
+//! | it has had no majority since its start | it does so after 15 s without a beat, 30 s for gRPC, or Eureka's lease; a Nacos server that starts alone would not list the stored instances at all | `suspicion` in `muster-ephemeral` |
 //! | the node was paused | clients get their full time again | [`Marking`], [`Ending`] |
-//! | many connections to the node are silent together | none is marked; when they end, their instances become unhealthy and stay | [`SilenceGuard`] |
+//! | many connections to the node are silent together | none is marked; when they end, their instances become unhealthy and get a lease of 30 s, whose end the next row can hold; if a member was just lost, they are removed | [`SilenceGuard`] |
 //! | half of a large service or of all instances is silent | removals are held for up to five minutes | `brake` in `muster-ephemeral` |
 //!
 //! `steering` in `muster-naming` keeps calls from the instances of a silent client, but only while their service has others.

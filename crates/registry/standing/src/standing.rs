@@ -141,6 +141,12 @@ impl Conduct {
         self.serves() && self.probes != Probes::Preferred && !self.is_leaving()
     }
 
+    /// Whether the node asks clients to repeat their beats at another node. That begins as soon as the majority is lost: a node counts as
+    /// cut off only after 10 s, and the beat after that could be too late for a lease of 15 s.
+    pub fn sends_beats_on(self, has_majority: bool) -> bool {
+        self.invites_http_clients || !has_majority
+    }
+
     /// Whether the node shuts down, and still answers.
     pub fn is_leaving(self) -> bool {
         self.grpc_clients == Clients::Drained

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+/// About twice a second. It is no multiple of 100 ms, the period of a CPU limit, so that the probes meet each part of that period.
+pub(crate) const PROBE_EVERY: Duration = Duration::from_millis(487);
+
 /// A member has this time to catch up after an election or a cut.
 pub(crate) const CATCH_UP: Duration = Duration::from_secs(2);
 
@@ -30,9 +33,9 @@ impl Timing {
         }
     }
 
-    /// Returns `majority_works_within` in rounds of probes, of which a second has two.
+    /// Returns `majority_works_within` in whole rounds of probes. One more round outlasts it.
     pub(crate) fn no_majority_rounds(self) -> u32 {
-        let rounds = self.majority_works_within.as_millis().div_ceil(500);
+        let rounds = self.majority_works_within.as_millis() / PROBE_EVERY.as_millis();
         rounds.try_into().unwrap_or(u32::MAX)
     }
 }
@@ -48,6 +51,7 @@ mod tests {
             let replaced_s = timing.leader_replaced_within.as_secs();
             let works_s = timing.majority_works_within.as_secs();
             assert_eq!((replaced_s, works_s, timing.no_majority_rounds()), expected);
+            assert!(PROBE_EVERY * (timing.no_majority_rounds() + 1) > timing.majority_works_within);
         }
     }
 }

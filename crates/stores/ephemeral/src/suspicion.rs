@@ -70,7 +70,8 @@ impl Observer {
     /// Whether the cut is old enough to suspect this instance, whose client most likely lives on the other side.
     ///
     /// Invariant: callers lose no instance earlier than at a Nacos server that is cut off (G21). That server takes over all leases
-    /// when it has noticed the cut, and gives them their full time.
+    /// when it has noticed the cut, and gives them their full time. A server that starts alone lists only the instances that have come
+    /// to it, and judges them at their beat timeout. So a node that has never had a majority need not wait.
     fn has_waited_since_cut(self, record: &Record) -> bool {
         let Some(lost) = self.majority_lost else {
             return true;

@@ -94,8 +94,13 @@ impl Isolation {
 
     /// Whether the node has served for less than [`REGISTERED_AGAIN_AFTER`].
     pub fn awaits_providers(&self, now: Instant) -> bool {
+        self.has_opened_within(REGISTERED_AGAIN_AFTER, now)
+    }
+
+    /// Whether the node serves, and has done so for less than `time`.
+    pub fn has_opened_within(&self, time: Duration, now: Instant) -> bool {
         let opened = self.times.lock().opened;
-        opened.is_some_and(|at| now < at + REGISTERED_AGAIN_AFTER)
+        opened.is_some_and(|at| now < at + time)
     }
 }
 

@@ -66,8 +66,8 @@ pub struct Claim {
     pub connection: Option<ConnectionId>,
     /// When the node last heard the client.
     pub heard_ms: u64,
-    /// When the client last spoke after a silence of [`UNANSWERED_MS`].
-    pub returned_ms: Option<u64>,
+    /// When the last silence of [`UNANSWERED_MS`] or more began, and when the client ended it.
+    pub last_silence_ms: Option<(u64, u64)>,
 }
 
 /// ADR 016: a node may suspect a connected client that has been silent for this long.
@@ -76,7 +76,7 @@ pub const UNANSWERED_MS: u64 = 10_000;
 impl Claim {
     fn hear(&mut self, now_ms: u64) {
         if now_ms >= self.heard_ms + UNANSWERED_MS {
-            self.returned_ms = Some(now_ms);
+            self.last_silence_ms = Some((self.heard_ms, now_ms));
         }
         self.heard_ms = now_ms;
     }
@@ -239,7 +239,7 @@ impl Facts {
             last_ms: now_ms,
             connection,
             heard_ms: now_ms,
-            returned_ms: None,
+            last_silence_ms: None,
         });
         claim.last_ms = now_ms;
         claim.heard_ms = now_ms;

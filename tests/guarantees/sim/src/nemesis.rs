@@ -26,6 +26,7 @@ enum Kind {
     Slow,
     Flaky,
     CutClients,
+    Unplug,
     Clock,
     Members,
     Disk,
@@ -40,6 +41,7 @@ enum Undo {
     Resume(usize),
     Links(Vec<usize>, Vec<usize>),
     Clients(usize, Vec<usize>),
+    Several(Vec<Undo>),
     Clock(usize),
     /// The second step of the fault.
     Data(Pending),
@@ -78,6 +80,7 @@ impl Nemesis {
             slow,
             flaky,
             cut_clients,
+            unplug,
             clock,
             members,
             disk,
@@ -100,6 +103,7 @@ impl Nemesis {
             (Kind::Slow, slow),
             (Kind::Flaky, flaky),
             (Kind::CutClients, cut_clients),
+            (Kind::Unplug, unplug),
             (Kind::Clock, clock),
             (Kind::Members, members),
             (Kind::Disk, disk),
@@ -264,6 +268,13 @@ impl Nemesis {
                 field.link_clients(one, &clients, link);
                 field.disturb(&format!("clients {clients:?} off {}: {link:?}", field.nodes[one].id()));
                 Some(Undo::Clients(one, clients))
+            }
+            Kind::Unplug => {
+                let clients = Vec::from_iter(0..field.clients);
+                let cut = Link { cut: true, ..Link::default() };
+                field.link_clients(one, &clients, cut);
+                let members = self.links(Kind::Isolate, one, field);
+                Some(Undo::Several(vec![members, Undo::Clients(one, clients)]))
             }
             Kind::Clock => {
                 let skew_ms = self.skew_ms();
@@ -466,6 +477,11 @@ impl Nemesis {
                     // Late enough for the others to elect a leader, if they dare.
                     self.restarts
                         .push((field.now_ms + self.random.between(2_000, 15_000), holder));
+                }
+            }
+            Undo::Several(parts) => {
+                for part in parts {
+                    self.undo(field, part);
                 }
             }
             Undo::Nothing => {}

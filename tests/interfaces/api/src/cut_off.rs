@@ -136,8 +136,8 @@ async fn a_node_that_has_started_alone_wipes_no_copy_of_an_eureka_client() {
     let (isolation, now) = (rig.bed.naming.membership().isolation(), Clock::system().now());
     isolation.note_opened(now + Duration::from_secs(3_600));
     rig.register("orders", "10.0.0.1:80", Kind::Ephemeral).await;
-    assert_eq!(statuses().await, [200, 200, 200, 503, 503, 503]);
-    isolation.note_opened(now.checked_sub(Duration::from_secs(30)).unwrap());
+    assert_eq!(statuses().await, [503, 200, 503, 503, 503, 503]);
+    isolation.note_opened(now.checked_sub(Duration::from_secs(90)).unwrap());
     assert_eq!(statuses().await, [200, 200, 200, 503, 503, 200]);
 
     rig.call("DELETE", "/v1/ns/instance?serviceName=orders&ip=10.0.0.1&port=80")

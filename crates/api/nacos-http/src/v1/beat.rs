@@ -43,9 +43,7 @@ pub(crate) fn renew(call: &Call<'_>, form: v1::BeatForm) -> Result<Reply, Failur
 
 /// Returns the reply that makes the client repeat the beat at another node, if the majority may not learn of it.
 fn send_on(call: &Call<'_>, service: &ServiceKey) -> Option<Reply> {
-    // A node counts as cut off only after 10 s. The beat after that could be too late for a lease of 15 s.
-    let may_be_unshared = call.is_cut_off() || !call.naming.has_quorum();
-    if !may_be_unshared || !call.library().retries_in_background {
+    if !call.sends_beats_on() || !call.library().retries_in_background {
         return None;
     }
     let instance = ["ip", "port", "clusterName", "beat"].map(|name| call.form.verbatim(name));

@@ -98,3 +98,12 @@ fn a_node_that_is_not_ready_says_why_before_it_warns() {
         assert_eq!(facts.reasons()[1..], [Warning::NoLeader.to_string()], "{facts:?}");
     }
 }
+
+#[test]
+fn beats_are_sent_on_as_soon_as_the_majority_is_lost() {
+    let sends_on = |standing: Standing, has_majority| standing.conduct().sends_beats_on(has_majority);
+    assert!(!sends_on(Standing::Serving, true));
+    assert!(!sends_on(Standing::Unconfirmed, true));
+    assert!(sends_on(Standing::Unconfirmed, false));
+    assert!(sends_on(Standing::Rejoining, true));
+}

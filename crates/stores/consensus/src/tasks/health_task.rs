@@ -10,6 +10,7 @@ use crate::node::Node;
 use crate::proto::Probe;
 use crate::raft::current;
 use crate::status::Role;
+use crate::timing::PROBE_EVERY;
 use crate::wire;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -22,8 +23,6 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
 
-/// About twice a second. It is no multiple of 100 ms, the period of a CPU limit, so that the probes meet each part of that period.
-const PROBE_EVERY: Duration = Duration::from_millis(487);
 /// The period of the timer that notices pauses of this process. It is shorter than a pause that makes a probe late, and also drifts
 /// against a CPU limit.
 pub(crate) const WATCH_EVERY: Duration = Duration::from_millis(97);

@@ -351,7 +351,7 @@ fn is_due(node: &Node, history: &ResponsibilityHistory, record: &Record, now: Mo
 /// Whether this node has run, and has known the other members, since the client was last seen.
 fn has_followed(node: &Node, history: &ResponsibilityHistory, record: &Record) -> bool {
     let seen = record.lease.last_seen();
-    seen > node.leases_restarted() && history.covers(seen)
+    seen > node.follows_since() && history.covers(seen)
 }
 
 /// Whether the removal of an instance is held, because many have fallen silent together with it.

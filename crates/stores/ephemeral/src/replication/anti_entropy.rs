@@ -180,7 +180,7 @@ pub(crate) async fn compare(node: &Node, peer: &Peer, in_flight: InFlight) -> bo
     metrics::COMPARED.inc();
     let overflowed = peer.take_overflowed();
     let repaired = repair(node, peer, in_flight).await;
-    node.has_compared.fetch_or(repaired.is_ok(), Ordering::AcqRel);
+    peer.was_compared.fetch_or(repaired.is_ok(), Ordering::AcqRel);
     match repaired {
         Ok(0) => {
             peer.reset_divergence(node.clock.now());

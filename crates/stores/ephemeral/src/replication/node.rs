@@ -68,8 +68,8 @@ pub(crate) struct Node {
     pub(crate) peers: Peers,
     pub(crate) loading: watch::Sender<Loading>,
     stage: AtomicU8,
-    /// Whether this node has completed a comparison with another member since its start.
-    pub(crate) has_compared: AtomicBool,
+    /// When this node was last alone since its start. 0 if it has started with a majority.
+    alone_until: AtomicU64,
     pub(crate) expiry: AtomicBool,
     pub(crate) draining: AtomicBool,
     pub(crate) brake: Brake,
@@ -132,7 +132,7 @@ impl Node {
             timing: Timing::new(&config, &membership.config()),
             config,
             disk,
-            has_compared: AtomicBool::new(false),
+            alone_until: AtomicU64::new(0),
             clock,
             membership,
             transport,
@@ -172,12 +172,27 @@ impl Node {
 
     /// Keeps the [`Isolation`](muster_membership::Isolation) of this node up to date.
     pub(crate) fn note_contact(&self) {
-        // Members that start answer pings long before they have read their files.
-        let has_met_a_store = self.has_compared.load(Ordering::Acquire) || self.peers.all().is_empty();
-        let has_caught_up = |lasted| has_met_a_store && lasted >= self.timing.caught_up_after;
+        let has_caught_up = |lasted| self.has_compared_with_majority() && lasted >= self.timing.caught_up_after;
         let has_majority = self.membership.view().quorum;
         let isolation = self.membership.isolation();
+        if isolation.is_alone_since_start() {
+            self.alone_until.store(self.clock.now().0, Ordering::Release);
+        }
         isolation.note(has_majority, has_caught_up, self.clock.instant());
+    }
+
+    /// Pings do not show this: members that start answer them long before they have read their files.
+    fn has_compared_with_majority(&self) -> bool {
+        let peers = self.peers.all();
+        let compared = peers.iter().filter(|peer| peer.was_compared.load(Ordering::Acquire));
+        (compared.count() + 1) * 2 > peers.len() + 1
+    }
+
+    /// Returns since when this node has run without a pause, and as part of a cluster. While it was alone after its start, the others
+    /// may have been down, and what they restore from their files has not fallen silent in that time.
+    pub(crate) fn follows_since(&self) -> MonotonicMs {
+        let alone_until = MonotonicMs(self.alone_until.load(Ordering::Acquire));
+        self.leases_restarted().max(alone_until)
     }
 
     pub(crate) fn set_stage(&self, stage: Stage) {

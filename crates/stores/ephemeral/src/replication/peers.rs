@@ -44,6 +44,8 @@ pub(crate) struct Peer {
     pub(crate) beat_reports_in_flight: AtomicUsize,
     /// It runs a release before 0.2.0, as far as the last comparison has shown.
     pub(crate) is_older: AtomicBool,
+    /// This node has completed a comparison with it.
+    pub(crate) was_compared: AtomicBool,
     /// It is no longer a member. Its tasks end.
     pub(crate) removed: AtomicBool,
 }

@@ -31,8 +31,8 @@ pub(crate) const FILE: &str = "ephemeral.warm";
 const CHANGES_END: &str = ".changes.warm";
 /// Writing a file costs about as much as this many records in it.
 const FILE_COST: usize = 500;
-/// Members pass on the age of the last beat, so each message makes it seem later. A restored instance must still seem older than the
-/// start of every member. Otherwise it would count as one that fell silent afterwards, and its removal could be held.
+/// Members pass on the age of the last beat, so each message makes it seem later. A restored instance must still seem older than
+/// [`Node::follows_since`] at every member. Otherwise it would count as one that fell silent afterwards, and its removal could be held.
 const RESTORED_AGE_MS: u64 = 2_000;
 
 /// What a node takes from its file.

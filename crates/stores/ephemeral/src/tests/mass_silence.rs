@@ -365,6 +365,17 @@ async fn a_node_that_is_cut_off_suspects_no_instance_earlier_than_nacos() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_node_that_has_started_alone_suspects_an_instance_at_its_beat_timeout() {
+    let node = start(&Network::new(), 1, 3, Default::default());
+    seconds(12).await;
+    node.register_all(&service("a"), [1]);
+    for (wait_s, expected) in [(14, &[][..]), (2, &[1])] {
+        seconds(wait_s).await;
+        assert_eq!(lapsed(&node, Suspicion::Overdue), expected, "{wait_s} s later");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn held_instances_stay_in_doubt_while_a_node_loses_its_quorum() {
     let network = Network::new();
     let nodes = holding_on(&network).await;

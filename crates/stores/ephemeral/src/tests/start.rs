@@ -374,3 +374,44 @@ async fn a_node_that_starts_early_hides_the_files_of_the_others_only_for_service
         assert_eq!(ports_after_an_early_start(ahead_s, loads_after_s).await, [[1], [2]]);
     }
 }
+
+/// All `members` crash while a service has ten instances, whose clients die too. The `early` members have lost their disks, and start an
+/// hour before the others, which load 12 s after they answer pings. Returns all nodes 10 s after that.
+async fn restart_with_early_members(network: &Network, members: u64, early: u64) -> Vec<TestNode> {
+    let disk = FaultyDisk::new(1);
+    let start_one = |id| {
+        let config = with_file(Path::new("/"), id);
+        start_on(Arc::new(disk.mount()), network, id, members, config)
+    };
+    let before: Vec<_> = (early + 1..=members).map(start_one).collect();
+    seconds(8).await;
+    before[0].register_all(&service("a"), 1..=10);
+    seconds(6).await;
+    for node in before {
+        node.kill(network);
+    }
+
+    let mut nodes: Vec<_> = (1..=early).map(start_one).collect();
+    seconds(3_600).await;
+    let late: Vec<_> = (early + 1..=members).map(start_one).collect();
+    for (listed, wait_s) in [(early, 12), (members, 10)] {
+        for node in &late {
+            node.membership.set_members((1..=listed).map(member).collect());
+        }
+        seconds(wait_s).await;
+    }
+    nodes.extend(late);
+    nodes
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_minority_that_starts_early_neither_hides_the_files_of_the_others_nor_holds_their_dead_instances() {
+    for (members, early) in [(3, 1), (5, 2)] {
+        let network = Network::new();
+        let nodes = restart_with_early_members(&network, members, early).await;
+        let counts = || Vec::from_iter(nodes.iter().map(|node| node.ports(&service("a")).len()));
+        assert_eq!(counts(), vec![10; nodes.len()]);
+        seconds(25).await;
+        assert_eq!(counts(), vec![0; nodes.len()]);
+    }
+}

@@ -170,7 +170,7 @@ impl Listeners {
                 match naming.beat(&context, &key.service.key(), beat) {
                     Ok(BeatAnswer::Renewed { .. }) => {
                         self.note_renewed(naming, key);
-                        let is_sent_on = (self.conduct().invites_http_clients || !naming.has_quorum())
+                        let is_sent_on = self.conduct().sends_beats_on(naming.has_quorum())
                             && self.beaters.withholds(Dispensable::Beat, CLIENTS, key.port, now);
                         if is_sent_on { Reply::TryOthers } else { Reply::Done }
                     }

@@ -107,6 +107,15 @@ impl Field {
         Some(sound.max(a.changed_ms).max(b.changed_ms))
     }
 
+    /// Whether this node may reach a majority now, however bad its links are. Half of an even number counts, because the node may not
+    /// know yet of the member that was added last.
+    pub fn may_reach_a_majority(&self, node: &Node) -> bool {
+        let is_cut = |from: &Node, to: &Node| self.links.of(Place::Member(from.id()), Place::Member(to.id())).cut;
+        let answers = |other: &&Node| other.moves().is_some() && !is_cut(node, other) && !is_cut(other, node);
+        let members = self.nodes.iter().filter(|other| other.belongs).count();
+        self.nodes.iter().filter(answers).count() * 2 >= members
+    }
+
     /// Whether this node has been connected to a majority since then. Members that are being added or removed count.
     pub fn with_a_majority_since(&self, node: &Node, at_ms: u64) -> bool {
         let members = self.nodes.iter().filter(|other| other.belongs || other.is_up());

@@ -37,7 +37,7 @@ use traffic::Traffic;
 /// The time of one step. It is not longer than the shortest delay of the network.
 const TURN_MS: u64 = 2;
 /// The interval between two checks of the invariants.
-const LOOK_EVERY_MS: u64 = 40;
+pub const LOOK_EVERY_MS: u64 = 40;
 /// How long the nodes may take to answer after the start of the world.
 const FOUNDED_WITHIN_MS: u64 = 20_000;
 

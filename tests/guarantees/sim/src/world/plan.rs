@@ -21,6 +21,8 @@ pub struct Weights {
     pub slow: u64,
     pub flaky: u64,
     pub cut_clients: u64,
+    /// A node loses its links to all members and all clients.
+    pub unplug: u64,
     pub clock: u64,
     pub members: u64,
     pub disk: u64,
@@ -102,6 +104,8 @@ const MINORITY: (&str, &str) = (
     "long partitions between members, while clients reach all of them",
 );
 
+const UNPLUGGED: (&str, &str) = ("unplugged", "a node runs on without its network");
+
 /// Odd seeds have longer times, and even ones shorter times.
 const TIMINGS: (&str, &str) = (
     "timings",
@@ -112,7 +116,7 @@ const TIMINGS: (&str, &str) = (
 pub fn worlds() -> impl Iterator<Item = (&'static str, &'static str)> {
     WORLDS
         .into_iter()
-        .chain([BALANCE, REPLICAS, MINORITY, TIMINGS])
+        .chain([BALANCE, REPLICAS, MINORITY, UNPLUGGED, TIMINGS])
         .chain(partial::WORLDS)
         .chain(partial::SLOW_WORLDS)
 }
@@ -205,6 +209,11 @@ impl Plan {
                     split: 1,
                     ..Weights::default()
                 }
+            }
+            "unplugged" => {
+                (plan.beaters, plan.connected, plan.subscribers, plan.writers) = (1, 6, 1, 1);
+                (plan.pause_ms_max, plan.lasts_ms_max, plan.faults_ms) = (20_000, 30_000, 40_000);
+                Weights { unplug: 1, ..Weights::default() }
             }
             "timings" => {
                 plan.timing = if seed % 2 == 1 { Timing::Patient } else { Timing::Quick };
