@@ -122,8 +122,9 @@ fn run() -> ExitCode {
             } else {
                 Usage::Examines
             };
+            let time = muster_doctor::Time::begin();
             in_runtime(run_with(options, usage, async |connection| {
-                doctor::run(flags, connection).await
+                doctor::run(flags, connection, time).await
             }))
         }
         Top::Completion { shell } => {

@@ -18,6 +18,7 @@ use muster_admin_model::details::SecretComparison;
 use muster_admin_model::envelopes::AccessEvents;
 use muster_admin_model::pods::PodsStatus;
 use muster_admin_model::refusals::RefusedRegistration;
+use muster_auth::LdapCheck;
 use muster_http::accounts::HASHING;
 use muster_http::code::Code;
 use muster_http::endpoint::{ADMIN_READ, Endpoint};
@@ -38,14 +39,19 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The most time for the write of a report. `muster doctor` waits 3 s for the report.
-const WRITE_WAIT: Duration = Duration::from_millis(1_500);
+/// The most time for the write of a quick report. `muster doctor` waits 3 s for the report.
+const QUICK_WRITE_WAIT: Duration = Duration::from_millis(1_500);
+/// The most time for the write of any other report.
+const WRITE_WAIT: Duration = Duration::from_secs(5);
 /// Longer than that, and shorter than the 8 s that the command line waits.
 const MEMBER_WAIT: Duration = Duration::from_secs(7);
 /// For a query that all members get and answer from memory. A person waits for it.
 const QUICK_WAIT: Duration = Duration::from_secs(2);
 /// Leaves the time to say that the member has not answered.
 const WITHIN: Duration = Duration::from_millis(7_500);
+
+/// The words with which all releases refuse a query that they do not know.
+const UNKNOWN_QUERY: &str = "unknown variant";
 
 pub(crate) fn routes() -> Routes<Admin> {
     Routes::new()
@@ -93,8 +99,11 @@ pub(crate) fn routes() -> Routes<Admin> {
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Query {
     Report,
+    QuickReport,
     Events(Filter),
     Ldap,
+    /// Without the servers that have lately refused the password.
+    LdapNotPaused,
     Pods,
     Refusals,
     /// The digests of the secrets. They never leave the members.
@@ -109,11 +118,24 @@ struct MemberParams {
     member: Option<u64>,
 }
 
+#[derive(Deserialize, JsonSchema)]
+struct ReportParams {
+    /// try the write for 1.5 s instead of 5 s
+    #[serde(default)]
+    quick: bool,
+}
+
 async fn report(
     State(admin): State<Arc<Admin>>,
     Params(target): Params<MemberParams>,
+    Params(params): Params<ReportParams>,
 ) -> Result<Json<MemberReport>, Failure> {
-    ask(&admin, target, Query::Report).await
+    let query = if params.quick {
+        Query::QuickReport
+    } else {
+        Query::Report
+    };
+    ask(&admin, target, query).await
 }
 
 async fn events(
@@ -172,7 +194,10 @@ async fn answer_of<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: Quer
     let body = match answering(&admin.naming).remove(&id) {
         _ if id == admin.naming.membership().view().local => respond(admin, query).await?,
         Some(Err(reason)) => return Err(reason),
-        _ => call(admin, id, &query).await?,
+        _ => match (call(admin, id, &query).await, query) {
+            (Err(why), Query::QuickReport) if why.contains(UNKNOWN_QUERY) => call(admin, id, &Query::Report).await?,
+            (answer, _) => answer?,
+        },
     };
     serde_json::from_slice(&body).map_err(|error| error.to_string())
 }
@@ -188,9 +213,8 @@ pub(crate) async fn ask_member<T: DeserializeOwned>(
         Ok(body) => serde_json::from_slice(&body)
             .map(Some)
             .map_err(|error| error.to_string()),
-        // The words with which the releases refuse an unknown query or route.
         Err(RpcError::Transport(Error::Failed { text, .. }))
-            if text.starts_with("unknown variant") || text.ends_with("is not known") =>
+            if text.starts_with(UNKNOWN_QUERY) || text.ends_with("is not known") =>
         {
             Ok(None)
         }
@@ -231,22 +255,34 @@ async fn repeated_if_broken<F: Future<Output = Result<Bytes, RpcError>>>(
 async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
     match query {
         Query::Events(filter) => to_json(&own_events(admin, &filter)),
-        Query::Ldap => {
-            let checked = admin.auth.check_directory().await.into_iter();
-            let servers = checked.map(|(url, problem)| LdapServer::new(url, problem)).collect();
-            to_json(&LdapServers::new(servers, admin.auth.unknown_group_roles()))
-        }
+        Query::Ldap => to_json(&own_ldap(admin, LdapCheck::All).await),
+        Query::LdapNotPaused => to_json(&own_ldap(admin, LdapCheck::NotPaused).await),
         Query::Logins(user) => to_json(&crate::running_clients::own_logins(admin, user.as_deref())),
         Query::Pods => to_json(&crate::pods::own_status(admin, |_| true)),
         Query::Refusals => to_json(&own_refusals(admin)),
-        Query::Report => to_json(&own_report(admin).await?),
+        Query::Report => to_json(&own_report(admin, WRITE_WAIT).await?),
+        Query::QuickReport => to_json(&own_report(admin, quick_write_wait(admin)).await?),
         Query::Secrets => to_json(&admin.settings.digests),
     }
 }
 
-async fn own_report(admin: &Admin) -> Result<MemberReport, String> {
+async fn own_ldap(admin: &Admin, servers: LdapCheck) -> LdapServers {
+    let checked = admin.auth.check_directory(servers).await.into_iter();
+    let servers = checked.map(|(url, problem)| LdapServer::new(url, problem)).collect();
+    LdapServers::new(servers, admin.auth.unknown_group_roles())
+}
+
+fn quick_write_wait(admin: &Admin) -> Duration {
+    match admin.naming.raft_status().leader {
+        Some(_) => QUICK_WRITE_WAIT,
+        // Only the check of the disk can succeed.
+        None => QUICK_WRITE_WAIT / 2,
+    }
+}
+
+async fn own_report(admin: &Admin, write_wait: Duration) -> Result<MemberReport, String> {
     // First, because the node also finds out whether its disk is slow.
-    let (write_error, secrets) = tokio::join!(try_write(admin), compare_secrets(admin));
+    let (write_error, secrets) = tokio::join!(try_write(admin, write_wait), compare_secrets(admin));
     let metrics = metrics_text().map_err(|error| error.to_string())?;
     let mut report = MemberReport::new(status_of(admin), metrics, write_error);
     let mut details = own_details(admin);
@@ -256,10 +292,8 @@ async fn own_report(admin: &Admin) -> Result<MemberReport, String> {
 }
 
 /// Returns why the write has failed.
-async fn try_write(admin: &Admin) -> Option<String> {
+async fn try_write(admin: &Admin, wait: Duration) -> Option<String> {
     let now = admin.server.clock.now();
-    // Without a leader, only the check of the disk can succeed.
-    let wait = admin.naming.raft_status().leader.map_or(WRITE_WAIT / 2, |_| WRITE_WAIT);
     let context = Context::unrestricted(now, now + admin.server.config.write_timeout.min(wait));
     let written = admin.naming.try_write(&context).await;
     written.err().map(|error| error.to_string())
@@ -298,15 +332,22 @@ impl Admin {
     /// # Errors
     /// The member does not answer.
     pub async fn report_of(&self, id: MemberId) -> Result<MemberReport, String> {
-        answer_of(self, id, Query::Report).await
+        answer_of(self, id, Query::QuickReport).await
     }
 
-    /// Returns what any member sees of Kubernetes and of its LDAP directory.
+    /// Returns what any member sees of Kubernetes and of its LDAP directory. A member before version 0.7.0 is not asked about the
+    /// directory, because it would try a refused password each time.
     ///
     /// # Errors
     /// The member does not answer.
-    pub async fn surroundings_of(&self, id: MemberId) -> Result<(PodsStatus, LdapServers), String> {
-        tokio::try_join!(answer_of(self, id, Query::Pods), answer_of(self, id, Query::Ldap))
+    pub async fn surroundings_of(&self, id: MemberId) -> Result<(PodsStatus, Option<LdapServers>), String> {
+        let ldap = async {
+            match answer_of(self, id, Query::LdapNotPaused).await {
+                Err(why) if why.contains(UNKNOWN_QUERY) => Ok(None),
+                answer => answer.map(Some),
+            }
+        };
+        tokio::try_join!(answer_of(self, id, Query::Pods), ldap)
     }
 }
 

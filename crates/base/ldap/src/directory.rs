@@ -15,6 +15,15 @@ use tokio_rustls::rustls::ClientConfig;
 /// so stop the logins at all nodes. Only that server is paused: it may be a replica that has not got a new password yet.
 const WRONG_PASSWORD_PAUSE: Duration = Duration::from_secs(600);
 
+/// The servers that a check calls.
+#[derive(Clone, Copy, Debug)]
+pub enum Servers {
+    /// For an operator who may just have corrected the password.
+    All,
+    /// For a check that repeats by itself. A server that has lately refused the password gets no further attempt.
+    NotPaused,
+}
+
 #[derive(Debug)]
 pub struct Directory {
     config: Config,
@@ -57,10 +66,14 @@ impl Directory {
         Err(Error::Other(reasons.join("; ")))
     }
 
-    /// Tries all servers now, also after a refused password. Returns each one with the reason why it cannot serve logins, if there is one.
-    pub async fn check(&self) -> Vec<(&Server, Option<Error>)> {
+    /// Tries the servers now. Returns each one with the reason why it cannot serve logins, if there is one.
+    pub async fn check(&self, servers: Servers) -> Vec<(&Server, Option<Error>)> {
         let checks = (0..self.config.servers.len()).map(|index| async move {
-            let checked = async { self.open(index).await?.check().await };
+            let opened = match servers {
+                Servers::All => self.open(index).await,
+                Servers::NotPaused => self.open_unless_paused(index).await,
+            };
+            let checked = async { opened?.check().await };
             (&self.config.servers[index], checked.await.err())
         });
         join_all(checks).await
@@ -100,6 +113,34 @@ mod tests {
     /// The answer "success" to a bind with the message id 1 (RFC 4511, 4.2.2).
     const BOUND: [u8; 14] = [0x30, 12, 2, 1, 1, 0x61, 7, 10, 1, 0, 4, 0, 4, 0];
 
+    fn directory_at(host: &str, port: u16) -> Directory {
+        let directory = Directory::new(Config {
+            servers: vec![Server::parse(&format!("ldap://{host}:{port}")).unwrap()],
+            plaintext: true,
+            authority: None,
+            account: None,
+            base_dn: String::new(),
+            user_attribute: "uid".to_owned(),
+            filter: None,
+            groups: Vec::new(),
+            timeout: Duration::from_secs(2),
+        });
+        directory.unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_check_that_repeats_does_not_call_a_server_that_has_refused_the_password() {
+        let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        server.set_nonblocking(true).unwrap();
+        let directory = directory_at("127.0.0.1", server.local_addr().unwrap().port());
+        let refusal = Error::SearchPassword("wrong".to_owned());
+        *directory.refusals[0].lock() = Some((Instant::now(), refusal.clone()));
+        assert_eq!(directory.check(Servers::NotPaused).await[0].1, Some(refusal));
+        assert!(server.accept().is_err());
+        directory.check(Servers::All).await;
+        assert!(server.accept().is_ok());
+    }
+
     #[tokio::test]
     async fn the_address_that_has_worked_is_tried_after_one_that_accepts_and_stays_silent() {
         let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -112,18 +153,7 @@ mod tests {
             std::future::pending::<()>().await;
         };
         Resolver::shared().note_working("localhost", address);
-        let directory = Directory::new(Config {
-            servers: vec![Server::parse(&format!("ldap://localhost:{port}")).unwrap()],
-            plaintext: true,
-            authority: None,
-            account: None,
-            base_dn: String::new(),
-            user_attribute: "uid".to_owned(),
-            filter: None,
-            groups: Vec::new(),
-            timeout: Duration::from_secs(2),
-        });
-        let directory = directory.unwrap();
+        let directory = directory_at("localhost", port);
         tokio::select! {
             connected = directory.connect() => assert_eq!(connected.err(), None),
             () = serving => unreachable!("the server keeps its connection"),

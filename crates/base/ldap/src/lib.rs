@@ -18,7 +18,7 @@ mod filters;
 
 pub use config::{Config, Server, ServiceAccount};
 pub use connection::Connection;
-pub use directory::Directory;
+pub use directory::{Directory, Servers};
 pub use entry::{Entry, fold};
 pub use error::Error;
 pub use filters::{is_attribute, is_filter};

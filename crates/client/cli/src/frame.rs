@@ -81,7 +81,8 @@ pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Co
         connection.bind_released_login(&logins).await;
         connection.extend_login(logins).await;
     }
-    if let Some(namespace) = choice.namespace {
+    // An examination covers all namespaces, and must also begin if no node can look up a name.
+    if let Some(namespace) = choice.namespace.filter(|_| usage != Usage::Examines) {
         let client = connection.client()?;
         connection.namespace = namespace_ids::parse(&namespace, &client).await?;
     }

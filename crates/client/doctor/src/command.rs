@@ -13,12 +13,12 @@ use muster_resolver::Resolver;
 use muster_runtime::Clock;
 use std::io::Write;
 
-/// Examines the cluster of `connection`. Returns within 10 s.
+/// Examines the cluster of `connection`. Returns within 10 s of the beginning of `time`.
 ///
 /// # Errors
 /// An option or the login is wrong.
-pub async fn examine(connection: &Connection, goal: &Goal) -> anyhow::Result<Verdict> {
-    let time = Time::begin();
+pub async fn examine(connection: &Connection, goal: &Goal, time: Time) -> anyhow::Result<Verdict> {
+    let time = time.with_room_for_two_looks();
     let mut surveyor = Surveyor::begin(connection, time).await?;
     let first = surveyor.look(time.end_of_look(&Survey::default())).await;
     // Every command explains such a mistake in the same way.

@@ -124,7 +124,12 @@ impl Asker {
         );
         let pods = async |client: &Client| client.pods_of(id).await.map(Some);
         let ldap = async |client: &Client| client.check_ldap(id).await.map(Some);
-        let (pods, ldap) = tokio::join!(self.ask(&of_pods, route, pods), self.ask(&of_ldap, route, ldap));
+        // Each repetition of a wrong password would bring the directory closer to locking the account.
+        let once = Route {
+            may_be_proxy: false,
+            ..route.clone()
+        };
+        let (pods, ldap) = tokio::join!(self.ask(&of_pods, route, pods), self.ask(&of_ldap, &once, ldap));
         let told = survey.node(id).and_then(|node| node.report());
         let limits = match told.is_some_and(|told| told.details.is_none()) {
             true => self.time.run(route.ask(Client::config_limits)).await,

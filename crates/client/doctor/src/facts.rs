@@ -198,7 +198,11 @@ impl Survey {
 
     /// Whether a member that runs has needed more time than it got.
     pub(crate) fn has_slow_member(&self) -> bool {
-        self.nodes.iter().any(|node| match &node.told {
+        self.nodes.iter().any(|node| self.is_slow(node.id))
+    }
+
+    pub(crate) fn is_slow(&self, id: u64) -> bool {
+        self.node(id).is_some_and(|node| match &node.told {
             Ok(told) => told.is_partial,
             Err(failure) => node.is_alive && failure.kind == FailureKind::Unreported,
         })

@@ -176,7 +176,9 @@ async fn ask_member(
     };
     let relayed = async {
         sleep(relayed_after).await;
-        let report = entry.ask(async |client| client.member_report(member.id).await).await;
+        let report = entry
+            .ask(async |client| client.quick_report(Some(member.id)).await)
+            .await;
         report.ok().map(|report| (report.into(), entry.clone()))
     };
     let asking = async {
@@ -195,7 +197,7 @@ async fn ask_member(
 /// A node before version 0.7.0 sends no report while it is behind, and tries its write for 5 s. It still tells its status then.
 async fn own_report(client: &Client, end: Instant) -> Result<NodeReport, Error> {
     let told = glance(client).await?;
-    Ok(match timeout_at(end, client.own_report()).await {
+    Ok(match timeout_at(end, client.quick_report(None)).await {
         Ok(Ok(report)) => report.into(),
         Ok(Err(error)) if error.is_not_found() => told,
         Ok(Err(error)) => told.partial(error.to_string()),

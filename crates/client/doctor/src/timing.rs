@@ -27,6 +27,13 @@ impl Time {
         }
     }
 
+    /// A slow login must not make running nodes look silent.
+    pub(crate) fn with_room_for_two_looks(self) -> Self {
+        Self {
+            end: self.end.max(Instant::now() + 2 * LOOK_WAIT),
+        }
+    }
+
     /// Waits for the next round of questions. Returns `false` at once if there is no time for one.
     pub async fn next_look(self) -> bool {
         let has_time = Instant::now() + PAUSE_BETWEEN_LOOKS + LOOK_WAIT <= self.end;

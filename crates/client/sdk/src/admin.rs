@@ -226,12 +226,15 @@ impl Client {
             .json()
     }
 
-    /// As [`Client::member_report`], for the server that answers.
+    /// As [`Client::member_report`], but a member from version 0.7.0 on tries its write for 1.5 s only. Without `member`, the server
+    /// that answers reports about itself.
     ///
     /// # Errors
-    /// [`Error`]. A server before version 0.4.0 answers with status 404.
-    pub async fn own_report(&self) -> Result<MemberReport, Error> {
-        self.call(Method::POST, MEMBER_REPORT, &[], Repeat::Harmless)
+    /// As [`Client::member_report`].
+    pub async fn quick_report(&self, member: Option<u64>) -> Result<MemberReport, Error> {
+        let mut parameters = vec![("quick", true.to_string())];
+        parameters.extend(member.map(|id| ("member", id.to_string())));
+        self.call(Method::POST, MEMBER_REPORT, &parameters, Repeat::Harmless)
             .await?
             .json()
     }

@@ -62,13 +62,13 @@ impl Auth {
             .find(|other| fold(other) == fold(user))
     }
 
-    /// Tries each server of the directory now. Returns its URL with the reason why it cannot serve logins, if there is one.
-    pub async fn check_directory(&self) -> Vec<(String, Option<String>)> {
+    /// Tries the servers of the directory now. Returns each URL with the reason why it cannot serve logins, if there is one.
+    pub async fn check_directory(&self, servers: muster_ldap::Servers) -> Vec<(String, Option<String>)> {
         let Some(ldap) = &self.inner.ldap else {
             return Vec::new();
         };
         let _alone = ldap.checking.lock().await;
-        let checked = ldap.config.directory.check().await.into_iter();
+        let checked = ldap.config.directory.check(servers).await.into_iter();
         let failure = ldap.check_failure.lock().clone();
         let effect = match self.inner.accounts.trusts_directory() {
             true => "",

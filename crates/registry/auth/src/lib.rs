@@ -99,6 +99,7 @@ pub use last_token::LastToken;
 pub use ldap::{GroupRule, LdapConfig};
 pub use login::{NO_TOKEN, Session};
 pub use manage::Request;
+pub use muster_ldap::Servers as LdapCheck;
 pub use nacos_tokens::{LINK_KEY, NacosKey};
 pub use oauth::{AccessToken, AuthenticatedClient, TokenRequest};
 pub use provider_login::{Callback, ProviderRedirect};

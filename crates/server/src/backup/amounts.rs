@@ -1,7 +1,7 @@
 //! Decides when a backup is due before its time.
 //!
 //! The first data, a restore and an import all make the newest backup nearly worthless. What they have in common is that one kind of
-//! data at least doubles. That cannot happen often in a row, so early backups do not displace the older ones.
+//! data at least doubles.
 
 use muster_persistent::SavedState;
 

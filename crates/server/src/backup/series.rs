@@ -1,7 +1,7 @@
 //! The backups of one data folder, and their rotation.
 //!
-//! Invariant: a backup is removed only when `keep` newer ones of the same series are on the disk, and the newest of them has just
-//! been read back. No other file is touched. So nodes can share `backup.dir`, and a new cluster keeps the backups of a lost one.
+//! Invariant: a backup is removed only when `keep` others of the same series stay on the disk, and the newest of them has just been read
+//! back. They are all newer, unless the removal leaves no gap as long as the interval. No other file is touched. So nodes can share `backup.dir`, and a new cluster keeps the backups of a lost one.
 
 use super::amounts::Amounts;
 use super::name::{Name, checksum};
@@ -33,6 +33,20 @@ impl Policy {
         }
         let left = space.free.checked_sub(bytes).map(|free| Space { free, ..space });
         left.is_some_and(|left| !left.is_below(self.reserve_bytes.saturating_mul(2), 2))
+    }
+
+    /// Returns the backups to remove. Those in the middle of a burst of early backups go first, so that a burst does not displace the
+    /// backups of earlier days.
+    pub(super) fn surplus(self, names: &[Name]) -> Vec<Name> {
+        let is_burst = |three: &[Name]| {
+            three.is_sorted_by_key(|name| name.at_ms) && three[2].at_ms - three[0].at_ms < self.interval_ms
+        };
+        let (mut kept, mut surplus) = (names.to_vec(), Vec::new());
+        while kept.len() > self.keep {
+            let middle = kept.windows(3).position(is_burst).map(|first| first + 1);
+            surplus.push(kept.remove(middle.unwrap_or(0)));
+        }
+        surplus
     }
 }
 
@@ -172,10 +186,9 @@ impl Series {
     }
 
     fn remove_old(&self, names: &[Name]) -> io::Result<()> {
-        let old = &names[..names.len().saturating_sub(self.policy.keep)];
         // An earlier update may have failed before the name of the newest backup was synced.
         self.disk.sync_folder(&self.folder)?;
-        for name in old {
+        for name in self.policy.surplus(names) {
             self.disk.remove(&self.folder.join(name.to_string()))?;
         }
         self.disk.sync_folder(&self.folder)

@@ -1,3 +1,4 @@
+use super::name::Name;
 use super::series::{Policy, Series};
 use crate::sealed::SealKey;
 use muster_persistent::{SavedState, testing::saved_with_switch};
@@ -103,6 +104,22 @@ fn a_good_backup_goes_only_when_enough_newer_good_ones_of_the_same_data_folder_e
         }
     }
     assert!(removals > 500, "{removals}");
+}
+
+#[test]
+fn a_burst_of_early_backups_displaces_one_old_backup_and_leaves_the_one_before_it() {
+    let (mut names, hourly) = (Vec::new(), (0..5).map(|hour| hour * HOUR_MS));
+    let burst = (1..=20).map(|second| 4 * HOUR_MS + second * 1_000);
+    for (number, at_ms) in (1..).zip(hourly.chain(burst)) {
+        names.push(Name {
+            number,
+            at_ms,
+            checksum: 0,
+        });
+        let surplus = policy(5).surplus(&names);
+        names.retain(|name| !surplus.contains(name));
+    }
+    assert_eq!(Vec::from_iter(names.iter().map(|name| name.number)), [2, 3, 4, 5, 25]);
 }
 
 #[test]

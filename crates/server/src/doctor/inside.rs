@@ -113,10 +113,11 @@ impl Examiner {
         let mut facts = Facts { now_ms, survey, data };
         let problems = judge(&facts, &goal).problems;
         facts.data = facts.data.without_names();
+        let problems_without_names = with_hidden_counted(judge(&facts, &goal).problems, problems.len());
         Examined {
             at: self.clock.now(),
             problems,
-            problems_without_names: judge(&facts, &goal).problems,
+            problems_without_names,
         }
     }
 
@@ -155,7 +156,7 @@ impl Examiner {
             match answer {
                 Ok((pods, ldap)) => {
                     data.pods.push((*id, pods));
-                    data.ldap.push((*id, ldap));
+                    data.ldap.extend(ldap.map(|ldap| (*id, ldap)));
                 }
                 Err(why) => data
                     .unexamined
@@ -188,5 +189,30 @@ impl Examiner {
             }
         }
         Ok(())
+    }
+}
+
+/// A person who may not see some of the problems must not be told that there are none.
+fn with_hidden_counted(mut shown: Vec<String>, total: usize) -> Vec<String> {
+    let hidden = match total.saturating_sub(shown.len()) {
+        0 => return shown,
+        1 => "1 problem names".to_owned(),
+        count => format!("{count} problems name"),
+    };
+    shown.push(format!(
+        "{hidden} data that you may not be allowed to see: ask an administrator to open this page, or run muster doctor"
+    ));
+    shown
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn problems_that_a_person_may_not_see_are_counted() {
+        assert_eq!(with_hidden_counted(vec!["a".to_owned()], 1), ["a"]);
+        let shown = with_hidden_counted(Vec::new(), 2);
+        assert!(shown.len() == 1 && shown[0].starts_with("2 problems name"), "{shown:?}");
     }
 }

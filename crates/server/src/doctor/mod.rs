@@ -6,7 +6,7 @@ mod inside;
 pub(crate) use inside::Examiner;
 
 use muster_cli::Connection;
-use muster_doctor::{Check, Goal, Verdict};
+use muster_doctor::{Check, Goal, Time, Verdict};
 use std::path::PathBuf;
 
 /// The flags of `muster doctor`.
@@ -30,7 +30,7 @@ pub struct DoctorFlags {
 ///
 /// # Errors
 /// There are problems, or nothing could be examined.
-pub async fn run(flags: DoctorFlags, connection: &Connection) -> anyhow::Result<()> {
+pub async fn run(flags: DoctorFlags, connection: &Connection, time: Time) -> anyhow::Result<()> {
     let goal = match flags.production {
         true => Goal::Production { waived: flags.waive },
         false => Goal::Health,
@@ -40,7 +40,7 @@ pub async fn run(flags: DoctorFlags, connection: &Connection) -> anyhow::Result<
             problems: folder::examine(folder, flags.key.as_deref())?,
             notes: Vec::new(),
         },
-        None => muster_doctor::examine(connection, &goal).await?,
+        None => muster_doctor::examine(connection, &goal, time).await?,
     };
     muster_doctor::print(&verdict, connection.output)
 }

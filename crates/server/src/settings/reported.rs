@@ -96,6 +96,10 @@ fn text_of(value: &Value) -> String {
 /// Another encoding, other line ends and another order of the lines make no difference, so a rotation of keys is none either while all
 /// nodes have the same keys.
 fn digest_of(path: &Path) -> Option<Vec<u8>> {
+    // A pipe cannot be read a second time.
+    if !path.is_file() {
+        return None;
+    }
     let text = muster_text::read_lines(path).ok()?;
     let mut lines: Vec<_> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     lines.sort_unstable();

@@ -271,7 +271,10 @@ impl Nemesis {
             }
             Kind::Unplug => {
                 let clients = Vec::from_iter(0..field.clients);
-                let cut = Link { cut: true, ..Link::default() };
+                let cut = Link {
+                    cut: true,
+                    ..Link::default()
+                };
                 field.link_clients(one, &clients, cut);
                 let members = self.links(Kind::Isolate, one, field);
                 Some(Undo::Several(vec![members, Undo::Clients(one, clients)]))

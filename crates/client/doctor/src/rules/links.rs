@@ -39,7 +39,7 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
         does_peer_serve(link, survey) && !is_left_by_restart(link, survey) && !is_told_by_caller(link, &links)
     };
     let faults: Vec<_> = faults.into_iter().filter(is_open).collect();
-    let mut problems: Vec<_> = faults.iter().map(|link| of_network(link)).collect();
+    let mut problems: Vec<_> = faults.iter().map(|link| of_network(link, survey)).collect();
     if let (Some(id), Some(first)) = (common_end(&faults), problems.first_mut()) {
         *first =
             format!("all links with a fault lead to member {id}, so begin with its machine. One is that of {first}");
@@ -116,7 +116,7 @@ fn of_outcast(id: u64, untrusted: &[&Link]) -> String {
 }
 
 /// For a link to a member that runs.
-fn of_network(link: &Link) -> String {
+fn of_network(link: &Link, survey: &Survey) -> String {
     let (from, to) = (link.from.id(), link.to);
     if link.fault.cause != "no_answer" {
         return link.quote();
@@ -132,6 +132,9 @@ fn of_network(link: &Link) -> String {
             "because the connection is refused, although member {to} runs: check that this address leads to its machine and to its \
              peer_listen, and that no firewall blocks this port"
         ),
+        _ if survey.is_slow(from) || survey.is_slow(to) => {
+            "and this command gets slow answers there too: look at the load of both machines first".to_owned()
+        }
         _ => format!(
             "although member {to} runs: check that no firewall blocks this port, and that this address leads to its machine"
         ),

@@ -213,7 +213,10 @@ impl Plan {
             "unplugged" => {
                 (plan.beaters, plan.connected, plan.subscribers, plan.writers) = (1, 6, 1, 1);
                 (plan.pause_ms_max, plan.lasts_ms_max, plan.faults_ms) = (20_000, 30_000, 40_000);
-                Weights { unplug: 1, ..Weights::default() }
+                Weights {
+                    unplug: 1,
+                    ..Weights::default()
+                }
             }
             "timings" => {
                 plan.timing = if seed % 2 == 1 { Timing::Patient } else { Timing::Quick };

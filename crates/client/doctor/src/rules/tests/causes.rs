@@ -174,6 +174,16 @@ fn the_first_finding_names_what_is_wrong_with_running_members() {
 }
 
 #[test]
+fn one_slow_lookup_is_only_a_note() {
+    let mut slow = LookupTrouble::default();
+    slow.is_of_servers = true;
+    let cluster = Cluster::new().details(&[2], |it| it.lookups = vec![slow.clone()]);
+    let verdict = cluster.verdict(&Goal::Health);
+    assert_eq!(verdict.problems, [""; 0]);
+    assert!(verdict.notes.concat().contains("at member 2, a lookup"), "{verdict:?}");
+}
+
+#[test]
 fn a_proxy_a_release_without_details_and_a_fresh_restart_are_no_problems() {
     let uneven = |told: &mut NodeReport| {
         for (member, count) in told.status.members.iter_mut().zip([900, 900, 0]) {
