@@ -6,6 +6,9 @@ use tokio::time::Instant;
 
 /// A lookup that takes longer is slow. A caller that has an earlier address waits no longer.
 pub const SLOW: Duration = Duration::from_secs(1);
+/// The wait of a caller that can try the address that has worked at no risk, because its handshake proves the peer. It is much shorter
+/// than an election timeout, so a broken connection between members costs no leader while the name servers are silent.
+const BEFORE_WORKING_ADDRESS: Duration = Duration::from_millis(100);
 /// The longest wait for a name without any known address. With two silent name servers of three, glibc answers after 10 s.
 const FIRST_ANSWER_WITHIN: Duration = Duration::from_secs(12);
 /// How long failed lookups may be a fault of DNS. The name of a server counts as deleted when it has been denied for this time.
@@ -143,10 +146,11 @@ impl Name {
     }
 
     /// Returns until when a caller waits for the running lookup. `None`: it does not wait.
-    pub(crate) fn worth_waiting_until(&self, now: Instant) -> Option<Instant> {
+    pub(crate) fn worth_waiting_until(&self, proves_peer: bool, now: Instant) -> Option<Instant> {
         let was_slow = self.recent(now).is_some_and(|last| last.was_slow);
         let patience = match (self.has_address(), was_slow) {
             (true, true) => return None,
+            (true, false) if proves_peer && self.working.is_some() => BEFORE_WORKING_ADDRESS,
             (true, false) | (false, true) => SLOW,
             (false, false) => FIRST_ANSWER_WITHIN,
         };

@@ -115,7 +115,7 @@ impl Resolver {
     /// The host is not allowed, or no address is known.
     pub async fn addresses(&self, host: &str) -> Result<Vec<IpAddr>, LookupError> {
         let asked = Instant::now();
-        self.find(host, Duration::ZERO, |name| name.worth_waiting_until(asked))
+        self.find(host, Duration::ZERO, |name| name.worth_waiting_until(self.proves_peer, asked))
             .await
     }
 

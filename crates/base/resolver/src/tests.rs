@@ -65,6 +65,15 @@ async fn slow_lookups_delay_only_the_first_callers_and_still_find_a_changed_addr
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_caller_that_proves_its_peer_hardly_waits_for_silent_name_servers() {
+    let (_silent, resolver) = NameServer::start();
+    resolver.note_working(NAME, OLD);
+    let began = Instant::now();
+    assert_eq!(resolver.proving_peer(true).addresses(NAME).await.unwrap(), [OLD]);
+    assert_eq!(began.elapsed(), Duration::from_millis(100));
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_first_answer_is_awaited_for_two_silent_name_servers_but_not_for_ever() {
     let (server, resolver) = NameServer::start();
     let error = resolver.addresses("other.example").await.unwrap_err();

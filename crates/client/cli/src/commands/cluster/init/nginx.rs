@@ -58,6 +58,9 @@ pub enum NginxExample {
     Stream,
 }
 
+const WITHOUT_LOGS: &str =
+    "\n# Nacos's clients put passwords and tokens into their URLs, which both logs would show.\naccess_log off;\nerror_log stderr crit;\n";
+
 impl NginxExample {
     pub fn text(self) -> String {
         let nodes = ["10.0.0.1", "10.0.0.2", "10.0.0.3"].map(|ip| ip.parse().expect("this is an address"));
@@ -73,7 +76,7 @@ impl NginxExample {
                             # gRPC clients need nginx-stream.conf too, or the addresses of the nodes.\n";
                 let listen = "listen 443 ssl;\nserver_name registry.example;\n\
                               ssl_certificate /etc/ssl/registry.pem;\nssl_certificate_key /etc/ssl/registry.pem;\n";
-                format!("{head}{origin}{}", http(&upstreams, listen, "http"))
+                format!("{head}{origin}{}", http(&upstreams, &(listen.to_owned() + WITHOUT_LOGS), "http"))
             }
             Self::Stream => {
                 let head = "# Beside the block `http` of nginx: gRPC of three nodes. Add the address of nginx to sources.proxies.\n";
@@ -96,7 +99,7 @@ pub(super) fn whole(plan: &Plan) -> String {
         "\n# The certificates of all nodes have this name.\nproxy_ssl_name {NODE_NAME};\nproxy_ssl_verify on;\n\
          proxy_ssl_trusted_certificate ca.crt;\nproxy_ssl_protocols TLSv1.2 TLSv1.3;\n"
     );
-    server += "\n# Nacos's clients put passwords and tokens into their URLs, which both logs would show.\naccess_log off;\nerror_log stderr crit;\n";
+    server += WITHOUT_LOGS;
     let files = if has_proxy {
         "ca.crt, proxy.crt and proxy.key"
     } else {
