@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit"))
+import accidents  # noqa: F401
 import failures  # noqa: F401
 import mistakes  # noqa: F401
 from calm import CALM

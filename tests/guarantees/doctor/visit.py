@@ -8,6 +8,7 @@ import socketserver
 import subprocess
 from pathlib import Path
 
+from isolation import mount
 from reference import Reference
 from service import Service
 from testkit import WAIT_SECONDS
@@ -36,6 +37,8 @@ class Visit:
         for name in ("on", "systemctl", "journalctl"):
             (self.folder / name).symlink_to(Path(__file__).resolve().with_name("on.py"))
         (self.folder / "muster").symlink_to(self.deployment.program)
+        # The arguments of this process name the mishap, and `ps` would show them on each machine.
+        mount("--bind", "/dev/null", "/proc/1/cmdline")
         visit = self
 
         class Handler(socketserver.StreamRequestHandler):
