@@ -28,7 +28,7 @@ pub(crate) fn unlock(data_dir: &Path, file: Option<&Path>, source: &str) -> anyh
     let found = match read {
         Ok(None) => "is not set".to_owned(),
         Ok(Some(_)) if given.is_empty() => "has no key".to_owned(),
-        Ok(Some(_)) => format!("has only {given}"),
+        Ok(Some(_)) => format!("has only {given}, so the folder or the key may be that of another node"),
         Err(error) => format!("cannot be used ({error:#})"),
     };
     bail!(

@@ -300,13 +300,20 @@ def two_nodes_down(stage: Stage) -> None:
     stage.open_applications()
     stage.watch_health()
     with stage.period("failure"):
+        # A dying process accepts connections for a moment. A client 1.x whose long poll gets one reports DOWN, whatever the server is.
+        dying = ", ".join(node.ip for node in stage.cluster.nodes[:2])
+        stage.network.set_rules(f"ip daddr {{ {dying} }} tcp flags syn reject with tcp reset")
         stage.cluster.kill(*stage.cluster.nodes[:2])
         time.sleep(25)
     stage.ask_doctor(diagnoses.STOPPED_NODE)
     stage.watch("alone", 45)
 
 
-@scene(Limits(calls=21, writes=None, stale_s=17), Limits(calls=31, writes=None, stale_s=18))
+WAITS_FOR_OTHERS = {Measure.FAILED_CALLS: "A node that starts waits 10 s for the others, which may have newer data. Nacos reads its database."}
+
+
+# The clients of a way make 2.5 calls a second.
+@scene(Limits(calls=27, writes=None, stale_s=17, above_nacos=WAITS_FOR_OTHERS), Limits(calls=31, writes=None, stale_s=18))
 def last_node_restarts(stage: Stage) -> None:
     """Two nodes are down, and the third restarts. After 40 s, new applications start, which have no local copies."""
     cluster = stage.cluster

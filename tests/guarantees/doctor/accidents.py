@@ -1,4 +1,4 @@
-"""Accidents that `doctor` was not written for.
+"""Accidents on the way to the nodes, and on their machines.
 
 Where `doctor` cannot know the cause, the pattern asks for what it can see, and for the place where the operator finds the cause.
 """
@@ -80,8 +80,9 @@ def proxy_without_stream(deployment: Reference) -> Mishap:
     assert speaks_grpc(deployment, PROXY_NAME)
     configure_proxy(deployment, whole[: whole.index("# muster identifies a gRPC client")])
     assert not speaks_grpc(deployment, PROXY_NAME)
+    # A proxy can be only for HTTP on purpose, so plain `doctor` has only a note.
     cause = all_of(f"{GRPC_PORT}|gRPC", "proxy|nginx")
-    return Mishap(cause, lambda _: configure_proxy(deployment, whole), NODE_IS_DOWN, consoles=())
+    return Mishap(cause, lambda _: configure_proxy(deployment, whole), NODE_IS_DOWN, ("--production",), consoles=())
 
 
 @mishap
@@ -167,7 +168,7 @@ def stale_dns_record(deployment: Reference) -> Mishap:
     assert not speaks_grpc(deployment, node.name)
     assert speaks_grpc(deployment, node.machine.ip)
     # The finding must at least send the operator to the name.
-    cause = all_of("member 3|node-3", f"DNS|resolves|{re.escape(other.ip)}|does not reach it at {node.name}.*check .*that address")
+    cause = all_of("member 3|node-3", re.escape(other.ip))
     words = ("--server", addresses(deployment))
     return Mishap(cause, lambda _: deployment.names.publish(node.name, node.machine), NODE_IS_DOWN, words, consoles=())
 

@@ -55,6 +55,7 @@ impl Dispensable {
             pause_first,
             short_pauses: 1,
             pause_max,
+            visits_min: 1,
             // Longer than every pause, and shorter than the 10 minutes after which Eureka's client can choose this node again.
             forgotten_after: Duration::from_secs(300),
         };
@@ -62,7 +63,14 @@ impl Dispensable {
         let each_call = pauses(NACOS_CALL, NACOS_CALL);
         match self {
             Self::Beat => (each_call, Withheld::FirstAttempts),
-            Self::LongPoll => (Pace::QUICK, Withheld::FirstAttempts),
+            // Java reports the server as DOWN if all attempts of a poll are refused, however slow they are.
+            Self::LongPoll => (
+                Pace {
+                    visits_min: REFUSED_ATTEMPTS + 1,
+                    ..Pace::QUICK
+                },
+                Withheld::FirstAttempts,
+            ),
             // Three heartbeats in a row are refused before the pause exceeds the interval. The majority keeps the lease that long.
             Self::EurekaRenewal => (
                 pauses(2 * EUREKA_CALL, 8 * EUREKA_INTERVAL),
@@ -164,6 +172,12 @@ mod tests {
     fn a_client_that_chooses_nodes_at_random_is_sent_on_whenever_it_turns_up() {
         let beats = [0, 5, 10, 15, 30, 90];
         assert_eq!(withheld(Dispensable::Beat, beats), beats);
+    }
+
+    #[test]
+    fn the_third_attempt_of_a_long_poll_is_answered_although_a_proxy_waits_for_dead_machines_in_between() {
+        assert_eq!(withheld(Dispensable::LongPoll, [0, 5, 10, 17, 22, 27]), [0, 5, 17, 22]);
+        assert_eq!(withheld(Dispensable::LongPoll, [0, 30, 60]), [0, 30, 60]);
     }
 
     #[test]

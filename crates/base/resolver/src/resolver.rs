@@ -115,8 +115,10 @@ impl Resolver {
     /// The host is not allowed, or no address is known.
     pub async fn addresses(&self, host: &str) -> Result<Vec<IpAddr>, LookupError> {
         let asked = Instant::now();
-        self.find(host, Duration::ZERO, |name| name.worth_waiting_until(self.proves_peer, asked))
-            .await
+        self.find(host, Duration::ZERO, |name| {
+            name.worth_waiting_until(self.proves_peer, asked)
+        })
+        .await
     }
 
     /// As [`Resolver::addresses`], for frequent callers. An answer serves for `age_max`, and is then renewed in the background. The wait

@@ -1,5 +1,6 @@
 //! Asks over HTTP for what the cluster stores, and what it is connected to.
 
+use crate::entrances;
 use crate::facts::{Data, DisabledService, Survey};
 use crate::knock::connect;
 use crate::polling;
@@ -45,7 +46,8 @@ pub(crate) async fn collect(
     let data = RefCell::default();
     let asker = Asker { time, data };
     let of_members = ready.iter().map(|(id, route)| asker.of_member(*id, route, survey));
-    tokio::join!(
+    let (entrances, ..) = tokio::join!(
+        entrances::collect(connection, survey, time),
         asker.of_cluster(route),
         asker.of_clients(route, survey),
         asker.of_services(route),
@@ -53,6 +55,7 @@ pub(crate) async fn collect(
         join_all(of_members)
     );
     let mut data = asker.data.into_inner();
+    data.entrances = entrances;
     data.pods.sort_by_key(|(id, _)| *id);
     data.ldap.sort_by_key(|(id, _)| *id);
     data
@@ -124,13 +127,12 @@ impl Asker {
         );
         let pods = async |client: &Client| client.pods_of(id).await.map(Some);
         let ldap = async |client: &Client| client.check_ldap(id).await.map(Some);
-        // Each repetition of a wrong password would bring the directory closer to locking the account.
-        let once = Route {
-            may_be_proxy: false,
-            ..route.clone()
-        };
-        let (pods, ldap) = tokio::join!(self.ask(&of_pods, route, pods), self.ask(&of_ldap, &once, ldap));
         let told = survey.node(id).and_then(|node| node.report());
+        // Each repetition of a wrong password would bring the directory closer to locking the account.
+        let has_no_password = told.and_then(|told| told.setting("ldap.bind_password_file")) == Some("unset");
+        let mut to_ldap = route.clone();
+        to_ldap.may_be_proxy &= has_no_password;
+        let (pods, ldap) = tokio::join!(self.ask(&of_pods, route, pods), self.ask(&of_ldap, &to_ldap, ldap));
         let limits = match told.is_some_and(|told| told.details.is_none()) {
             true => self.time.run(route.ask(Client::config_limits)).await,
             false => None,

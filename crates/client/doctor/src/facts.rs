@@ -51,6 +51,29 @@ pub(crate) struct Address {
     pub(crate) told: Result<NodeReport, Failure>,
 }
 
+/// What an application meets at an address that the operator has named.
+#[derive(Clone)]
+pub struct Entrance {
+    pub(crate) address: String,
+    /// `None` for a proxy, and for another name of a member.
+    pub(crate) member: Option<u64>,
+    pub(crate) grpc_address: String,
+    pub(crate) grpc: Grpc,
+    /// Whether some requests reach a node of another cluster.
+    pub(crate) has_stranger: bool,
+}
+
+/// What becomes of a new connection to a port for gRPC.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Grpc {
+    Answers,
+    /// It is accepted, and then closed or refused in another protocol.
+    Closes,
+    Hangs,
+    /// With the reason.
+    Unreached(String),
+}
+
 /// Why there is no report.
 #[derive(Clone, Debug)]
 pub struct Failure {
@@ -98,6 +121,7 @@ pub struct Data {
     pub polling_example: Option<String>,
     /// For each address of a proxy with TLS: when its certificate ends, in seconds since the epoch.
     pub proxy_certificates: Vec<(String, u64)>,
+    pub entrances: Vec<Entrance>,
     /// What could not be examined, and why.
     pub unexamined: Vec<(String, String)>,
     /// Whether there are more services than could be read in time.

@@ -55,7 +55,7 @@ pub async fn ask_or_knock<T>(
 }
 
 /// Asks for the readiness without TLS. `None` for any other sign of life, such as an alert of TLS.
-async fn knock(address: &str, end: Instant) -> Result<Option<Readiness>, Failure> {
+pub(crate) async fn knock(address: &str, end: Instant) -> Result<Option<Readiness>, Failure> {
     let mut stream = connect(address, end).await?;
     let request = format!("GET /health/ready HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     let mut answer = Vec::new();
@@ -95,7 +95,7 @@ pub(crate) async fn connect(address: &str, end: Instant) -> Result<TcpStream, Fa
         io::ErrorKind::HostUnreachable | io::ErrorKind::NetworkUnreachable => Obstacle::NoRoute,
         _ => Obstacle::Other,
     };
-    Err(silent(obstacle, format!("cannot connect: {error}")))
+    Err(silent(obstacle, format!("cannot connect to {}: {error}", addresses[0])))
 }
 
 fn silent(obstacle: Obstacle, reason: impl std::fmt::Display) -> Failure {

@@ -2,7 +2,7 @@
 //!
 //! | step | where |
 //! | --- | --- |
-//! | collect the [`Facts`] | `survey` and `data_survey` ask over HTTP. For the console, the server collects the same facts from inside |
+//! | collect the [`Facts`] | `survey` and `data_survey` ask over HTTP, and `entrances` tries the ways of applications. For the console, the server collects the same facts from inside |
 //! | decide | [`judge`] is pure. It returns the findings, with each cause before its consequences |
 //! | act | `command` prints them, and the console shows them |
 //!
@@ -16,6 +16,7 @@
 
 mod command;
 mod data_survey;
+mod entrances;
 mod facts;
 mod finding;
 mod knock;

@@ -68,7 +68,7 @@ impl NodeReport {
 
     /// Nodes before version 0.5.0 do not tell it.
     pub(crate) fn cluster_id(&self) -> Option<&str> {
-        self.raised("muster_raft_cluster_info").next()?.strip_prefix("id=\"")
+        cluster_id_in(&self.metrics)
     }
 
     pub(crate) fn setting(&self, key: &str) -> Option<&str> {
@@ -111,6 +111,15 @@ impl NodeReport {
         let is_current = status.quorum && status.leader.is_some();
         (takes_part, is_no_stray, is_current, status.applied_index)
     }
+}
+
+pub(crate) fn cluster_id_in(metrics: &BTreeMap<String, f64>) -> Option<&str> {
+    let mut raised = metrics.iter().filter(|(_, value)| **value > 0.0);
+    raised.find_map(|(series, _)| {
+        series
+            .strip_prefix("muster_raft_cluster_info{id=\"")?
+            .strip_suffix("\"}")
+    })
 }
 
 pub(crate) fn parse(text: &str) -> BTreeMap<String, f64> {

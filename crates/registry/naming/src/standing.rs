@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
+use tokio::sync::Notify;
 
 /// Committed entries that may wait to be applied without a warning: one second of writes at full load.
 const UNAPPLIED_MAX: u64 = 10_000;
@@ -31,6 +32,8 @@ pub struct StandingTracker {
     is_stuck: AtomicBool,
     cache: Cache,
     published: Mutex<Published>,
+    /// Notified when a new standing is published.
+    changed: Notify,
 }
 
 /// What [`StandingTracker::publish`] has last passed on.
@@ -55,6 +58,7 @@ impl StandingTracker {
             is_forced_open: AtomicBool::new(false),
             is_stuck: AtomicBool::new(false),
             published: Mutex::default(),
+            changed: Notify::new(),
         }
     }
 
@@ -154,6 +158,7 @@ impl StandingTracker {
         }
         self.cache.clear();
         self.components.push.set_behind(!standing.conduct().pushes);
+        self.changed.notify_waiters();
         muster_standing::metrics::record(standing);
         tracing::info!(standing = standing.word(), "{}", standing.sentence());
     }
@@ -185,6 +190,17 @@ impl StandingTracker {
         }
         // The node stops.
         std::future::pending().await
+    }
+
+    /// Waits until this node refuses reads. A request that it holds would then wait for news that may never come.
+    pub async fn until_refusing(&self) {
+        loop {
+            let changed = self.changed.notified();
+            if !self.conduct().serves() {
+                return;
+            }
+            changed.await;
+        }
     }
 
     /// Waits until this node pushes. A stream calls it before it checks permissions, and sends something.

@@ -199,6 +199,20 @@ async fn a_long_poll_answers_when_the_configuration_changes() {
 }
 
 #[tokio::test]
+async fn a_long_poll_ends_when_its_node_falls_behind() {
+    let rig = Rig::open().await;
+    let fall_behind = async {
+        while rig.states().nacos.config_polls.used() == 0 {
+            tokio::task::yield_now().await;
+        }
+        rig.bed.set_status(|status| status.health.is_behind = true);
+    };
+    let polling = poll(&rig, "", "Long-Pulling-Timeout: 60000\r\n");
+    let before_its_timeout = tokio::time::timeout(std::time::Duration::from_secs(55), polling);
+    tokio::join!(before_its_timeout, fall_behind).0.unwrap().is(200, "");
+}
+
+#[tokio::test]
 async fn requests_that_would_wait_beyond_the_limit_are_refused() {
     let rig = Rig::open().await;
     publish(&rig, "one").await;

@@ -7,7 +7,8 @@ use muster_push::{SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
 use muster_wire::Library;
 use muster_wire::grpc::{
     InfoFilter, ServiceListRequest, ServiceQueryRequest, SubscribeServiceRequest, answer_time_ms,
-    query_service_response, readable_by, service_list_response, subscribe_service_response, subscription_time_ms,
+    nameless_subscribe_response, query_service_response, readable_by, service_list_response,
+    subscribe_service_response, subscription_time_ms,
 };
 
 /// Characters kept of the `app` header.
@@ -85,6 +86,10 @@ pub(super) fn subscribe(call: &Call<'_>) -> HandlerResult {
         healthy_only: false,
     };
     let library = call.connection.library();
+    // An error would keep applications from starting, and an empty list would replace the copies of those that run.
+    if library.skips_nameless_lists && call.naming.standing().may_be_unknown(&snapshot) {
+        return Ok(nameless_subscribe_response());
+    }
     let time_ms = subscription_time_ms(&snapshot, call.received_ms, library).max(earliest_ms);
     Ok(readable_by(
         library,

@@ -59,6 +59,8 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             keys = listener.changed() => keys,
             () = tokio::time::sleep_until(began + wait) => Default::default(),
             () = call.server.stopping.begun() => Default::default(),
+            // The client's next poll is refused, and goes to another node.
+            () = call.naming.standing().until_refusing() => Default::default(),
             () = call.naming.standing().until_cut_off(), if call.library().repeats_long_polls => {
                 // Replicas behind one address share their rounds. This reaches each of them.
                 if !was_cut_off && let Some(reply) = call.substitute(Dispensable::LongPoll, call.library()) {

@@ -67,8 +67,8 @@ fn of_members_address(address: &str, failure: &Failure) -> String {
         ),
         FailureKind::Silent(Obstacle::NoAnswer) => format!("it does not answer a new connection to {address}"),
         FailureKind::Silent(_) => format!(
-            "this machine does not reach it at {address} ({reason}): check its setting listen, that address, and the firewalls on the \
-             way to that port"
+            "this machine does not reach it at {address} ({reason}): check that this address leads to its machine, its setting listen, \
+             and the firewalls on the way to that port"
         ),
         _ => format!("a direct request to {address} fails: {reason}"),
     }
@@ -104,7 +104,8 @@ fn of_failure(address: &str, failure: &Failure, survey: &Survey) -> (Stage, Stri
             Stage::Process,
             format!(
                 "the proxy at {address} gets no answer from the nodes ({reason}): run this command with the addresses of the nodes in \
-                 --server. If it then finds no problem, read the error log of the proxy"
+                 --server. If it then finds no problem, check the proxy: its list of servers, the firewalls on its way to them, and whether \
+                 it trusts the authority of the nodes' certificates"
             ),
         ),
         FailureKind::Denied => (

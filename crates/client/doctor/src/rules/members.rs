@@ -63,7 +63,11 @@ fn of_failure(node: &Node, failure: &Failure, survey: &Survey, found: &mut Findi
         FailureKind::Unreported if !node.is_alive && is_called_in_vain(*id, survey) => return,
         FailureKind::Unreported => format!("member {id} runs, but sends no report: {}", of_start(reason)),
         FailureKind::Unexpected | FailureKind::NoUpstream => {
-            format!("a program answers at {address}, but member {id} sends no report: {reason}")
+            format!(
+                "a program answers at {address}, but member {id} sends no report ({}): look which program listens at that port, and read \
+                 the log of member {id}",
+                reason.lines().next().unwrap_or_default()
+            )
         }
         FailureKind::Silent(obstacle) => silence::of_member(node, obstacle, reason, survey),
     };

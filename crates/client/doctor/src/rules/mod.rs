@@ -4,6 +4,7 @@ mod addresses;
 mod backups;
 mod clocks;
 mod effects;
+mod entrances;
 mod ldap;
 mod leftovers;
 mod limits;
@@ -55,6 +56,7 @@ pub fn judge(facts: &Facts, goal: &Goal) -> Verdict {
 
     // These look at the causes that were found above.
     effects::judge(survey, &mut found);
+    entrances::judge(facts, &mut found);
     if !found.has_cause_of(Stage::Settings) {
         let sentence = |(what, why): &(String, String)| format!("{what} cannot be examined: {why}");
         found.extend(Stage::Upkeep, data.unexamined.iter().map(sentence));

@@ -1,6 +1,7 @@
 //! The checklist for production, as far as a program can check it.
 
 use super::backups;
+use super::entrances::missing_grpc;
 use super::symptoms::{DAY_SECONDS, certificate_ends, ending_certificate};
 use crate::facts::Facts;
 use crate::finding::{Findings, Stage, members};
@@ -33,6 +34,8 @@ pub enum Check {
     OpenFiles,
     /// The clocks of the nodes agree with that of this machine
     Clocks,
+    /// Each address in --server also leads to gRPC
+    Grpc,
 }
 
 /// What a cluster is examined for.
@@ -53,6 +56,7 @@ impl Goal {
 
 pub(super) fn judge(facts: &Facts, goal: &Goal, found: &mut Findings) {
     if matches!(goal, Goal::Health) {
+        found.note(missing_grpc(&facts.data.entrances));
         return;
     }
     let (mut passed, mut waived) = (Vec::new(), Vec::new());
@@ -85,6 +89,7 @@ impl Check {
             Self::Backups => return backups::gaps(reports),
             Self::OpenFiles => vec![few_files(reports)],
             Self::Clocks => vec![untold(reports), wrong_clocks(reports, facts.now_ms)],
+            Self::Grpc => return missing_grpc(&facts.data.entrances),
         };
         gaps.into_iter().flatten().collect()
     }

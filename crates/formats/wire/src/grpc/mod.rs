@@ -62,8 +62,8 @@ pub use payload::{payload, payload_bytes, put_payload_head};
 pub use proto::{Metadata, Payload};
 pub use response::{ERROR_RESPONSE, coded_error_response, error_response};
 pub use service_info::{
-    InfoFilter, NOTIFY_SUBSCRIBER_REQUEST, answer_time_ms, notify_payload, query_service_response, readable_by,
-    short_notify_payload, subscribe_service_response, subscription_time_ms,
+    InfoFilter, NOTIFY_SUBSCRIBER_REQUEST, answer_time_ms, nameless_subscribe_response, notify_payload,
+    query_service_response, readable_by, short_notify_payload, subscribe_service_response, subscription_time_ms,
 };
 pub use setup::{ConnectionSetup, LABELS_MAX};
 

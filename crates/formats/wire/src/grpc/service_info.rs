@@ -74,6 +74,12 @@ pub fn query_service_response(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_
     answer(head, &list(snapshot, filter), time_ms)
 }
 
+/// Encodes a `SubscribeServiceResponse` with an empty list that belongs to no service.
+pub fn nameless_subscribe_response() -> Bytes {
+    let json = r#"{"resultCode":200,"errorCode":0,"message":"success","serviceInfo":{"hosts":[]},"success":true}"#;
+    Bytes::from_static(json.as_bytes())
+}
+
 /// Encodes a `SubscribeServiceResponse`, both for subscribing and unsubscribing.
 pub fn subscribe_service_response(snapshot: &ServiceSnapshot, filter: &InfoFilter<'_>, time_ms: u64) -> Bytes {
     let head = r#"{"resultCode":200,"errorCode":0,"message":"success","serviceInfo":"#;

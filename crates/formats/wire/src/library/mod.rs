@@ -74,6 +74,8 @@ pub struct Library {
     pub computes_instance_times: bool,
     /// Ignores a list that looks older than the one that it has from another node. So no list may look older than the subscription.
     pub ignores_older_lists: bool,
+    /// Keeps its copy of a list if the answer to its subscription names no service.
+    pub skips_nameless_lists: bool,
     /// Drops a list with the time that it knows, also after a move to another node.
     pub ignores_same_time: bool,
     /// Understands the refusal of a registration, query or subscription only as an `ErrorResponse`.
@@ -129,6 +131,7 @@ const UNKNOWN: Library = Library {
     message_bytes_max: usize::MAX,
     computes_instance_times: false,
     ignores_older_lists: false,
+    skips_nameless_lists: false,
     ignores_same_time: false,
     needs_error_response: false,
     needs_nacos_2_lists: false,
@@ -158,6 +161,7 @@ const JAVA: Library = Library {
     moves: Moves::OncePerSignal,
     computes_instance_times: true,
     ignores_older_lists: true,
+    skips_nameless_lists: true,
     after_misdirected: AfterMisdirected::Repeats,
     ..NACOS
 };

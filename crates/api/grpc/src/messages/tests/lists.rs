@@ -224,3 +224,24 @@ async fn a_node_that_has_started_alone_calls_no_service_empty_that_it_has_not_he
     rig.bed.ephemeral.deregister(&service("orders"), &key("10.0.0.1:80"));
     assert_eq!(query("orders").await["serviceInfo"]["hosts"], json!([]));
 }
+
+#[tokio::test]
+async fn a_node_that_has_started_alone_lets_java_subscribe_without_replacing_its_list() {
+    let rig = Rig::start();
+    rig.bed.naming.standing().note_started_alone();
+    let (connection, _requests) = rig.connect(1);
+    let subscribe = async || {
+        let request = r#"{"serviceName":"orders","subscribe":true}"#;
+        rig.json(
+            &connection,
+            "SubscribeServiceRequest",
+            "SubscribeServiceResponse",
+            request,
+        )
+        .await
+    };
+    assert_eq!(subscribe().await["serviceInfo"], json!({"hosts": []}));
+    assert_eq!(rig.bed.subscriptions().len(), 1);
+    registered(&rig, "orders", "10.0.0.1:80").await;
+    assert_eq!(subscribe().await["serviceInfo"]["name"], "orders");
+}

@@ -1,7 +1,7 @@
 //! Mishaps as tables: what the first finding must name, and what no finding may say.
 
 use super::*;
-use crate::facts::Address;
+use crate::facts::{Address, Entrance, Grpc};
 use muster_admin_model::details::{FailedCall, LookupTrouble, NodeDetails, SecretComparison};
 
 const NOW_SECONDS: u64 = 1_000 * DAY_SECONDS;
@@ -171,6 +171,46 @@ fn the_first_finding_names_what_is_wrong_with_running_members() {
         (new().given(Ok(report(4, "own"))),               "has removed or replaced it",               &["add it"]),
         (new().given(Err("connection refused".into())),   "given:8848 does not answer",               &["firewall"]),
     ]);
+}
+
+fn with_entrances(entrances: &[(Option<u64>, Grpc, bool)]) -> Cluster {
+    let mut cluster = Cluster::new();
+    for (member, grpc, has_stranger) in entrances.iter().cloned() {
+        cluster.0.data.entrances.push(Entrance {
+            address: "given:8848".to_owned(),
+            member,
+            grpc_address: "given:9848".to_owned(),
+            grpc,
+            has_stranger,
+        });
+    }
+    cluster
+}
+
+#[test]
+fn a_way_that_works_only_in_part_is_a_problem() {
+    let unreached = Grpc::Unreached("timed out".to_owned());
+    let one_closed = with_entrances(&[(Some(1), Grpc::Answers, false), (Some(3), unreached, false)]);
+    check(vec![
+        (one_closed, "member 3 over HTTP, but not over gRPC", &[]),
+        (with_entrances(&[(None, Grpc::Closes, false)]), "sources.proxies", &[]),
+        (with_entrances(&[(None, Grpc::Answers, true)]), "another cluster", &[]),
+    ]);
+}
+
+#[test]
+fn a_way_without_grpc_fails_only_the_check_for_production() {
+    for member in [None, Some(1)] {
+        let cluster = with_entrances(&[(member, Grpc::Unreached("refused".to_owned()), false)]);
+        let plain = cluster.verdict(&Goal::Health);
+        assert!(
+            plain.problems.is_empty() && plain.notes.concat().contains("given:9848"),
+            "{plain:?}"
+        );
+        let problems = |waived| cluster.verdict(&Goal::Production { waived }).problems;
+        assert!(problems(Vec::new()).concat().contains("production check grpc"));
+        assert!(!problems(vec![Check::Grpc]).concat().contains("gRPC does not answer"));
+    }
 }
 
 #[test]

@@ -58,8 +58,7 @@ pub enum NginxExample {
     Stream,
 }
 
-const WITHOUT_LOGS: &str =
-    "\n# Nacos's clients put passwords and tokens into their URLs, which both logs would show.\naccess_log off;\nerror_log stderr crit;\n";
+const WITHOUT_LOGS: &str = "\n# Nacos's clients put passwords and tokens into their URLs, which both logs would show.\naccess_log off;\nerror_log stderr crit;\n";
 
 impl NginxExample {
     pub fn text(self) -> String {
@@ -76,7 +75,10 @@ impl NginxExample {
                             # gRPC clients need nginx-stream.conf too, or the addresses of the nodes.\n";
                 let listen = "listen 443 ssl;\nserver_name registry.example;\n\
                               ssl_certificate /etc/ssl/registry.pem;\nssl_certificate_key /etc/ssl/registry.pem;\n";
-                format!("{head}{origin}{}", http(&upstreams, &(listen.to_owned() + WITHOUT_LOGS), "http"))
+                format!(
+                    "{head}{origin}{}",
+                    http(&upstreams, &(listen.to_owned() + WITHOUT_LOGS), "http")
+                )
             }
             Self::Stream => {
                 let head = "# Beside the block `http` of nginx: gRPC of three nodes. Add the address of nginx to sources.proxies.\n";
@@ -175,7 +177,8 @@ fn retry_location(number: usize, count: usize) -> String {
 /// Returns the block `stream`. The nodes accept the PROXY protocol only from a proxy that their settings name.
 fn stream(upstreams: &Upstreams, has_ipv6: bool, is_named_proxy: bool) -> String {
     let nodes: Vec<_> = upstreams.nodes.iter().map(Address::grpc).collect();
-    let mut list = servers(&nodes, "");
+    let mut list = "# Without a zone, each worker would take its own turns, and begin with the first node.\nzone muster_grpc 256k;\n".to_owned();
+    list += &servers(&nodes, "");
     list += "# nginx avoids a node for 10 s after a failure. If that leaves no node, it tries all again.\n";
     list += &servers(&nodes, " max_fails=0 backup");
     list += &servers(upstreams.listeners().map(Address::grpc), " max_fails=0 backup");

@@ -1,0 +1,175 @@
+//! Tries the addresses that the operator has named as applications use them. No node knows what happens on the way to it.
+
+use crate::facts::{Entrance, Grpc, Survey};
+use crate::knock::{connect, knock};
+use crate::report::{cluster_id_in, parse};
+use crate::timing::Time;
+use futures_util::future::join_all;
+use muster_cli::Connection;
+use muster_resolver::split_port;
+use muster_sdk::Client;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::{Instant, timeout_at};
+use tokio_rustls::rustls::ClientConnection;
+
+/// Nacos's libraries add this to the port that they are given.
+const GRPC_OFFSET: u16 = 1_000;
+const WAIT: Duration = Duration::from_secs(2);
+/// The preface of HTTP/2, and an empty frame SETTINGS (RFC 9113, 3.4).
+const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
+/// A proxy that takes turns passes at least one of this many requests for each member to each of its servers.
+const REQUESTS_PER_MEMBER: usize = 3;
+
+/// Tries each address that has led to a node.
+pub(crate) async fn collect(connection: &Connection, survey: &Survey, time: Time) -> Vec<Entrance> {
+    let mut named = connection.client_of_each_server().unwrap_or_default();
+    named.retain(|(address, _)| {
+        survey
+            .addresses
+            .iter()
+            .any(|it| it.address == *address && it.told.is_ok())
+    });
+    let end = time.end.min(Instant::now() + WAIT);
+    let examined = named
+        .iter()
+        .map(|(address, client)| examine(address, client, survey, end));
+    join_all(examined).await.into_iter().flatten().collect()
+}
+
+async fn examine(address: &str, client: &Client, survey: &Survey, end: Instant) -> Option<Entrance> {
+    let member = survey.nodes.iter().find(|node| node.address == address);
+    let ports = grpc_addresses(address, survey);
+    let requests = member.map_or(REQUESTS_PER_MEMBER * survey.nodes.len(), |_| 0);
+    let (tried, strangers) = tokio::join!(
+        join_all(ports.iter().map(|port| try_grpc(port, survey.nodes.len(), end))),
+        join_all((0..requests).map(|_| reaches_stranger(client, survey, end)))
+    );
+    let tried = ports.into_iter().zip(tried);
+    let (grpc_address, grpc) = tried.min_by_key(|(_, grpc)| match grpc {
+        Grpc::Answers => 0,
+        Grpc::Closes => 1,
+        Grpc::Hangs | Grpc::Unreached(_) => 2,
+    })?;
+    // A node or a proxy that has just been stopped closes both ports.
+    if !matches!(grpc, Grpc::Answers) && !is_still_ready(address).await {
+        return None;
+    }
+    Some(Entrance {
+        address: address.to_owned(),
+        member: member.map(|node| node.id),
+        grpc_address,
+        grpc,
+        has_stranger: strangers.contains(&true),
+    })
+}
+
+/// A proxy can take HTTPS at any port, and gRPC at that of the members.
+fn grpc_addresses(address: &str, survey: &Survey) -> Vec<String> {
+    let Some((host, port)) = split_port(address) else {
+        return Vec::new();
+    };
+    let told = survey
+        .reports()
+        .into_iter()
+        .find_map(|told| told.setting("grpc.port_offset"));
+    let offset = told
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(i32::from(GRPC_OFFSET));
+    let is_member = survey.nodes.iter().any(|node| node.address == address);
+    let of_members = survey.nodes.first().and_then(|node| split_port(&node.address));
+    // At any other host, that port may belong to another program.
+    let of_members = of_members.filter(|_| !is_member && matches!(port, 80 | 443));
+    let ports = of_members.map(|(_, port)| port).into_iter().chain([port]);
+    let ports = ports.filter_map(|port| u16::try_from(i32::from(port) + offset).ok());
+    ports.map(|port| format!("{host}:{port}")).collect()
+}
+
+/// A proxy can pass a connection to a node that is stopping, so each member gets its chance.
+async fn try_grpc(address: &str, members: usize, end: Instant) -> Grpc {
+    let greetings = [PREFACE.to_vec(), client_hello(address).unwrap_or_default()];
+    for greeting in greetings.iter().filter(|it| !it.is_empty()).cycle().take(2 * members) {
+        match greet(address, greeting, end).await {
+            Grpc::Closes => {}
+            other => return other,
+        }
+    }
+    Grpc::Closes
+}
+
+/// Sends no request and no login.
+async fn greet(address: &str, greeting: &[u8], end: Instant) -> Grpc {
+    let mut stream = match connect(address, end).await {
+        Ok(stream) => stream,
+        Err(failure) => return Grpc::Unreached(failure.reason),
+    };
+    let mut answer = [0; 4];
+    let exchange = async {
+        stream.write_all(greeting).await?;
+        stream.read_exact(&mut answer).await
+    };
+    match (timeout_at(end, exchange).await, answer) {
+        (Err(_), _) => Grpc::Hangs,
+        // A frame SETTINGS, or the handshake of TLS.
+        (Ok(Ok(_)), [0, _, _, 4] | [0x16, 3, _, _]) => Grpc::Answers,
+        (Ok(_), _) => Grpc::Closes,
+    }
+}
+
+/// Returns the first bytes of a client with TLS.
+fn client_hello(address: &str) -> Option<Vec<u8>> {
+    let mut config = muster_certificates::client_config(None, None).ok()?;
+    config.alpn_protocols = vec![b"h2".to_vec()];
+    let host = split_port(address)?.0.trim_matches(['[', ']']).to_owned();
+    let mut connection = ClientConnection::new(Arc::new(config), host.try_into().ok()?).ok()?;
+    let mut hello = Vec::new();
+    connection.write_tls(&mut hello).ok()?;
+    Some(hello)
+}
+
+async fn is_still_ready(address: &str) -> bool {
+    let knocked = knock(address, Instant::now() + WAIT / 4).await;
+    knocked.is_ok_and(|readiness| readiness.is_none_or(|it| it.ready))
+}
+
+/// Whether one request reaches a node of another cluster, or one that refuses the login which the members accept.
+async fn reaches_stranger(client: &Client, survey: &Survey, end: Instant) -> bool {
+    let own = survey.nodes.first().and_then(|node| node.cluster_id.as_deref());
+    match timeout_at(end, client.metrics()).await {
+        Ok(Ok(text)) => cluster_id_in(&parse(&text))
+            .zip(own)
+            .is_some_and(|(theirs, own)| theirs != own),
+        Ok(Err(error)) => error.is_denied(),
+        Err(_) => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::net::TcpListener;
+
+    #[tokio::test]
+    async fn a_port_with_only_tls_is_told_from_one_that_refuses_each_connection() {
+        for (to_hello, is_expected_to_answer) in [(&[0x16, 3, 3, 0][..], true), (b"HTTP/1.1 400", false), (b"", false)]
+        {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let address = listener.local_addr().unwrap().to_string();
+            let serving = async {
+                while let Ok((mut stream, _)) = listener.accept().await {
+                    let mut greeting = [0; 4_096];
+                    if stream.read(&mut greeting).await.is_ok() && greeting[0] == 0x16 {
+                        stream.write_all(to_hello).await.unwrap();
+                    }
+                }
+            };
+            tokio::select! {
+                grpc = try_grpc(&address, 1, Instant::now() + 30 * WAIT) => {
+                    assert_eq!(grpc, if is_expected_to_answer { Grpc::Answers } else { Grpc::Closes });
+                }
+                () = serving => unreachable!("the listener stays open"),
+            }
+        }
+    }
+}
