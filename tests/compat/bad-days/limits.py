@@ -6,6 +6,12 @@ from recording import Measure
 
 Figures = dict[Measure, float]
 
+# The 10 s between two polls, less the 3 s that a change may take, for one of two libraries.
+UNTIL_NEXT_POLL = {
+    "stale_s": 3.5,
+    "above_nacos": {Measure.STALE_LISTS: "A client 1.x gets pushes only from the nodes that it has polled. If chance has chosen dead ones, it waits for its next poll."},
+}
+
 
 @dataclass(frozen=True)
 class Limits:

@@ -11,7 +11,7 @@ from pathlib import Path
 import diagnoses
 from clusters import PASSWORD, USER, Muster, until
 from jvms import Jvm
-from limits import Limits
+from limits import UNTIL_NEXT_POLL, Limits
 from network import ROUTER, Process
 from recording import Measure
 from scene import scene
@@ -244,13 +244,6 @@ def new_password(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-# The 10 s between two polls, less the 3 s that a change may take, for one of two libraries.
-UNTIL_NEXT_POLL = {
-    "stale_s": 3.5,
-    "above_nacos": {Measure.STALE_LISTS: "A client 1.x gets pushes only from the nodes that it has polled. If chance has chosen dead ones, it waits for its next poll."},
-}
-
-
 @scene(Limits(calls=1, **UNTIL_NEXT_POLL), Limits(calls=1, **UNTIL_NEXT_POLL))
 def killed_node(stage: Stage) -> None:
     """A node gets SIGKILL, and stays down. At muster, it is the leader."""
@@ -397,7 +390,8 @@ def two_node_machines_dead(stage: Stage) -> None:
 
 
 # No node serves for about 15 s: while the last two stop, and while the first waits for them.
-@scene(Limits(calls=40, writes=None), Limits(calls=40, writes=None))
+# A Java client that subscribes again before its library does gets one empty answer, and keeps its list.
+@scene(Limits(calls=40, writes=None, short_s=0.3), Limits(calls=40, writes=None, short_s=0.3))
 def early_node(stage: Stage) -> None:
     """A node stops, a service gets its first instances, and the other nodes stop. The first node starts 45 s before them."""
     cluster, newer = stage.cluster, f"{stage.name}.newer"
@@ -406,7 +400,9 @@ def early_node(stage: Stage) -> None:
     stage.stop_changes()
     cluster.stop(early)
     for port in range(5001, 5005):
-        cluster.api(late[0]).call("POST", "/v1/ns/instance", serviceName=newer, ip="10.0.2.1", port=port, metadata=LONG_LEASE)
+        instance = {"serviceName": newer, "ip": "10.0.2.1", "port": port, "metadata": LONG_LEASE}
+        # Nacos refuses some registrations until it has noticed that a node is gone.
+        until("the instance is registered", lambda instance=instance: cluster.api(late[0]).send("POST", "/v1/ns/instance", **instance).status == 200)
         stage.note(newer, "alive", port)
     for group, _, app in stage.callers():
         group.callers.tell("watch", app, newer)
@@ -424,7 +420,7 @@ def early_node(stage: Stage) -> None:
 
 
 # The callers that were connected to another node can each lose a call.
-@scene(Limits(calls=6, writes=None), None)
+@scene(Limits(calls=5, writes=None), None)
 def cut_off_node(stage: Stage) -> None:
     """For 30 s, a node reaches only the callers, and they reach only that node. Its lists must keep the providers."""
     stage.open_applications()

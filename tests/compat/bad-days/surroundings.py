@@ -11,15 +11,15 @@ from pathlib import Path
 import diagnoses
 from clusters import Muster, host_name
 from isolation import mount
-from limits import Limits
+from limits import UNTIL_NEXT_POLL, Limits
 from network import Machine
+from recording import Measure
 from scene import scene
 from stage import Stage
 
 # muster replaces the connections between its nodes at this age.
 CONNECTION_AGE_S = 600
-# As in `rolling-restart`.
-ONE_RESTART = Limits(stale_s=5)
+ONE_RESTART = Limits(**UNTIL_NEXT_POLL)
 
 
 def lookup_s(machine: Machine) -> float:
@@ -105,8 +105,12 @@ def blocked_log(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-# As `killed-node`. A write at the node can fail while the node finds out.
-@scene(Limits(calls=1, writes=2, stale_s=1), Limits(calls=1, writes=2, stale_s=1))
+STORES_NOTHING = "The node stores no configuration, and sends its clients away about 6 s later. Nacos keeps configurations in its database."
+# One of three callers is at that node, and a change may take 3 s.
+FULL = Limits(calls=1, writes=2, stale_configs_s=3, above_nacos=dict.fromkeys([Measure.FAILED_WRITES, Measure.STALE_CONFIGS], STORES_NOTHING))
+
+
+@scene(FULL, FULL)
 def full_disk(stage: Stage) -> None:
     """The disk with the data and the audit file of a node is full for 40 s. At muster, it is the leader."""
     cluster = stage.cluster
@@ -138,8 +142,8 @@ def full_disk(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-# The node accepts no connection. So it costs the clients 1.x as much as `paused-node`, and the others nothing.
-@scene(Limits(calls=6, writes=2, stale_s=6, stale_configs_s=6.9), Limits(writes=2, stale_s=5, stale_configs_s=5))
+# The node accepts no connection, which only the clients 1.x notice.
+@scene(Limits(calls=4, stale_configs_s=5.4), Limits(stale_s=3.5, stale_configs_s=5))
 def few_open_files(stage: Stage) -> None:
     """A node can open no further file or connection for 20 s. At muster, it is the leader."""
     stage.open_applications()
