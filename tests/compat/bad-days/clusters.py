@@ -245,7 +245,8 @@ class Nacos(Cluster):
             f"nacos.core.auth.enabled={json.dumps(self.has_logins)}",
             "nacos.core.auth.caching.enabled=true",
         ]
-        return [COMPAT / "nacos/server.sh", NACOS_VERSION, PORT, ".", *JAVA_OPTIONS, *(f"-D{setting}" for setting in settings)]
+        asks_dns = ["env", "NACOS_ASKS_DNS=1"] if self.hosts[node] != node.ip else []
+        return [*asks_dns, COMPAT / "nacos/server.sh", NACOS_VERSION, PORT, ".", *JAVA_OPTIONS, *(f"-D{setting}" for setting in settings)]
 
     def start(self, *nodes: Machine) -> None:
         for node in nodes:

@@ -391,7 +391,7 @@ def two_node_machines_dead(stage: Stage) -> None:
 
 # No node serves for about 15 s: while the last two stop, and while the first waits for them.
 # A Java client that subscribes again before its library does gets one empty answer, and keeps its list.
-@scene(Limits(calls=40, writes=None, short_s=0.3), Limits(calls=40, writes=None, short_s=0.3))
+@scene(Limits(calls=38, writes=None, short_s=0.3), Limits(calls=40, writes=None, short_s=0.3))
 def early_node(stage: Stage) -> None:
     """A node stops, a service gets its first instances, and the other nodes stop. The first node starts 45 s before them."""
     cluster, newer = stage.cluster, f"{stage.name}.newer"

@@ -22,11 +22,13 @@ mkdir -p "$3/conf"
 cd "$3"
 shift 3
 cp "$here/application.properties" conf/
-# Java looks names up only in this file.
+# Java looks names up only in this file, unless the caller has name servers of its own.
 echo "127.0.0.1 localhost $(hostname)" > hosts
+names=(-Djdk.net.hosts.file=hosts)
+[ -z "${NACOS_ASKS_DNS:-}" ] || names=()
 opened=()
 for package in lang lang.reflect net util; do opened+=("--add-opens=java.base/java.$package=ALL-UNNAMED"); done
 # The heap is that of Nacos's own script for a standalone server.
-exec java -Xms512m -Xmx512m -Xmn256m "${opened[@]}" -Djava.net.preferIPv4Stack=true -Djdk.net.hosts.file=hosts \
+exec java -Xms512m -Xmx512m -Xmn256m "${opened[@]}" -Djava.net.preferIPv4Stack=true "${names[@]}" \
   -Dnacos.standalone=true -Dnacos.home="$PWD" -Dserver.tomcat.basedir=tomcat -Dspring.config.additional-location=file:conf/ \
   -Dserver.port="$port" -Dnacos.server.main.port="$port" "$@" -cp "$installed/classes:$installed/lib/*" Server

@@ -8,6 +8,7 @@ use futures_util::future::join_all;
 use muster_cli::Connection;
 use muster_resolver::split_port;
 use muster_sdk::Client;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -22,7 +23,7 @@ const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 /// A proxy that takes turns passes at least one of this many requests for each member to each of its servers.
 const REQUESTS_PER_MEMBER: usize = 3;
 
-/// Tries each address that has led to a node.
+/// Tries each address that has led to a node. One on loopback is left out: it is a tunnel, or a node on this machine.
 pub(crate) async fn collect(connection: &Connection, survey: &Survey, time: Time) -> Vec<Entrance> {
     let mut named = connection.client_of_each_server().unwrap_or_default();
     named.retain(|(address, _)| {
@@ -31,11 +32,17 @@ pub(crate) async fn collect(connection: &Connection, survey: &Survey, time: Time
             .iter()
             .any(|it| it.address == *address && it.told.is_ok())
     });
+    named.retain(|(address, _)| !is_on_loopback(address));
     let end = time.end.min(Instant::now() + WAIT);
     let examined = named
         .iter()
         .map(|(address, client)| examine(address, client, survey, end));
     join_all(examined).await.into_iter().flatten().collect()
+}
+
+fn is_on_loopback(address: &str) -> bool {
+    let host = split_port(address).map_or(address, |(host, _)| host.trim_matches(['[', ']']));
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
 async fn examine(address: &str, client: &Client, survey: &Survey, end: Instant) -> Option<Entrance> {

@@ -29,7 +29,7 @@ impl fmt::Display for Mistake {
             Self::NeverReached { local } => write!(
                 f,
                 "no leader has ever reached this node, so it has no data. The members call it at {}, which follows from its entry {}@{} \
-                 in the setting members. Check that entry on all nodes, that the other nodes run, and that no firewall blocks this port",
+                 in the setting members. Check that entry on all nodes, and that the other nodes run. Their logs say why their calls fail",
                 local.peer_address, local.id, local.client_address
             ),
         }

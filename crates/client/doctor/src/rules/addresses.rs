@@ -104,7 +104,7 @@ fn of_failure(address: &str, failure: &Failure, survey: &Survey) -> (Stage, Stri
             Stage::Process,
             format!(
                 "the proxy at {address} gets no answer from the nodes ({reason}): run this command with the addresses of the nodes in \
-                 --server. If it then finds no problem, check the proxy: its list of servers, the firewalls on its way to them, and whether \
+                 --server. If it then finds no problem, check the proxy: its list of servers, that its machine reaches them, and whether \
                  it trusts the authority of the nodes' certificates"
             ),
         ),

@@ -2,17 +2,27 @@
 
 use crate::facts::{Entrance, Facts, Grpc};
 use crate::finding::{Findings, Stage};
+use crate::report::NodeReport;
+use muster_resolver::split_port;
 
-/// A member that is down or in trouble also fails at its addresses. So these rules speak only of a cluster that works.
+/// A member that is down, in trouble or full also fails at its addresses. So these rules speak only of a cluster that works.
 pub(super) fn judge(facts: &Facts, found: &mut Findings) {
-    if found.has_cause_of(Stage::Upkeep) {
+    if found.has_cause_of(Stage::Upkeep) || facts.survey.reports().into_iter().any(is_full) {
         return;
     }
-    let entrances = &facts.data.entrances;
-    for entrance in entrances {
+    for entrance in &facts.data.entrances {
         found.extend(Stage::Identity, stranger(entrance, facts));
-        found.extend(Stage::Network, broken_grpc(entrance, entrances));
+        match broken_grpc(entrance, facts) {
+            Some(problem) => found.add(Stage::Network, problem),
+            None => found.note(missing_grpc(entrance)),
+        }
     }
+}
+
+fn is_full(told: &NodeReport) -> bool {
+    let mut metrics = told.metrics.iter();
+    metrics
+        .any(|(series, used)| series.starts_with("muster_limit_used_ratio") && *used >= super::limits::LIMIT_WARN_FROM)
 }
 
 fn stranger(entrance: &Entrance, facts: &Facts) -> Option<String> {
@@ -28,41 +38,54 @@ fn stranger(entrance: &Entrance, facts: &Facts) -> Option<String> {
 }
 
 /// Returns a failure that nobody can have intended.
-fn broken_grpc(entrance: &Entrance, all: &[Entrance]) -> Option<String> {
+fn broken_grpc(entrance: &Entrance, facts: &Facts) -> Option<String> {
     let address = &entrance.grpc_address;
-    let does_member_answer = all.iter().any(|it| it.member.is_some() && it.grpc == Grpc::Answers);
+    let answers = |other: &Entrance| other.member.is_some() && other.grpc == Grpc::Answers;
     match (&entrance.grpc, entrance.member) {
-        (Grpc::Unreached(reason), Some(id)) if does_member_answer => Some(format!(
+        (Grpc::Unreached(reason), Some(id)) if facts.data.entrances.iter().any(answers) => Some(format!(
             "this machine reaches member {id} over HTTP, but not over gRPC at {address} ({reason}), unlike other members: check its \
              setting grpc.listen, and the firewalls on the way to that port"
         )),
-        (Grpc::Closes, None) => Some(format!(
-            "the proxy takes connections at {address}, but no node answers them, so clients with gRPC cannot connect. If the logs of the \
-             nodes say \"the PROXY protocol is refused\", add the address in that line to sources.proxies on all nodes, and restart them \
-             one by one. Otherwise check which servers and ports the proxy calls for gRPC"
-        )),
+        (Grpc::Closes, None) => named_proxies(entrance, facts).map(|named| {
+            format!(
+                "the proxy takes connections at {address}, but no node answers them, so clients with gRPC cannot connect. If \
+                 sources.proxies, which is {named}, lacks the address from which the proxy calls, add it on all nodes, and restart them \
+                 one by one. Otherwise check which servers and ports the proxy calls for gRPC"
+            )
+        }),
         _ => None,
     }
 }
 
-/// Returns the addresses without gRPC. An operator can reach the cluster through a tunnel or a proxy that is only for HTTP.
-pub(super) fn missing_grpc(all: &[Entrance]) -> Vec<String> {
-    let sentence = |entrance: &Entrance| {
-        let seen = match &entrance.grpc {
-            Grpc::Answers => return None,
-            Grpc::Closes => "the connection is closed",
-            Grpc::Hangs => "no answer on an open connection",
-            Grpc::Unreached(reason) => reason,
-        };
-        let advice = match entrance.member {
-            Some(_) => "open that port in the firewalls",
-            None => "let the proxy pass that port on, as the block `stream` of nginx.conf does",
-        };
-        Some(format!(
-            "gRPC does not answer this machine at {} ({seen}). Clients from Nacos 2.0 on need it: if applications use {}, {advice}",
-            entrance.grpc_address, entrance.address
-        ))
+/// Returns `sources.proxies`, if the cluster expects a proxy and this one has the ports of the members. Beside any other port, another
+/// program can listen.
+fn named_proxies<'a>(entrance: &Entrance, facts: &'a Facts) -> Option<&'a str> {
+    let port = |address| split_port(address).map(|(_, port)| port);
+    let mut members = facts.survey.nodes.iter();
+    let has_their_port = members.any(|node| port(&node.address) == port(&entrance.address));
+    let mut reports = facts.survey.reports().into_iter();
+    let named = reports.find_map(|told| told.setting("sources.proxies"))?;
+    (has_their_port && named != "[]").then_some(named)
+}
+
+/// Says that an address has no gRPC. That can be on purpose, as with an Ingress.
+pub(super) fn missing_grpc(entrance: &Entrance) -> Option<String> {
+    let (seen, advice) = match (&entrance.grpc, entrance.member) {
+        (Grpc::Answers, _) => return None,
+        (Grpc::Unreached(reason), Some(_)) => (&**reason, "open that port in the firewalls"),
+        (Grpc::Unreached(reason), None) => (
+            &**reason,
+            "let the proxy pass that port on, as the block `stream` of nginx.conf does",
+        ),
+        (Grpc::Closes, None) => (
+            "the connection is closed",
+            "check that sources.proxies names the proxy, and which port it calls",
+        ),
+        (Grpc::Closes, Some(_)) => ("the connection is closed", "look which program has that port"),
+        (Grpc::Hangs, _) => ("no answer on an open connection", "look which program has that port"),
     };
-    let open = all.iter().filter(|entrance| broken_grpc(entrance, all).is_none());
-    open.filter_map(sentence).collect()
+    Some(format!(
+        "gRPC does not answer this machine at {} ({seen}). If clients from Nacos 2.0 on use {} with their default port for gRPC, {advice}",
+        entrance.grpc_address, entrance.address
+    ))
 }

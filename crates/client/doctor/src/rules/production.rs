@@ -56,7 +56,6 @@ impl Goal {
 
 pub(super) fn judge(facts: &Facts, goal: &Goal, found: &mut Findings) {
     if matches!(goal, Goal::Health) {
-        found.note(missing_grpc(&facts.data.entrances));
         return;
     }
     let (mut passed, mut waived) = (Vec::new(), Vec::new());
@@ -89,7 +88,7 @@ impl Check {
             Self::Backups => return backups::gaps(reports),
             Self::OpenFiles => vec![few_files(reports)],
             Self::Clocks => vec![untold(reports), wrong_clocks(reports, facts.now_ms)],
-            Self::Grpc => return missing_grpc(&facts.data.entrances),
+            Self::Grpc => facts.data.entrances.iter().map(missing_grpc).collect(),
         };
         gaps.into_iter().flatten().collect()
     }

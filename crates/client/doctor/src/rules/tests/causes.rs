@@ -199,6 +199,25 @@ fn a_way_that_works_only_in_part_is_a_problem() {
 }
 
 #[test]
+fn a_closed_connection_is_no_problem_without_a_proxy_that_the_nodes_expect_at_that_port() {
+    let closing = || with_entrances(&[(None, Grpc::Closes, false)]);
+    let mut beside_another_port = closing();
+    beside_another_port.0.data.entrances[0].address = "given:8080".to_owned();
+    for cluster in [
+        beside_another_port,
+        closing().setting(&[1, 2, 3], "sources.proxies", "[]"),
+    ] {
+        assert_eq!(cluster.verdict(&Goal::Health).problems, [""; 0]);
+    }
+    let full = closing().metric(
+        &[2],
+        "muster_limit_used_ratio{limit=\"grpc.connections_max\",scope=\"node\"}",
+        1,
+    );
+    check(vec![(full, "grpc.connections_max", &["proxy"])]);
+}
+
+#[test]
 fn a_way_without_grpc_fails_only_the_check_for_production() {
     for member in [None, Some(1)] {
         let cluster = with_entrances(&[(member, Grpc::Unreached("refused".to_owned()), false)]);
