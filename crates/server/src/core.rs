@@ -196,7 +196,7 @@ impl Core {
     pub async fn loaded(&self, leader_wait: Duration) -> Loaded<'_> {
         let mut loading = self.ephemeral.loading();
         let mut logged = String::new();
-        loop {
+        while !self.is_opened_for_rescue() {
             match &*loading.borrow_and_update() {
                 Loading::Ready => break,
                 Loading::Waiting { reason } if *reason != logged => {
@@ -241,6 +241,13 @@ impl Core {
         }
         self.naming.refresh_switches();
         Loaded(self)
+    }
+
+    /// Whether the operator opens a node that its cluster has removed, to save its data. It gets no ephemeral instances, and refuses clients.
+    fn is_opened_for_rescue(&self) -> bool {
+        let (status, local) = (self.consensus.status(), self.membership.view().local);
+        let is_member = status.members.iter().any(|seen| seen.member.id == local);
+        self.is_forced_open && status.initialized && !is_member
     }
 
     /// Whether the node goes on with the data on its disk. `muster_standing::LoneStart` decides whether clients get that data.

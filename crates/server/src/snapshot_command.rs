@@ -12,7 +12,7 @@ use muster_persistent::{ConfigChange, Difference, SavedState, Summary};
 use muster_runtime::Clock;
 use muster_runtime::files::{self, Existing, Readers};
 use muster_sdk::Error;
-use muster_sdk::answers::{MemberStatus, Restored};
+use muster_sdk::answers::{ClusterStatus, MemberStatus, Restored};
 use std::collections::HashSet;
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -102,18 +102,8 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
         } => {
             let key = key.as_deref().map(SealKey::read).transpose()?;
             let client = connection.client()?;
-            if key.is_none()
-                && !plain
-                && client
-                    .cluster_status()
-                    .await?
-                    .members
-                    .iter()
-                    .any(MemberStatus::encrypts)
-            {
-                bail!(
-                    "the cluster encrypts its data: encrypt the file with --key, or confirm a plain one with --plain"
-                );
+            if key.is_none() && !plain {
+                check_plain(&client.cluster_status().await?)?;
             }
             let bytes = match key {
                 Some(_) => client.snapshot_not_stored_plain(!without_leader).await?,
@@ -343,6 +333,20 @@ fn print(summary: &Summary, format: Format) -> anyhow::Result<()> {
     writeln!(output, "switches              {}", summary.switches)?;
     for (kind, count) in &summary.records {
         writeln!(output, "{kind:20}  {count}")?;
+    }
+    Ok(())
+}
+
+/// Refuses a plain file that nobody has asked for, if the data folders are encrypted.
+fn check_plain(status: &ClusterStatus) -> anyhow::Result<()> {
+    if status.members.iter().any(MemberStatus::encrypts) {
+        bail!("the cluster encrypts its data: encrypt the file with --key, or confirm a plain one with --plain");
+    }
+    // Only members tell whether they encrypt.
+    if status.members.iter().all(|member| member.id != status.local) {
+        let warning =
+            "this node is no member, and may encrypt its data. Without --key the file is plain, and it has passwords";
+        writeln!(std::io::stderr(), "muster: {warning}")?;
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ from pathlib import Path
 import diagnoses
 from clusters import Muster, host_name
 from isolation import mount
-from limits import UNTIL_NEXT_POLL, Limits
+from limits import UNTIL_NEXT_POLL, WITHOUT_NGINX, Limits
 from network import Machine
 from recording import Measure
 from scene import scene
@@ -64,7 +64,7 @@ def slow_name_server_restart(stage: Stage) -> None:
 
 
 # nginx is away for a moment, in which each of its six callers can lose a call.
-@scene(Limits(stale_s=1), Limits(calls=6, writes=1, short_s=1.8, stale_s=1))
+@scene(Limits(stale_s=1), Limits(calls=5, writes=1, short_s=1.8, stale_s=1, above_nacos={Measure.FAILED_WRITES: WITHOUT_NGINX}))
 def dead_name_servers(stage: Stage) -> None:
     """All name servers die. Then the connections between the nodes are reset, and nginx restarts."""
     cluster = stage.cluster

@@ -4,6 +4,7 @@ use crate::state::Admin;
 use muster_admin_model::details::{FailedCall, LookupTrouble, NodeDetails, Obstacle};
 use muster_resolver::{Cause, Resolver, Trouble};
 use muster_transport::FailureKind;
+use std::time::Duration;
 
 /// Leaves out the comparison of the secrets, for which the other members must be asked.
 pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
@@ -14,6 +15,10 @@ pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
     details.clock_ms = clock.wall_ms();
     details.is_out_of_files = is_out_of_files();
     details.lookups = Resolver::shared().troubles().into_iter().map(lookup).collect();
+    // So that the next report shows a repair.
+    for name in details.lookups.iter().filter_map(|it| it.name.as_deref()) {
+        Resolver::shared().refresh(name, Duration::from_secs(1));
+    }
     for member in admin.naming.membership().view().peers() {
         let failure = admin.operations.parts.transport.last_failure(member.id);
         // Small calls can pass while probes fail, and the reverse.

@@ -22,6 +22,10 @@ pub(crate) async fn advice(error: &anyhow::Error, connection: &Connection) -> Op
     match error.downcast_ref()? {
         // The reason says what is wrong with the certificates.
         Error::Unreachable { tried } if tried.iter().any(|it| sentences::mentions_tls(it)) => None,
+        // Nothing has refused the connection, so the address may well be right.
+        Error::Unreachable { tried } if tried.iter().all(|it| it.contains("no answer within")) => {
+            Some("the name servers, a proxy or the node may be the cause, and `muster doctor` says which".to_owned())
+        }
         Error::Unreachable { tried } => wrong_port(connection, &tried.concat())
             .await
             .or_else(|| Some(no_answer(connection))),

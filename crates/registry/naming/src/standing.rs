@@ -225,10 +225,10 @@ impl StandingTracker {
             warnings: mistake.into_iter().chain(warnings(&status)).collect(),
         };
         match self.verdict() {
+            // The leader has confirmed it, so neither the other members nor `--force-open` would help.
+            _ if facts.defects.contains(&Defect::Removed) => {}
             Verdict::Serve => {}
             Verdict::AwaitMajority => facts.awaits_majority = true,
-            // The leader has confirmed it, so `--force-open` would not help.
-            Verdict::Refuse(_) if facts.defects.contains(&Defect::Removed) => {}
             Verdict::Refuse(exclusion) => facts.defects.push(Defect::Excluded(exclusion)),
         }
         facts

@@ -6,13 +6,16 @@
 //! # When an instance leaves a list
 //! A deregistration removes an instance at once. Otherwise the kind of its client decides. The times are the defaults.
 //!
+//! Before its removal, the instance of a silent client counts as unhealthy. Callers see that only while its service has working instances:
+//! a gRPC client's instance is then left out of their lists, and an HTTP client's is flagged. `steering` in `muster-naming` has that rule.
+//!
 //! | client | what happens | unhealthy after | removed after | rule |
 //! | --- | --- | --- | --- | --- |
 //! | gRPC | the connection closes | | at once | [`Session::ending`] |
 //! | | it closes just after the client has come from another connection | | the move timeout, 10 s | [`Session::ending`] |
 //! | | the machine acknowledges no packets, on a direct connection | 3 s | 25 to 27 s | [`Session::look`] |
 //! | | the machine dies behind a proxy such as nginx | as if the program hangs | 25 to 27 s | [`Session::check`] |
-//! | | the program hangs, and its library is known to answer probes | 10 s | 25 to 27 s | [`Session::check`] |
+//! | | the program hangs, and its library answers probes, as those for Java, Go, Python, Rust and C# do | 10 s | 25 to 27 s | [`Session::check`] |
 //! | | the program hangs, with any other library | | 25 to 27 s | [`Session::check`] |
 //! | | another connection publishes the instance, and the client answers no probe | | never: the newer connection has it | [`Session::suspect`] |
 //! | | the node sends the client away or stops, and the client does not register again | | 30 s | `muster-ephemeral` |
@@ -29,7 +32,8 @@
 //! | Eureka | its heartbeats count there | removed within the duration of its lease and 5 s |
 //! | persistent | nothing changes | nothing changes: another node takes over its health checks |
 //!
-//! The node that takes over a lease gives it its full time. If that node dies too, the time starts again (G6).
+//! The node that takes over a lease gives it its full time. If that node dies too, the time starts again (G6), and so it does when all
+//! nodes restart. A `membership.dead_after_ms` above its default delays the takeover by the difference.
 //!
 //! Silence counts against a client only if the client is its likely cause:
 //!
@@ -39,10 +43,8 @@
 //! | it lost the majority longer ago than an instance's delete timeout: 30 s, or usually 90 s for Eureka | it keeps calls from the instance if its beats are overdue; for another node's connection it waits 180 s | `suspicion` in `muster-ephemeral` |
 //! | it has had no majority since its start | it does so after 15 s without a beat, 30 s for gRPC, or Eureka's lease; a Nacos server that starts alone would not list the stored instances at all | `suspicion` in `muster-ephemeral` |
 //! | the node was paused | clients get their full time again | [`Marking`], [`Ending`] |
-//! | many connections to the node are silent together | none is marked; when they end, their instances become unhealthy and get a lease of 30 s, whose end the next row can hold; if a member was just lost, they are removed | [`SilenceGuard`] |
-//! | half of a large service or of all instances is silent | removals are held for up to five minutes | `brake` in `muster-ephemeral` |
-//!
-//! `steering` in `muster-naming` keeps calls from the instances of a silent client, but only while their service has others.
+//! | 10 connections to the node, and 30 % of all, are silent together | none is marked; when they end, their instances become unhealthy and get a lease of 30 s, whose end the next row can hold; if a member was just lost, they are removed | [`SilenceGuard`] |
+//! | half of a service or of all instances is silent, and at least 10 | removals are held for up to five minutes | `brake` in `muster-ephemeral` |
 //!
 //! # How to drive the rules
 //! A node has one [`Session`] for each connection, and one [`Grace`], [`CutOff`] and [`SilenceGuard`] for all of them.

@@ -19,9 +19,9 @@ use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, watch};
 
 /// The pause between two examinations. Each makes a write at every member, and asks the LDAP directory.
-const PAUSE: Duration = Duration::from_secs(10);
+const PAUSE: Duration = Duration::from_secs(5);
 /// A verdict of this age is not shown.
-const OUTDATED_AFTER: Duration = Duration::from_secs(25);
+const OUTDATED_AFTER: Duration = Duration::from_secs(15);
 /// How long a page waits for a verdict. It asks again by itself.
 const PAGE_WAIT: Duration = Duration::from_millis(1_500);
 /// The services that are read before other tasks get their turn.
@@ -138,7 +138,7 @@ impl Examiner {
     async fn data(&self, survey: &Survey) -> Data {
         let mut data = Data::default();
         let now = self.clock.now();
-        let context = Context::unrestricted(now, now + PAUSE);
+        let context = Context::unrestricted(now, now + OUTDATED_AFTER);
         if let Err(error) = self.read_stores(&context, &mut data).await {
             data.unexamined.push(("the data".to_owned(), format!("{error:#}")));
         }

@@ -1,7 +1,7 @@
 //! One node of three stops or starts while the others are down, or refuse it.
 
 use crate::mistakes::not_ready_because;
-use crate::operators::change_cluster;
+use crate::operators::{change_cluster, muster};
 use anyhow::ensure;
 use muster_testkit::{Cluster, PATIENCE, Spec, cluster, cluster_prepared, eventually};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -146,6 +146,35 @@ async fn a_removed_node_serves_nobody_also_while_the_cluster_has_no_leader() {
         .await
         .unwrap();
     cluster.ready(2).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_removed_node_that_is_forced_open_lets_the_operator_save_its_data_and_serves_nobody() {
+    let mut cluster = with_data().await;
+    let remove = async || change_cluster(&cluster.address(2), ["remove", "1"]).await;
+    eventually(PATIENCE, "node 1 is removed", remove).await.unwrap();
+    not_ready_because(&cluster, 1, "not a member of the cluster any more")
+        .await
+        .unwrap();
+    cluster.stop(1).await.unwrap();
+    cluster.node_mut(1).flags = Some(vec!["--force-open".to_owned()]);
+    cluster.start(1).unwrap();
+
+    let file = cluster.folder().join("rescue");
+    let save = async || {
+        let (done, said) = muster(
+            &cluster,
+            &["snapshot", "save", file.to_str().unwrap(), "--without-leader"],
+        )
+        .await;
+        ensure!(done, "{said}");
+        Ok(said)
+    };
+    let said = eventually(PATIENCE, "the data is saved", save).await.unwrap();
+    assert!(said.contains("the file is plain"), "{said}");
+    assert!(said.contains("6 persistent instances"), "{said}");
+    let read = cluster.http().get(&cluster.address(1), CONFIGS, &KEY).await.unwrap();
+    assert_eq!(read.status, 503, "{}", read.body);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -6,11 +6,16 @@ use crate::facts::{Address, Failure, FailureKind, Survey};
 use crate::finding::{Findings, Stage};
 use crate::report::NodeReport;
 use muster_admin_model::details::Obstacle;
+use muster_admin_model::sentences::mentions;
+use muster_model::ErrorKind;
 
 /// The mark that the survey puts in place of the reasons of a node on loopback, because those blame the other members.
 pub(crate) const ON_LOOPBACK: &str = "listens on loopback, so the other members cannot reach it at its member address: start each \
     node with --listen and an address of its machine, and check peer_listen if it is set. If a tunnel forwards to loopback on purpose, \
     read /health/ready";
+
+const RETIRED: &str = "the cluster has removed or replaced it: shut it down, keep its data folder, and take its address out of \
+    --server, proxies and clients";
 
 pub(super) fn judge(survey: &Survey, found: &mut Findings) {
     for Address { address, told } in &survey.addresses {
@@ -53,10 +58,7 @@ fn of_outsider(address: &str, told: &NodeReport, survey: &Survey) -> Option<Stri
         true => ". To examine the cluster, name one of its members in --server".to_owned(),
         false => format!(". The members are {cluster}"),
     };
-    Some(format!(
-        "the node at {address} was member {id}, but the cluster has removed or replaced it: shut it down, keep its data folder, and take \
-         its address out of --server, proxies and clients{others}"
-    ))
+    Some(format!("the node at {address} was member {id}, but {RETIRED}{others}"))
 }
 
 fn of_members_address(address: &str, failure: &Failure) -> String {
@@ -87,6 +89,10 @@ fn of_failure(address: &str, failure: &Failure, survey: &Survey) -> (Stage, Stri
     };
     match failure.kind {
         _ if reason == ON_LOOPBACK => (Stage::Identity, format!("this node {ON_LOOPBACK}")),
+        _ if mentions(reason, ErrorKind::MemberRemoved) => (
+            Stage::Identity,
+            format!("the node at {address} was a member, but {RETIRED}"),
+        ),
         FailureKind::Silent(obstacle) => (Stage::Process, silence::of_address(address, obstacle, reason)),
         FailureKind::Empty => (
             stage_of_waiting,

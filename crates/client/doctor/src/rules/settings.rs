@@ -203,6 +203,10 @@ fn awaited_restart(told: &NodeReport, found: &mut Findings) {
             "this node is a cluster of its own, because it was started before its settings file got the setting members, as with the \
              packaged settings: restart it. If it then ends or stays alone, its log says how to go on",
         );
+    } else if changed == ["members"] {
+        found.note([format!(
+            "the setting members has changed in the file of member {id}: that needs a restart only if a member has got another address"
+        )]);
     } else if !changed.is_empty() {
         found.note([format!(
             "the settings file of member {id} has changes that need a restart: {}",

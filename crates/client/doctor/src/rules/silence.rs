@@ -7,7 +7,10 @@ use muster_model::ErrorKind;
 /// `own` is what the examiner has met at the member's address.
 pub(super) fn of_member(node: &Node, own: Obstacle, reason: &str, survey: &Survey) -> String {
     let Node { id, address, .. } = node;
-    if node.is_alive {
+    // With a long membership.dead_after_ms, a member counts as alive long after its last answer.
+    let reports = survey.reports();
+    let is_missed_by_all = !reports.is_empty() && reports.iter().all(|told| told.failed_call(*id).is_some());
+    if node.is_alive && (own == Obstacle::NoAnswer || !is_missed_by_all) {
         return of_living(node, own, reason, survey);
     }
     let (obstacle, seen) = weigh(node, own, reason, survey);
@@ -83,8 +86,9 @@ pub(super) fn of_address(address: &str, obstacle: Obstacle, reason: &str) -> Str
         Obstacle::Refused => "its machine refuses the connection, so nothing listens there. Start the node or the proxy, or correct \
                               the address. A node with the packaged settings listens only on loopback: restart it with its own settings"
             .to_owned(),
-        Obstacle::NoAnswer => "its machine accepts the connection, but the program there hangs: resume it if it is stopped or frozen, \
-                               or else restart it"
+        Obstacle::NoAnswer => "its machine accepts the connection, but no answer comes. A proxy may be waiting for its nodes: run this \
+                               command with their addresses in --server. If it is no proxy, or they answer, the program there hangs: resume \
+                               it if it is stopped or frozen, or else restart it"
             .to_owned(),
         Obstacle::ConnectTimeout | Obstacle::NoRoute => format!(
             "nothing comes back from its machine ({reason}). Check the address, that the machine is on, and that the network and \

@@ -47,6 +47,11 @@ fn is_in_trouble(told: &NodeReport) -> bool {
         !told.status.quorum,
         told.status.leader.is_none(),
         told.has_reason(ErrorKind::CaughtUp),
+        // The report has made the node repeat these lookups.
+        told.details
+            .iter()
+            .flat_map(|it| &it.lookups)
+            .any(|lookup| lookup.is_of_servers),
         // One late ping looks like a wrong clock.
         excess_skew_ms(told).is_some(),
     ];

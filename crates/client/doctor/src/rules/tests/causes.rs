@@ -233,6 +233,17 @@ fn a_way_without_grpc_fails_only_the_check_for_production() {
 }
 
 #[test]
+fn a_member_that_nobody_reaches_is_not_said_to_run_although_it_still_counts_as_alive() {
+    let mut cluster = Cluster::new().silent(FailureKind::Silent(Obstacle::ConnectTimeout), Obstacle::ConnectTimeout);
+    cluster.0.survey.nodes[2].is_alive = true;
+    check(vec![(
+        cluster,
+        "nothing comes back from its machine",
+        &["runs and answers"],
+    )]);
+}
+
+#[test]
 fn one_slow_lookup_is_only_a_note() {
     let mut slow = LookupTrouble::default();
     slow.is_of_servers = true;
