@@ -213,19 +213,24 @@ part_rehearsal() {
   step rehearsal tests/compat/migration/rehearsal.py "$muster"
 }
 
+# For the suites that run many clusters side by side. With debug builds, their nodes would get too little CPU time.
+build_optimized() {
+  step build cargo build --locked --profile sim --workspace --bin muster
+}
+
 part_bad-days() {
-  build
+  build_optimized
   step languages install_java_and_go
   step surroundings install_surroundings
   step counting tests/compat/bad-days/test_counting.py
-  step bad-days tests/compat/bad-days/run.py "$muster"
+  step bad-days tests/compat/bad-days/run.py target/sim/muster
 }
 
 part_doctor() {
-  build
+  build_optimized
   step surroundings install_surroundings
   step tools need faketime:faketime openssl:openssl
-  step doctor tests/guarantees/doctor/run.py "$muster"
+  step doctor tests/guarantees/doctor/run.py target/sim/muster --jobs 3
 }
 
 part_manual() {

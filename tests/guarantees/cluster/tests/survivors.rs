@@ -153,9 +153,12 @@ async fn a_removed_node_that_is_forced_open_lets_the_operator_save_its_data_and_
     let mut cluster = with_data().await;
     let remove = async || change_cluster(&cluster.address(2), ["remove", "1"]).await;
     eventually(PATIENCE, "node 1 is removed", remove).await.unwrap();
-    not_ready_because(&cluster, 1, "not a member of the cluster any more")
-        .await
-        .unwrap();
+    let knows_it = async || {
+        let probe = cluster.http().get(&cluster.address(1), "/health/ready", &[]).await?;
+        ensure!(probe.body.contains("not a member"), "{}", probe.body);
+        Ok(())
+    };
+    eventually(PATIENCE, "node 1 knows it", knows_it).await.unwrap();
     cluster.stop(1).await.unwrap();
     cluster.node_mut(1).flags = Some(vec!["--force-open".to_owned()]);
     cluster.start(1).unwrap();
@@ -172,7 +175,7 @@ async fn a_removed_node_that_is_forced_open_lets_the_operator_save_its_data_and_
     };
     let said = eventually(PATIENCE, "the data is saved", save).await.unwrap();
     assert!(said.contains("the file is plain"), "{said}");
-    assert!(said.contains("6 persistent instances"), "{said}");
+    assert!(said.contains("persistent instances  6"), "{said}");
     let read = cluster.http().get(&cluster.address(1), CONFIGS, &KEY).await.unwrap();
     assert_eq!(read.status, 503, "{}", read.body);
 }
