@@ -6,7 +6,6 @@ from recording import Measure
 
 Figures = dict[Measure, float]
 
-WITHOUT_NGINX = "No request reaches a registry while nginx is away, and chance decides how many calls fall into that time."
 # The 10 s between two polls, less the 3 s that a change may take, for one of two libraries.
 UNTIL_NEXT_POLL = {
     "stale_s": 3.5,

@@ -11,7 +11,7 @@ from pathlib import Path
 import diagnoses
 from clusters import PASSWORD, USER, Muster, until
 from jvms import Jvm
-from limits import UNTIL_NEXT_POLL, WITHOUT_NGINX, Limits
+from limits import UNTIL_NEXT_POLL, Limits
 from network import ROUTER, Process
 from recording import Measure
 from scene import scene
@@ -152,6 +152,9 @@ def silent_dubbo_providers(stage: Stage) -> None:
     finally:
         for jvm in (healthy, silent, consumers):
             kill(jvm.process)
+
+
+WITHOUT_NGINX = "No request reaches a registry for 3 s, and chance decides how many calls fall into that time."
 
 
 # The clients of a way make 2.5 calls and 0.5 writes a second.

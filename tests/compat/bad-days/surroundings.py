@@ -11,7 +11,7 @@ from pathlib import Path
 import diagnoses
 from clusters import Muster, host_name
 from isolation import mount
-from limits import UNTIL_NEXT_POLL, WITHOUT_NGINX, Limits
+from limits import UNTIL_NEXT_POLL, Limits
 from network import Machine
 from recording import Measure
 from scene import scene
@@ -63,8 +63,11 @@ def slow_name_server_restart(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-# nginx is away for a moment, in which each of its six callers can lose a call.
-@scene(Limits(stale_s=1), Limits(calls=5, writes=1, short_s=1.8, stale_s=1, above_nacos={Measure.FAILED_WRITES: WITHOUT_NGINX}))
+WRITES_AT_RESET = {Measure.FAILED_WRITES: "A write fails if its way to the leader is reset. Nacos writes to its database, whose connections stay."}
+
+
+# One write of each library can fall into the reset. nginx is away for a moment, in which its callers can lose calls.
+@scene(Limits(writes=2, stale_s=1, above_nacos=WRITES_AT_RESET), Limits(calls=5, writes=2, short_s=1.8, stale_s=1, above_nacos=WRITES_AT_RESET))
 def dead_name_servers(stage: Stage) -> None:
     """All name servers die. Then the connections between the nodes are reset, and nginx restarts."""
     cluster = stage.cluster
