@@ -390,8 +390,9 @@ def two_node_machines_dead(stage: Stage) -> None:
 
 
 # No node serves for about 15 s: while the last two stop, and while the first waits for them.
-# A Java client that subscribes again before its library does gets one empty answer, and keeps its list.
-@scene(Limits(calls=38, writes=None, short_s=0.3), Limits(calls=40, writes=None, short_s=0.3))
+# A client 2.4.3 that has just moved to a node that stops too throws instead of using its copy, until a node serves. Two of its three
+# callers can meet that. After each further move, one call gets an empty list.
+@scene(Limits(calls=38, writes=None, short_s=6), Limits(calls=40, writes=None, short_s=6))
 def early_node(stage: Stage) -> None:
     """A node stops, a service gets its first instances, and the other nodes stop. The first node starts 45 s before them."""
     cluster, newer = stage.cluster, f"{stage.name}.newer"
