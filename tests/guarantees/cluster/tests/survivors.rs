@@ -126,20 +126,23 @@ async fn the_last_node_beside_a_member_with_a_wrong_key_is_ready_also_after_its_
     serves(&cluster).await;
 }
 
+/// Waits until node 2 has applied the removal. A repetition of the command fails if the first one has taken effect.
+async fn remove_node_1(cluster: &Cluster) {
+    let remove = async || {
+        let outcome = change_cluster(&cluster.address(2), ["remove", "1"]).await;
+        let status = cluster.status(2).await?;
+        let is_removed = status["members"].as_array().is_some_and(|all| all.len() == 2);
+        ensure!(is_removed, "{outcome:?}: {status}");
+        Ok(())
+    };
+    eventually(PATIENCE, "node 1 is removed", remove).await.unwrap();
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_removed_node_serves_nobody_also_while_the_cluster_has_no_leader() {
     let mut cluster = with_data().await;
     cluster.kill(1).await.unwrap();
-    let remove = || async {
-        change_cluster(&cluster.address(2), ["remove", "1"]).await?;
-        let status = cluster.status(2).await?;
-        ensure!(
-            status["members"].as_array().is_some_and(|all| all.len() == 2),
-            "{status}"
-        );
-        Ok(())
-    };
-    eventually(PATIENCE, "node 1 is removed", remove).await.unwrap();
+    remove_node_1(&cluster).await;
     cluster.kill(3).await.unwrap();
     cluster.start(1).unwrap();
     not_ready_because(&cluster, 1, "member 2 says that this node is not a member")
@@ -151,8 +154,7 @@ async fn a_removed_node_serves_nobody_also_while_the_cluster_has_no_leader() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_removed_node_that_is_forced_open_lets_the_operator_save_its_data_and_serves_nobody() {
     let mut cluster = with_data().await;
-    let remove = async || change_cluster(&cluster.address(2), ["remove", "1"]).await;
-    eventually(PATIENCE, "node 1 is removed", remove).await.unwrap();
+    remove_node_1(&cluster).await;
     let knows_it = async || {
         let probe = cluster.http().get(&cluster.address(1), "/health/ready", &[]).await?;
         ensure!(probe.body.contains("not a member"), "{}", probe.body);

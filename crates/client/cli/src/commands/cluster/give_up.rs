@@ -2,11 +2,14 @@
 
 use crate::output::{Output, ask_or_warn};
 use anyhow::bail;
-use muster_sdk::Client;
+use muster_model::ErrorKind;
+use muster_sdk::{Client, Error};
 use std::time::Duration;
+use tokio::time::Instant;
 
 /// Some members restart first, and load their data.
 const LEADER_WITHIN: Duration = Duration::from_secs(60);
+const STARTED_WITHIN: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<()> {
@@ -15,7 +18,7 @@ pub(super) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<
         bail!("nothing was changed, because no election waits for missing writes");
     };
     ask_or_warn(&missing.text)?;
-    client.give_up_writes().await?;
+    give_up_when_started(client).await?;
     let Ok(leader) = tokio::time::timeout(LEADER_WITHIN, next_leader(client)).await else {
         bail!(
             "the missing writes are given up, but there is still no leader: run `muster doctor`, and see \"A majority of the nodes is \
@@ -23,6 +26,19 @@ pub(super) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<
         );
     };
     output.done(&format!("gave up the missing writes; member {leader} is the leader"))
+}
+
+/// `muster doctor` names this command while the nodes still wait for a leader at their start.
+async fn give_up_when_started(client: &Client) -> Result<(), Error> {
+    let end = Instant::now() + STARTED_WITHIN;
+    loop {
+        match client.give_up_writes().await {
+            Err(error) if error.kind() == Some(ErrorKind::Starting) && Instant::now() < end => {
+                tokio::time::sleep(LOOK_EVERY).await;
+            }
+            ended => return ended,
+        }
+    }
 }
 
 async fn next_leader(client: &Client) -> u64 {
