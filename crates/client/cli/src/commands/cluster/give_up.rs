@@ -3,7 +3,8 @@
 use crate::output::{Output, ask_or_warn};
 use anyhow::bail;
 use muster_model::ErrorKind;
-use muster_sdk::{Client, Error};
+use muster_sdk::answers::ClusterStatus;
+use muster_sdk::{Client, Error, sentences};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -13,12 +14,12 @@ const STARTED_WITHIN: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    let faults = client.cluster_status().await?.faults;
+    let faults = status_when_started(client).await?.faults;
     let Some(missing) = faults.iter().find(|fault| fault.cause == "missing_writes") else {
         bail!("nothing was changed, because no election waits for missing writes");
     };
     ask_or_warn(&missing.text)?;
-    give_up_when_started(client).await?;
+    client.give_up_writes().await?;
     let Ok(leader) = tokio::time::timeout(LEADER_WITHIN, next_leader(client)).await else {
         bail!(
             "the missing writes are given up, but there is still no leader: run `muster doctor`, and see \"A majority of the nodes is \
@@ -29,16 +30,20 @@ pub(super) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<
 }
 
 /// `muster doctor` names this command while the nodes still wait for a leader at their start.
-async fn give_up_when_started(client: &Client) -> Result<(), Error> {
+async fn status_when_started(client: &Client) -> Result<ClusterStatus, Error> {
     let end = Instant::now() + STARTED_WITHIN;
     loop {
-        match client.give_up_writes().await {
-            Err(error) if error.kind() == Some(ErrorKind::Starting) && Instant::now() < end => {
+        match client.cluster_status().await {
+            Err(error) if is_starting(&error) && Instant::now() < end => {
                 tokio::time::sleep(LOOK_EVERY).await;
             }
             ended => return ended,
         }
     }
+}
+
+fn is_starting(error: &Error) -> bool {
+    matches!(error, Error::Refused { status: 503, message, .. } if sentences::mentions(message, ErrorKind::Starting))
 }
 
 async fn next_leader(client: &Client) -> u64 {
