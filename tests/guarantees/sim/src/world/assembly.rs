@@ -70,7 +70,9 @@ pub(crate) fn settings(member: &Member, founders: &[Member]) -> anyhow::Result<S
         .flag("", "access.mode", "open")
         .flag("", "raft.snapshot_every_entries", SNAPSHOT_EVERY_ENTRIES);
     let mut settings = layers.load()?;
-    muster_egress::restrict(muster_egress::Allowlist::loopback());
+    // A node names a member to its clients only if it may call that address. Calls between members use the simulated network.
+    let allowed = ["127.0.0.0/8", "::1", "localhost", "10.0.0.0/24"].map(str::to_owned);
+    muster_egress::restrict(muster_egress::Allowlist::parse(&allowed)?);
     // Health checks use real sockets. No instance has this address, so none is checked, even if its service has lost its settings.
     settings.naming.probe_networks = vec!["127.0.0.254/32".to_owned()];
     Ok(settings)
