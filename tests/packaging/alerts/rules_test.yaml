@@ -534,3 +534,48 @@ tests:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
               summary: "events of a have not reached the webhook or chat; see its log"
+
+  - name: lasting trouble with DNS is named, and a short one is not
+    interval: 1m
+    input_series:
+      - series: muster_lookups_troubled_names{instance="lasts"}
+        values: 2x15
+      - series: muster_lookups_troubled_names{instance="short"}
+        values: 0x8 1x7
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: MusterLookupsFail
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: lasts }
+            exp_annotations:
+              summary: "DNS fails, is slow or is wrong for lasts, which uses the last good addresses; see its log"
+
+  - name: a blocked log and one lost line of the log or the audit are named
+    interval: 1m
+    input_series:
+      - series: muster_log_blocked{instance="blocked"}
+        values: 1x10
+      - series: muster_log_blocked{instance="well"}
+        values: 0x10
+      - series: muster_log_dropped_lines_total{instance="slow"}
+        values: 0 0 1x8
+      - series: muster_auth_audit_dropped_lines_total{instance="slow"}
+        values: 0 0 1x8
+      - series: muster_auth_audit_dropped_lines_total{instance="well"}
+        values: 3x10
+    alert_rule_test:
+      - eval_time: 8m
+        alertname: MusterLogBlocked
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: blocked }
+            exp_annotations:
+              summary: "the log of blocked is blocked or has lost lines; check the program that reads it"
+          - exp_labels: { severity: warning, instance: slow }
+            exp_annotations:
+              summary: "the log of slow is blocked or has lost lines; check the program that reads it"
+      - eval_time: 8m
+        alertname: MusterAuditLoses
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: slow }
+            exp_annotations:
+              summary: "events of slow are missing in its audit file; see its log"
