@@ -44,6 +44,9 @@ class Jvm:
         others = "".join(f"{other.ip} {host_name(other)}\n" for other in network.machines)
         (home / "hosts").write_text(f"127.0.0.1 localhost\n{machine.ip} {socket.gethostname()}\n{others}")
         properties = [f"user.home={home}", "jdk.net.hosts.file=hosts", f"com.alibaba.nacos.client.naming.local.ip={machine.ip}"]
+        # A lookup in that file fails in an interrupted thread, as when a client is closed, and the JVM repeats the failure for 10 s.
+        # So it keeps its first answers.
+        properties.append("sun.net.inetaddr.ttl=-1")
         if library == "dubbo":
             # Each port of a provider is then an instance.
             properties += ["dubbo.application.register-mode=interface", "dubbo.application.service-discovery.migration=FORCE_INTERFACE"]

@@ -13,7 +13,7 @@ import sys
 
 from isolation import mount
 from mishap import Mishap, mishap
-from operator_tools import addresses, copy_files, edit, restart, settings_of
+from operator_tools import addresses, copy_files, doctor, edit, restart, settings_of
 from reference import PORT, PROXY_NAME, Node, Reference, answers
 from service import Service
 from testkit import READY_PATH, eventually, kill, send
@@ -74,6 +74,15 @@ def closed_grpc_port(deployment: Reference) -> Mishap:
 
 
 @mishap
+def closed_grpc_port_behind_proxy(deployment: Reference) -> Mishap:
+    """A firewall drops gRPC between nginx and all nodes."""
+    assert speaks_grpc(deployment, PROXY_NAME)
+    deployment.network.set_rules(f"ip saddr {deployment.nginx.machine.ip} tcp dport {GRPC_PORT} drop")
+    assert not speaks_grpc(deployment, PROXY_NAME)
+    return Mishap(all_of("gRPC", "firewalls between the proxy"), lambda _: deployment.network.heal(), NODE_IS_DOWN, consoles=())
+
+
+@mishap
 def proxy_without_stream(deployment: Reference) -> Mishap:
     """Only the block `http` was copied into the configuration of nginx."""
     whole = written_proxy_configuration(deployment)
@@ -107,26 +116,39 @@ def moved_proxy(deployment: Reference) -> Mishap:
     return Mishap(r"sources\.proxies", name_new_address, f"firewall|{NODE_IS_DOWN}", consoles=())
 
 
-@mishap
-def stray_upstream(deployment: Reference) -> Mishap:
-    """In place of node 3, nginx has the address of a test server, which was set up from a copy of that node's files."""
+def put_stranger_behind_proxy(deployment: Reference, access_mode: str) -> Mishap:
     node, machine = deployment.nodes[2], deployment.add("staging")
     shutil.copytree(deployment.written / node.machine.name, machine.folder, dirs_exist_ok=True)
     settings = re.sub(r"(?m)^(id|members) = .*\n", "", settings_of(node).read_text()).split("[backup]")[0]
+    settings = settings.replace('mode = "enforced"', f'mode = "{access_mode}"')
     (machine.folder / "muster.toml").write_text(settings.replace('cluster_name = "muster"', 'cluster_name = "staging"'))
     (machine.folder / "cluster.key").write_text(deployment.muster("key", "new"))
     Service(deployment.network, machine, node.command).start()
     eventually("the test server serves", lambda: answers(machine, READY_PATH))
     right = written_proxy_configuration(deployment)
     configure_proxy(deployment, right.replace(f"{node.machine.ip}:", f"{machine.ip}:"))
+    cause = all_of("proxy|nginx", "another cluster|other cluster|different|not a member|upstream")
+    never = f"firewall|muster login|log in again|data folder|{NODE_IS_DOWN}"
+    return Mishap(cause, lambda _: configure_proxy(deployment, right), never, consoles=())
+
+
+@mishap
+def stray_upstream(deployment: Reference) -> Mishap:
+    """In place of node 3, nginx has the address of a test server, which was set up from a copy of that node's files."""
+    stray = put_stranger_behind_proxy(deployment, "enforced")
 
     def status() -> int:
         return deployment.request(deployment.nginx.machine, "GET", "/nacos/v1/ns/service/list?pageNo=1&pageSize=1").status
 
     eventually("nginx refuses a valid token", lambda: status() in (401, 403))
     eventually("nginx accepts the same token", lambda: status() == 200)
-    cause = all_of("proxy|nginx", "another cluster|other cluster|different|not a member|upstream")
-    return Mishap(cause, lambda _: configure_proxy(deployment, right), f"firewall|muster login|log in again|{NODE_IS_DOWN}", consoles=())
+    return stray
+
+
+@mishap
+def open_stray_upstream(deployment: Reference) -> Mishap:
+    """In place of node 3, nginx has the address of a test server that answers everybody."""
+    return put_stranger_behind_proxy(deployment, "open")
 
 
 @mishap
@@ -232,6 +254,8 @@ def no_more_inodes(deployment: Reference) -> Mishap:
 
     eventually("node 3 needs a new file, and ends", has_ended_after_write)
     eventually("node 3 has logged why", lambda: "cannot write the raft log: No space left" in node.log())
+    of_folder = doctor(deployment, "--data-dir", disk, "--key", node.machine.folder / "storage.key")
+    assert any("inodes" in finding for finding in of_folder.findings), of_folder
 
     def clean_up(_: str) -> None:
         shutil.rmtree(spool)

@@ -4,6 +4,8 @@ import re
 import subprocess
 
 from case import ReferenceCase
+from reference import PORT
+from testkit import eventually, send
 
 
 class Waiting(ReferenceCase):
@@ -36,3 +38,18 @@ class Waiting(ReferenceCase):
             # The node names the time that it has waited. The timeouts of these requests are 30, 60 and 300 s.
             waited = re.search(r"[Ll]eader.*?(\d+)(\.\d+)? ?s\b", said)
             self.assertTrue(waited and int(waited[1]) < 20, said)
+
+    def test_a_request_that_has_waited_for_a_leader_does_not_wait_again_at_a_node_without_a_majority(self):
+        last = self.deployment.leader()
+        headers = {"Authorization": f"Bearer {self.deployment.token}", "muster-waited-for-leader": "true"}
+
+        def publish():
+            return send(PORT, "POST", "/nacos/v1/cs/configs?dataId=waited&group=G&content=1", headers, None, last.machine.ip)
+
+        self.assertEqual(publish().status, 200)
+        for node in self.nodes:
+            if node is not last:
+                node.kill()
+        eventually("the node refuses without a wait", lambda: "no leader for 0.0ns" in publish().text)
+        said = self.run_at([last], "config", "set", "waited", "--content", "2").stderr
+        self.assertRegex(said, r"no leader for \d\.\ds")

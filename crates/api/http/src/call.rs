@@ -13,9 +13,9 @@ use futures_util::future::BoxFuture;
 use hyper::Uri;
 use hyper::header::HeaderMap;
 use muster_auth::Auth;
-use muster_naming::{Context, Naming};
+use muster_naming::{Context, Naming, ProposeError};
 use muster_net::request_bytes::RequestBytes;
-use muster_wire::{Form, Library, Refusal, agent_text, v1, v2};
+use muster_wire::{Form, Library, Refusal, WAITED_FOR_LEADER, agent_text, v1, v2};
 use std::hash::Hash;
 use std::net::SocketAddr;
 use std::ops::Deref;
@@ -113,14 +113,22 @@ impl CheckedRequest<'_> {
     }
 
     /// Shortens the wait for a leader if this node cannot get one, and the client would run out of time before it tries another node.
-    pub(crate) fn hasten_refusal(&mut self) {
+    ///
+    /// # Errors
+    /// The client has done that wait at another node.
+    pub(crate) fn hasten_refusal(&mut self) -> Result<(), Failure> {
         // Every beat comes here, so the cheapest fact comes first.
-        if self.naming.has_quorum() || self.endpoint.timeout.is_some() || !self.library().needs_quick_refusal {
-            return;
+        if self.naming.has_quorum() || self.naming.raft_status().leader.is_some() {
+            return Ok(());
         }
-        if self.naming.raft_status().leader.is_none() {
+        if self.headers.contains_key(WAITED_FOR_LEADER) {
+            let waited = Duration::ZERO;
+            return Err(Failure::Naming(ProposeError::NoLeader { waited }.into()));
+        }
+        if self.endpoint.timeout.is_none() && self.library().needs_quick_refusal {
             self.context.deadline = self.context.deadline.min(self.server.clock.now() + QUICK_REFUSAL);
         }
+        Ok(())
     }
 
     /// Whether this node [asks its HTTP clients](crate::cut_off) to try another node.

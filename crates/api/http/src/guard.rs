@@ -357,7 +357,7 @@ impl Guard {
         if endpoint.meets_protections && auth.hides_logins_from_protections() {
             checked.context = checked.context_at_protection().await;
         }
-        checked.hasten_refusal();
+        checked.hasten_refusal()?;
         match (route.target(), next) {
             (Target::Borrowing(handler), _) => call_borrowing(&**handler, endpoint, &checked, span).await,
             // Boxed, so that the other calls need no room for it.

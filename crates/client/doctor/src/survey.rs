@@ -96,7 +96,7 @@ impl<'a> Surveyor<'a> {
         let mut survey = Survey::default();
         if let Some((guide, entry)) = &self.guide {
             let members = guide.members().iter();
-            let of_members = members.map(|member| ask_member(self.connection, entry, member, end));
+            let of_members = members.map(|member| ask_member(self.connection, entry, guide, member, end));
             let silent = self.given.iter_mut().filter(|given| given.seen.told.is_err());
             let (answers, _) = join(join_all(of_members), join_all(silent.map(|given| given.ask(end)))).await;
 
@@ -158,6 +158,7 @@ async fn of_waiting_node(client: &Client, error: &Error) -> Failure {
 async fn ask_member(
     connection: &Connection,
     entry: &Route,
+    guide: &NodeReport,
     member: &MemberStatus,
     end: Instant,
 ) -> Result<(NodeReport, Route), Failure> {
@@ -176,10 +177,8 @@ async fn ask_member(
     };
     let relayed = async {
         sleep(relayed_after).await;
-        let report = entry
-            .ask(async |client| client.quick_report(Some(member.id)).await)
-            .await;
-        report.ok().map(|report| (report.into(), entry.clone()))
+        let told = relayed_report(entry, guide, member.id).await?;
+        Some((told, entry.clone()))
     };
     let asking = async {
         match select(pin!(direct), pin!(relayed)).await {
@@ -192,6 +191,19 @@ async fn ask_member(
         }
     };
     ask_or_knock(&member.client_address, end, asking).await
+}
+
+/// A proxy can pass the question to a node of another cluster, whose member with that id says nothing about ours.
+async fn relayed_report(entry: &Route, guide: &NodeReport, member: u64) -> Option<NodeReport> {
+    for _ in guide.members() {
+        let report = entry.ask(async |client| client.quick_report(Some(member)).await).await;
+        let told = NodeReport::from(report.ok()?);
+        let ids = told.cluster_id().zip(guide.cluster_id());
+        if ids.is_none_or(|(theirs, own)| theirs == own) {
+            return Some(told);
+        }
+    }
+    None
 }
 
 /// A node before version 0.7.0 sends no report while it is behind, and tries its write for 5 s. It still tells its status then.

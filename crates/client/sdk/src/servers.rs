@@ -11,7 +11,9 @@ use hyper::http::uri::Authority;
 use hyper::{Method, Request, StatusCode};
 use hyper_util::client::legacy::Client as HyperClient;
 use hyper_util::rt::TokioExecutor;
+use muster_model::ErrorKind;
 use muster_outbound::explain;
+use muster_wire::WAITED_FOR_LEADER;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
@@ -142,12 +144,12 @@ impl Servers {
         let addresses = self.addresses();
         let first = self.preferred.load(Ordering::Relaxed);
         let mut tried = Vec::new();
-        let mut last_refusal = None;
+        let (mut last_refusal, mut no_leader) = (None, None);
         for offset in 0..addresses.len() {
             let index = (first + offset) % addresses.len();
             let address = &addresses[index];
             let server = address.text.clone();
-            match self.try_address(address, &call, headers).await {
+            match self.try_address(address, &call, headers, &mut no_leader).await {
                 Attempt::Answered(status, body) if status.is_success() => {
                     self.preferred.store(index, Ordering::Relaxed);
                     return Ok(Answer { server, body });
@@ -262,15 +264,42 @@ impl Servers {
     }
 
     /// Behind a proxy, a node refuses with 421 instead of 503, so that the proxy keeps using it. A repetition can reach another node.
-    async fn try_address(&self, server: &Address, call: &Call<'_>, headers: &[(&'static str, HeaderValue)]) -> Attempt {
+    async fn try_address(
+        &self,
+        server: &Address,
+        call: &Call<'_>,
+        headers: &[(&'static str, HeaderValue)],
+        no_leader: &mut Option<Bytes>,
+    ) -> Attempt {
         let mut refusal = Bytes::new();
         for _ in attempts_within(call.timeout) {
-            match self.try_one(server, call, headers).await {
+            match self.try_with_one_wait(server, call, headers, no_leader).await {
                 Attempt::Answered(StatusCode::MISDIRECTED_REQUEST, body) => refusal = body,
                 other => return other,
             }
         }
         Attempt::Answered(StatusCode::SERVICE_UNAVAILABLE, refusal)
+    }
+
+    /// Lets a call wait for a leader only once (G2). `no_leader` is the refusal that has ended that wait. It stands for the later ones,
+    /// because it names the time.
+    async fn try_with_one_wait(
+        &self,
+        server: &Address,
+        call: &Call<'_>,
+        headers: &[(&'static str, HeaderValue)],
+        no_leader: &mut Option<Bytes>,
+    ) -> Attempt {
+        let mut headers = headers.to_vec();
+        if no_leader.is_some() {
+            headers.push((WAITED_FOR_LEADER, HeaderValue::from_static("true")));
+        }
+        match self.try_one(server, call, &headers).await {
+            Attempt::Answered(status, body) if lacks_leader(server, status, &body) => {
+                Attempt::Answered(status, no_leader.get_or_insert(body).clone())
+            }
+            other => other,
+        }
     }
 
     async fn try_one(&self, server: &Address, call: &Call<'_>, headers: &[(&'static str, HeaderValue)]) -> Attempt {
@@ -326,6 +355,10 @@ fn try_next(status: StatusCode, repeat: Repeat) -> bool {
         StatusCode::INTERNAL_SERVER_ERROR | StatusCode::BAD_GATEWAY => repeat == Repeat::Harmless,
         _ => false,
     }
+}
+
+fn lacks_leader(server: &Address, status: StatusCode, body: &[u8]) -> bool {
+    !status.is_success() && refusal(server.text.clone(), status, body).kind() == Some(ErrorKind::NoLeader)
 }
 
 fn refusal(server: String, status: StatusCode, body: &[u8]) -> Error {

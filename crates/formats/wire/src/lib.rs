@@ -54,3 +54,6 @@ pub use protection::Protection;
 pub use refusal::Refusal;
 pub use selector::{MetadataSelector, parse_selector};
 pub use udp::{ACK_BYTES_MAX, Datagram, parse_ack, probe};
+
+/// The header of a request that another node has refused for lack of a leader. A node without a majority then refuses it at once.
+pub const WAITED_FOR_LEADER: &str = "muster-waited-for-leader";

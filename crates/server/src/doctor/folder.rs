@@ -91,6 +91,11 @@ pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<S
             free >> 20
         ));
     }
+    if muster_runtime::system::lacks_inodes(folder) {
+        problems.push(
+            "the disk has no free inodes, so the node cannot create a file: delete other files on it (`df -i` shows the inodes)".to_owned(),
+        );
+    }
     Ok(problems)
 }
 

@@ -81,6 +81,11 @@ pub fn create_private_folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().mode(0o700).create(path)
 }
 
+/// Whether the file system of `folder` can create no further file. One that counts no inodes reports zero of zero.
+pub fn lacks_inodes(folder: &Path) -> bool {
+    rustix::fs::statvfs(folder).is_ok_and(|stat| stat.f_files > 0 && stat.f_favail == 0)
+}
+
 /// Makes all files private that this process creates from now on.
 pub fn make_new_files_private() {
     umask(Mode::RWXG | Mode::RWXO);

@@ -77,6 +77,10 @@ pub fn create_private_folder(path: &Path) -> io::Result<()> {
     fs::create_dir(path)
 }
 
+pub fn lacks_inodes(_: &Path) -> bool {
+    false
+}
+
 pub fn make_new_files_private() {}
 
 pub fn make_private(_: &Path, _: &Metadata) -> io::Result<bool> {

@@ -75,6 +75,8 @@ impl Peer {
                 }
                 answer
             }
+            // A call without any time says nothing about the member.
+            Err(failed) if within.is_zero() => Err(failed.error),
             Err(failed) => {
                 let error = failed.error.clone();
                 *last_failure = Some(LastFailure {

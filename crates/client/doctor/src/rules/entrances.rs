@@ -5,6 +5,11 @@ use crate::finding::{Findings, Stage};
 use crate::report::NodeReport;
 use muster_resolver::split_port;
 
+const CLOSES: &str = "the connection is closed";
+const HANGS: &str = "no answer on an open connection";
+const BEHIND_PROXY: &str =
+    "check which servers and ports the proxy calls for gRPC, and the firewalls between the proxy and the nodes";
+
 /// A member that is down, in trouble or full also fails at its addresses. So these rules speak only of a cluster that works.
 pub(super) fn judge(facts: &Facts, found: &mut Findings) {
     if found.has_cause_of(Stage::Upkeep) || facts.survey.reports().into_iter().any(is_full) {
@@ -30,7 +35,7 @@ fn stranger(entrance: &Entrance, facts: &Facts) -> Option<String> {
     entrance.has_stranger.then(|| {
         format!(
             "the proxy at {} passes some requests to a node of another cluster, so its clients are refused or see other data: its list of \
-             servers must have only the members, {}",
+             servers must have the members of only one cluster. This command has examined the one with the members {}",
             entrance.address,
             members.join(",")
         )
@@ -41,11 +46,23 @@ fn stranger(entrance: &Entrance, facts: &Facts) -> Option<String> {
 fn broken_grpc(entrance: &Entrance, facts: &Facts) -> Option<String> {
     let address = &entrance.grpc_address;
     let answers = |other: &Entrance| other.member.is_some() && other.grpc == Grpc::Answers;
+    let unlike_others = |id: u64, seen: &str| {
+        facts.data.entrances.iter().any(answers).then(|| {
+            format!(
+                "this machine reaches member {id} over HTTP, but not over gRPC at {address} ({seen}), unlike other members: check its \
+                 setting grpc.listen, and the firewalls on the way to that port"
+            )
+        })
+    };
     match (&entrance.grpc, entrance.member) {
-        (Grpc::Unreached(reason), Some(id)) if facts.data.entrances.iter().any(answers) => Some(format!(
-            "this machine reaches member {id} over HTTP, but not over gRPC at {address} ({reason}), unlike other members: check its \
-             setting grpc.listen, and the firewalls on the way to that port"
-        )),
+        (Grpc::Answers, _) => None,
+        (Grpc::Unreached(reason), Some(id)) => unlike_others(id, reason),
+        (Grpc::Closes, Some(id)) => unlike_others(id, CLOSES),
+        (Grpc::Hangs, Some(id)) => unlike_others(id, HANGS),
+        (Grpc::Unreached(_), None) => None,
+        (Grpc::Hangs, None) => named_proxies(entrance, facts).map(|_| {
+            format!("the proxy takes connections at {address}, but no answer comes, so clients with gRPC cannot connect: {BEHIND_PROXY}")
+        }),
         (Grpc::Closes, None) => named_proxies(entrance, facts).map(|named| {
             format!(
                 "the proxy takes connections at {address}, but no node answers them, so clients with gRPC cannot connect. If \
@@ -53,7 +70,6 @@ fn broken_grpc(entrance: &Entrance, facts: &Facts) -> Option<String> {
                  one by one. Otherwise check which servers and ports the proxy calls for gRPC"
             )
         }),
-        _ => None,
     }
 }
 
@@ -78,11 +94,12 @@ pub(super) fn missing_grpc(entrance: &Entrance) -> Option<String> {
             "let the proxy pass that port on, as the block `stream` of nginx.conf does",
         ),
         (Grpc::Closes, None) => (
-            "the connection is closed",
+            CLOSES,
             "check that sources.proxies names the proxy, and which port it calls",
         ),
-        (Grpc::Closes, Some(_)) => ("the connection is closed", "look which program has that port"),
-        (Grpc::Hangs, _) => ("no answer on an open connection", "look which program has that port"),
+        (Grpc::Hangs, None) => (HANGS, BEHIND_PROXY),
+        (Grpc::Closes, Some(_)) => (CLOSES, "look which program has that port"),
+        (Grpc::Hangs, Some(_)) => (HANGS, "look which program has that port"),
     };
     Some(format!(
         "gRPC does not answer this machine at {} ({seen}). If clients from Nacos 2.0 on use {} with their default port for gRPC, {advice}",

@@ -10,8 +10,15 @@ pub(super) fn of_member(node: &Node, own: Obstacle, reason: &str, survey: &Surve
     // With a long membership.dead_after_ms, a member counts as alive long after its last answer.
     let reports = survey.reports();
     let is_missed_by_all = !reports.is_empty() && reports.iter().all(|told| told.failed_call(*id).is_some());
-    if node.is_alive && (own == Obstacle::NoAnswer || !is_missed_by_all) {
+    if node.is_alive && !is_missed_by_all {
         return of_living(node, own, reason, survey);
+    }
+    if node.is_alive && own == Obstacle::NoAnswer {
+        return format!(
+            "member {id} at {address} does not answer: its machine accepts the connection, but calls of the other members fail too. If \
+             the process is stopped or frozen, resume it. If it runs, it takes no new connection: read its log, and compare its open \
+             files with its limit"
+        );
     }
     let (obstacle, seen) = weigh(node, own, reason, survey);
     let removal = match may_remove(survey) {

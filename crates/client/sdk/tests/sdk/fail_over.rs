@@ -8,7 +8,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 use tokio::net::TcpSocket;
 
-/// Starts a server that always gives the same answer. Returns its address and the first line of each request.
+/// Starts a server that always gives the same answer. Returns its address and the head of each request.
 fn server(status: &'static str, body: &'static str) -> (String, Receiver<String>) {
     server_that(move |_| Some((status, body.to_owned())))
 }
@@ -29,7 +29,7 @@ fn server_that(answer: impl Fn(&str) -> Option<(&'static str, String)> + Send + 
             let text = String::from_utf8_lossy(&request);
             let line = text.lines().next().unwrap_or_default().to_owned();
             let Some((status, body)) = answer(&line) else { return };
-            if heard.send(line).is_err() {
+            if heard.send(text.into_owned()).is_err() {
                 return;
             }
             let length = body.len();
@@ -103,6 +103,29 @@ async fn a_server_that_is_away_or_not_ready_is_passed_over_and_not_asked_first_a
         requests[0]
     );
     assert!(requests[0].contains("ephemeral=false"), "{}", requests[0]);
+}
+
+#[tokio::test]
+async fn only_the_servers_after_one_without_a_leader_are_told_that_the_call_has_waited() {
+    let (loading, _heard) = server(
+        "503 Service Unavailable",
+        r#"{"error":"not_ready","message":"loading"}"#,
+    );
+    let (first, asked) = server(
+        "500 Internal Server Error",
+        "did not find the Leader node: no leader for 5.0s",
+    );
+    let (second, told) = server(
+        "500 Internal Server Error",
+        "did not find the Leader node: no leader for 0.0ns",
+    );
+    let refused = client(&[&loading, &first, &second])
+        .register(&service(), &instance())
+        .await;
+    assert!(!asked.try_recv().unwrap().contains("muster-waited-for-leader"));
+    assert!(told.try_recv().unwrap().contains("muster-waited-for-leader"));
+    let said = refused.unwrap_err().to_string();
+    assert!(said.ends_with("no leader for 5.0s"), "{said}");
 }
 
 #[tokio::test]

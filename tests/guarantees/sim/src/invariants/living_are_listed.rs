@@ -11,9 +11,9 @@
 //!   second. What the other node lists may take 1.5 s to arrive, for example if the end of an old connection arrives before the
 //!   registration over the new one. The other node may be one that is not ready because it is behind.
 //!
-//! While a connected client has been silent for 10 s, its instance must be listed, but may be unhealthy or withheld (ADR 016). The node
-//! may begin that only while it has a majority or cannot have noticed its loss, and has run for 10 s since its last pause. It takes that back
-//! within half a second after it has heard the client.
+//! While a connected client has been silent for 10 s, its instance must be listed, but may be withheld if the list has another healthy
+//! one (ADR 016). The node may begin that only while it has a majority or cannot have noticed its loss, and has run for 10 s since its last
+//! pause. It takes that back within half a second after it has heard the client.
 //!
 //! An address that other replicas publish, too, may be missing after one of them has deregistered, until the node has heard the client
 //! that stays. If the question is lost, that takes until its next health check.
@@ -79,15 +79,41 @@ impl Judge {
     }
 }
 
+/// How a list shows an instance.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Seen {
+    Healthy,
+    /// Calls go to other instances.
+    Avoided,
+    /// No instance of the list gets calls.
+    AvoidedWithAll,
+    Missing,
+}
+
+impl Seen {
+    fn of(world: &World, run: Run, key: Key) -> Self {
+        match world.listed(run, key) {
+            Some(true) => Self::Healthy,
+            Some(false) if world.lists_healthy(run, key.service) => Self::Avoided,
+            Some(false) => Self::AvoidedWithAll,
+            None => Self::Missing,
+        }
+    }
+}
+
 fn holds(claim: &Claim, now_ms: u64, slack_ms: u64) -> bool {
     claim.connection.is_some() || now_ms < claim.last_ms + LEASE_MS - slack_ms
 }
 
 impl LivingAreListed {
-    /// Whether a list shows the instance as the claim of `run` demands. `seen` is its health, if it is listed.
-    fn is_met(&self, run: Run, claim: &Claim, seen: Option<bool>, now_ms: u64) -> bool {
+    /// Whether a list shows the instance as the claim of `run` demands.
+    fn is_met(&self, run: Run, claim: &Claim, seen: Seen, now_ms: u64) -> bool {
         let may_be_suspected = |judge: &Judge| judge.may_have_suspected(claim, now_ms);
-        seen.is_some_and(|is_healthy| is_healthy || self.judges.get(&run).is_some_and(may_be_suspected))
+        match seen {
+            Seen::Healthy => true,
+            Seen::Avoided => self.judges.get(&run).is_some_and(may_be_suspected),
+            Seen::AvoidedWithAll | Seen::Missing => false,
+        }
     }
 
     /// Returns a neighbour with a claim that `seen` does not meet.
@@ -96,7 +122,7 @@ impl LivingAreListed {
         world: &World,
         node: &Node,
         claims: &BTreeMap<Run, Claim>,
-        seen: Option<bool>,
+        seen: Seen,
     ) -> Option<Run> {
         let now_ms = world.now_ms();
         let unmet = claims
@@ -141,7 +167,7 @@ impl Invariant for LivingAreListed {
                 if !life.lives() {
                     continue;
                 }
-                let seen = world.listed(running.run, *key);
+                let seen = Seen::of(world, running.run, *key);
                 let is_unmet =
                     |claim: &&Claim| holds(claim, now_ms, 0) && !self.is_met(running.run, claim, seen, now_ms);
                 let own = life.claims.get(&running.run).filter(is_unmet);

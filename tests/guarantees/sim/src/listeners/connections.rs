@@ -7,7 +7,7 @@ use crate::network::{Posted, Wire};
 use muster_ephemeral::Suspicion;
 use muster_model::{ConnectionId, MemberId};
 use muster_naming::Naming;
-use muster_net::connections::{ConnectionInfo, ConnectionList};
+use muster_net::connections::{ASK_AGAIN_AFTER, ConnectionInfo, ConnectionList};
 use muster_runtime::{Clock, Pauses, SourceShare, TaskKind, Tasks};
 use muster_sessions::{
     Action, CHECK_EVERY, CutOff, EndReason, Grace, LOOK_EVERY, NodeFacts, Session, Setup, SilenceGuard,
@@ -20,16 +20,22 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-/// G5: the time that a client has to move after it was asked to.
+/// G5: the time that a client has to move from a node that is not ready. An invited client can take until it is asked again.
 const PROMISED_MOVE: Duration = Duration::from_secs(10);
 
 struct Connection {
     session: Session,
     /// Each client has its own machine.
     peer: IpAddr,
-    /// When the client was last asked to move. Only the checks use it.
-    asked_to_move: Option<Instant>,
+    /// Until when the end of the connection is a move that the node has asked for. Only the checks use it.
+    may_move_until: Option<Instant>,
     is_replica: bool,
+}
+
+impl Connection {
+    fn allow_move(&mut self, until: Instant) {
+        self.may_move_until = self.may_move_until.max(Some(until));
+    }
 }
 
 /// The connections of one run of one node.
@@ -122,7 +128,7 @@ impl Connections {
         let connection = Connection {
             session,
             peer,
-            asked_to_move: None,
+            may_move_until: None,
             is_replica: false,
         };
         let mut state = self.state.lock();
@@ -171,7 +177,7 @@ impl Connections {
         self.with(id, |connection, now| {
             let fails = connection.session.fails_check(is_node_ready, now);
             if fails {
-                connection.asked_to_move = Some(now);
+                connection.allow_move(now + PROMISED_MOVE);
             }
             fails
         })
@@ -210,7 +216,7 @@ impl Connections {
         match action {
             Action::Nothing => {}
             Action::Probe => self.wire.post(Posted::Detects { connection: id }),
-            Action::Redirect => self.send_away(id, None),
+            Action::Redirect => self.send_away(id, None, PROMISED_MOVE),
             Action::End(reason) => self.end(id, reason),
         }
     }
@@ -224,12 +230,13 @@ impl Connections {
         if is_asked == Some(true) {
             let view = self.node().naming.membership().view();
             let ids = || view.peers().map(|member| member.id);
-            self.send_away(id, ids().find(|id| *id > view.local).or_else(|| ids().next()));
+            let next = ids().find(|id| *id > view.local).or_else(|| ids().next());
+            self.send_away(id, next, ASK_AGAIN_AFTER);
         }
     }
 
-    fn send_away(&self, id: ConnectionId, to: Option<MemberId>) {
-        self.with(id, |connection, now| connection.asked_to_move = Some(now));
+    fn send_away(&self, id: ConnectionId, to: Option<MemberId>, within: Duration) {
+        self.with(id, |connection, now| connection.allow_move(now + within));
         self.wire.post(Posted::SendsAway { connection: id, to });
     }
 
@@ -274,7 +281,7 @@ impl Connections {
         let alone = ended.session.ending(reason, now, node.move_timeout);
         let ending = self.state.lock().guard.ending(alone, now);
         node.naming.connection_ended(id, ending);
-        if reason == EndReason::Closed && ended.asked_to_move.is_some_and(|at| now <= at + PROMISED_MOVE) {
+        if reason == EndReason::Closed && ended.may_move_until.is_some_and(|until| now <= until) {
             self.note(Fact::Moves(id));
         }
         self.note(Fact::ConnectionEnded(id));
@@ -324,7 +331,7 @@ impl ConnectionList for Connections {
         }
         let (view, address) = (self.node().naming.membership().view(), server.map(|it| it.to_string()));
         let to = view.peers().find(|it| Some(&it.client_address) == address.as_ref());
-        self.send_away(id, to.map(|member| member.id));
+        self.send_away(id, to.map(|member| member.id), ASK_AGAIN_AFTER);
         true
     }
 

@@ -22,7 +22,7 @@ use crate::clients::{Client, Hands, Operator};
 use crate::facts::{Facts, Run};
 use crate::invariants::{Invariant, Violation, all};
 use crate::listeners::listed_by;
-use crate::names::Key;
+use crate::names::{Key, Service};
 use crate::nemesis::Nemesis;
 use crate::network::{Links, Wire};
 use crate::partial::Strike;
@@ -374,5 +374,11 @@ impl World {
     /// Whether a node that answers lists an instance as healthy.
     pub fn listed(&self, run: Run, key: Key) -> Option<bool> {
         self.listings.get(&run)?.get(&key).copied()
+    }
+
+    /// Whether a node that answers lists any instance of a service as healthy.
+    pub fn lists_healthy(&self, run: Run, service: Service) -> bool {
+        let mut listed = self.listings.get(&run).into_iter().flatten();
+        listed.any(|(key, is_healthy)| key.service == service && *is_healthy)
     }
 }

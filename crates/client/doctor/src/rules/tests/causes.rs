@@ -191,8 +191,15 @@ fn with_entrances(entrances: &[(Option<u64>, Grpc, bool)]) -> Cluster {
 fn a_way_that_works_only_in_part_is_a_problem() {
     let unreached = Grpc::Unreached("timed out".to_owned());
     let one_closed = with_entrances(&[(Some(1), Grpc::Answers, false), (Some(3), unreached, false)]);
+    let one_hangs = with_entrances(&[(Some(1), Grpc::Answers, false), (Some(3), Grpc::Hangs, false)]);
     check(vec![
         (one_closed, "member 3 over HTTP, but not over gRPC", &[]),
+        (one_hangs, "member 3 over HTTP, but not over gRPC", &[]),
+        (
+            with_entrances(&[(None, Grpc::Hangs, false)]),
+            "firewalls between the proxy and the nodes",
+            &["which program"],
+        ),
         (with_entrances(&[(None, Grpc::Closes, false)]), "sources.proxies", &[]),
         (with_entrances(&[(None, Grpc::Answers, true)]), "another cluster", &[]),
     ]);
@@ -241,6 +248,13 @@ fn a_member_that_nobody_reaches_is_not_said_to_run_although_it_still_counts_as_a
         "nothing comes back from its machine",
         &["runs and answers"],
     )]);
+}
+
+#[test]
+fn a_frozen_member_is_not_said_to_answer_the_others_although_it_still_counts_as_alive() {
+    let mut cluster = Cluster::new().silent(FailureKind::Silent(Obstacle::NoAnswer), Obstacle::NoAnswer);
+    cluster.0.survey.nodes[2].is_alive = true;
+    check(vec![(cluster, "stopped or frozen", &["runs and answers"])]);
 }
 
 #[test]
