@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: e06306f6fa008c19
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 77053e7dedc0d261
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -435,7 +435,7 @@ pub(crate) struct CommittedMessage {
 pub(crate) struct HelloResponse {
     #[prost(uint64, tag = "1")]
     pub founders_hash: u64,
-    /// The group exists: a leader has written to the log of this member.
+    /// The group exists: a leader has written to the log of this member, or has admitted it.
     #[prost(bool, tag = "2")]
     pub has_history: bool,
     /// The highest feature level that this member knows.

@@ -210,8 +210,11 @@ impl Node {
         // The log is read first. A member records its cluster before it writes an entry, so an answer with a log has the id too.
         let log = self.log.state();
         let cluster = self.cluster_id();
+        // Before its first entry arrives, too. Empty founders would otherwise take its id for a second group.
+        let is_admitted = cluster.id().is_some() && self.votes.lacked_commit().is_some();
         // The bootstrap writes entry 0 in term 0. Only an elected leader writes more.
         let has_history = self.folder.lost_log
+            || is_admitted
             || self
                 .log
                 .doubt()

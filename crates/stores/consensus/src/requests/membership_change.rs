@@ -56,8 +56,12 @@ impl Node {
         if let Err(failed) = self.record(&node, may_be_new, deadline).await {
             return failed;
         }
-        if is_voter(current(&self.raft).membership_config.membership(), node.id) {
-            return done(node.id, self.check_voter(&node).await);
+        let metrics = current(&self.raft);
+        if is_voter(metrics.membership_config.membership(), node.id) {
+            return match self.check_voter(&node).await {
+                Ok(()) => done(node.id, self.await_commit(&metrics, deadline).await),
+                Err(refused) => refused,
+            };
         }
         // Do not hold the lock here: a member with an empty folder asks to be readmitted before it accepts entries.
         let caught_up = self.caught_up(node.id, deadline).await;
@@ -205,7 +209,7 @@ impl Node {
         // While this member waited for the lock, others may have left, and member `id` may have been added.
         let metrics = current(&self.raft);
         if metrics.membership_config.membership().get_node(&id).is_none() {
-            return Outcome::Member(id);
+            return done(id, self.await_commit(&metrics, deadline).await);
         }
         let remaining = voters_without(&metrics, id);
         if let Err(refused) = self.check_majority(&remaining, deadline).await {
@@ -356,6 +360,17 @@ impl Node {
     async fn lock_membership(&self, deadline: Instant) -> Option<MutexGuard<'_, ()>> {
         let lock = self.membership_lock.lock();
         tokio::time::timeout_at(deadline.into(), lock).await.ok()
+    }
+
+    /// For a change that the membership in `seen` shows already. Raft uses a membership before it is committed, and the next leader may
+    /// lack it.
+    async fn await_commit(&self, seen: &Metrics, deadline: Instant) -> Result<(), Outcome> {
+        let entry = *seen.membership_config.log_id();
+        let is_applied = self.wait_applied(entry.map_or(0, |id| id.index), deadline).await;
+        match is_applied && *current(&self.raft).membership_config.log_id() == entry {
+            true => Ok(()),
+            false => Err(Outcome::Unknown(())),
+        }
     }
 
     /// Commits a change. With `retain`, removed voters stay as learners.

@@ -99,6 +99,58 @@ async fn a_member_with_a_new_disk_follows_no_retired_leader() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn empty_founders_form_no_second_cluster_with_a_member_that_is_admitted_but_has_no_entry_yet() {
+    let mut cluster = Cluster::started(3).await;
+    let [leader, admitted, other] = roles(&cluster).await;
+    cluster.propose(leader, "first").await.unwrap();
+    cluster.crash(admitted).await;
+    cluster.replace_disk(admitted);
+    cluster.network.close(MemberId(leader), MemberId(admitted));
+    cluster.start(admitted).await;
+    eventually("the admission", || async { cluster.node(admitted).cluster_id() }).await;
+
+    for id in [leader, other] {
+        cluster.crash(id).await;
+        cluster.replace_disk(id);
+    }
+    cluster.network.heal();
+    for id in [leader, other] {
+        cluster.start(id).await;
+    }
+    assert_no_write_at(&cluster, &[leader, admitted, other]).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repeated_removal_succeeds_only_when_the_removal_is_committed() {
+    // The first of the two entries of a removal can commit without the second.
+    for passing_ms in (0..40).step_by(2) {
+        let mut cluster = Cluster::started(3).await;
+        let [leader, other, removed] = roles(&cluster).await;
+        cluster.settled().await;
+        cluster.crash(removed).await;
+        cluster
+            .network
+            .delay(MemberId(leader), MemberId(other), Duration::from_millis(10));
+        let node = cluster.node(leader).clone();
+        let remove = async || {
+            node.remove_member(MemberId(removed), cluster.clock.now() + Duration::from_millis(200))
+                .await
+        };
+        let cut = async {
+            sleep(Duration::from_millis(passing_ms)).await;
+            cluster.network.cut(MemberId(leader), MemberId(other));
+        };
+        let _ = tokio::join!(remove(), cut);
+        if remove().await.is_ok() {
+            assert_eq!(cluster.status(other).members.len(), 2, "after {passing_ms} ms");
+        }
+        drop(node);
+        cluster.stop().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_removed_member_remembers_that_across_a_restart_until_it_is_added_again() {
     let mut cluster = Cluster::started(3).await;
     let (removed, leader) = cluster.remove_crashed_follower().await;

@@ -37,6 +37,8 @@ pub(super) struct Machine {
     pub(super) known_index: Cell<u64>,
     /// The operator has replaced or removed it.
     pub(super) is_retired: Cell<bool>,
+    /// For a retired machine: its removal has at least this index.
+    pub(super) removal_index: Cell<u64>,
     /// When the supervisor starts the process. `None` while the machine is off.
     starts_at: Cell<Option<Instant>>,
     process: RefCell<Option<Rc<Server>>>,
@@ -125,6 +127,7 @@ impl Fleet {
             old_copy: RefCell::default(),
             known_index: Cell::new(0),
             is_retired: Cell::new(false),
+            removal_index: Cell::new(0),
             starts_at: Cell::new(None),
             process: RefCell::default(),
         });

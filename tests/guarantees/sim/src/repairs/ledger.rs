@@ -72,6 +72,11 @@ impl Ledger {
         Ok(())
     }
 
+    /// The index of the last entry that a process has applied.
+    pub(super) fn last_index(&self) -> u64 {
+        self.positions.borrow().last_key_value().map_or(0, |(index, _)| *index)
+    }
+
     /// The writes that were acknowledged so far.
     pub(super) fn acknowledged(&self) -> Vec<String> {
         self.acknowledged.borrow().clone()
@@ -114,7 +119,10 @@ impl Ledger {
         if status.fatal.is_some() {
             return Ok(());
         }
-        seen.commits.push_back(status.committed_index);
+        let lists_itself = status.members.iter().any(|it| it.member.id.0 == machine.id);
+        let knows_removal = status.initialized && !lists_itself;
+        let removal_index = if knows_removal { machine.removal_index.get() } else { 0 };
+        seen.commits.push_back(status.committed_index.max(removal_index));
         if seen.commits.len() > LOOKS_TO_STORE {
             let stored = seen.commits.pop_front().unwrap_or_default();
             machine.known_index.set(machine.known_index.get().max(stored));

@@ -5,7 +5,7 @@
 //! The invariants of G1, which `ledger.rs` checks:
 //! 1. Two leaders never commit different entries at one index, and every leader has every acknowledged write.
 //! 2. Only a disk that has gone back to an old copy excuses that. Even then no member helps that knows of the lost entries, unless the operator
-//!    gives them up, and the loss is reported if a member still has them.
+//!    gives them up, and the loss is reported if a member still has them, meets the leader, and can compare its state (G14).
 //! 3. A log is damaged only if somebody has damaged it, which nobody does here.
 //! 4. If the operator has taken only one disk at a time, the cluster repairs itself.
 
@@ -13,20 +13,22 @@ mod fleet;
 mod ledger;
 mod links;
 mod operator;
+mod steps;
 
 use crate::link::Outcome;
 use crate::random::Random;
 use fleet::Fleet;
 use ledger::Ledger;
-use operator::{Habit, Operator, Step};
+use operator::Operator;
+use steps::Step;
 
 pub const WORLD: (&str, &str) = (
     "repairs",
     "replaced machines, wiped and restored disks, and retired machines that boot",
 );
 
-/// Runs a seed. If `steps` names some, the operator takes only those.
-pub fn run(seed: u64, steps: &[String]) -> Outcome {
+/// Runs a seed. If steps are `named`, the operator takes only those.
+pub fn run(seed: u64, named: &[String]) -> Outcome {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .start_paused(true)
@@ -35,9 +37,14 @@ pub fn run(seed: u64, steps: &[String]) -> Outcome {
         let begun = tokio::time::Instant::now();
         let mut random = Random::new(seed, "repairs");
         let (fleet, ledger) = (Fleet::new(seed, &mut random), Ledger::default());
-        let habit = *random.pick(&[Habit::Careful, Habit::Careful, Habit::Hasty, Habit::Restores]);
+        let (habit, drawn) = steps::draw(&mut random);
         let operator = Operator::new(&fleet, &ledger, habit, random);
-        let play = async { operator.work(&Step::named(steps)?).await };
+        let play = async {
+            match named {
+                [] => operator.work(drawn).await,
+                _ => operator.work(&Step::named(named)?).await,
+            }
+        };
         let ended = tokio::select! {
             biased;
             ended = ledger.watch(&fleet) => ended,

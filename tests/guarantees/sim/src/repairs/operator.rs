@@ -3,11 +3,12 @@
 use super::fleet::{Fleet, Machine};
 use super::ledger::Ledger;
 use super::links::{Trap, Zones};
+use super::steps::{Habit, Step};
 use crate::hosts::{Host, Server, member};
 use crate::random::Random;
 use crate::sites::within;
 use anyhow::{Context, Result, bail, ensure};
-use muster_consensus::{RaftMember, Role};
+use muster_consensus::{RaftMember, Role, Status};
 use muster_model::MemberId;
 use muster_storage::testing::FaultyDisk;
 use std::cell::{Cell, RefCell};
@@ -24,73 +25,6 @@ const REPAIR_SECONDS: u64 = 20;
 /// The time in which the cluster repairs itself after the last fault. Members in doubt and changes of the members take some of it.
 const RECOVERY_SECONDS: u64 = 90;
 const COMMAND_WITHIN: Duration = Duration::from_secs(5);
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Habit {
-    /// Takes a disk only while all other members have their data.
-    Careful,
-    /// Takes disks at any time, so that a majority can be lost.
-    Hasty,
-    /// As `Careful`, but also restores old copies of disks.
-    Restores,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Step {
-    /// A machine gets an empty disk, and keeps its id.
-    Wipe,
-    /// A machine dies or is cut off for good, and another one takes its place.
-    Replace,
-    Remove,
-    Add,
-    BootRetired,
-    Copy,
-    Restore,
-    Crash,
-    Restart,
-    FailSync,
-    Partition,
-    Lag,
-    Heal,
-}
-
-impl Step {
-    /// The common ones stand several times.
-    const DRAWN: [Self; 20] = [
-        Self::Wipe,
-        Self::Wipe,
-        Self::Wipe,
-        Self::Replace,
-        Self::Replace,
-        Self::Replace,
-        Self::Remove,
-        Self::Add,
-        Self::BootRetired,
-        Self::BootRetired,
-        Self::Copy,
-        Self::Restore,
-        Self::Restore,
-        Self::Crash,
-        Self::Restart,
-        Self::Restart,
-        Self::FailSync,
-        Self::Partition,
-        Self::Lag,
-        Self::Heal,
-    ];
-
-    /// Returns the steps with these names, or all.
-    pub(super) fn named(names: &[String]) -> Result<Vec<Self>> {
-        if names.is_empty() {
-            return Ok(Self::DRAWN.to_vec());
-        }
-        let find = |name: &String| {
-            let found = Self::DRAWN.into_iter().find(|step| format!("{step:?}") == *name);
-            found.with_context(|| format!("no step {name}"))
-        };
-        names.iter().map(find).collect()
-    }
-}
 
 /// A change of the members, which the operator repeats until it succeeds.
 #[derive(Clone)]
@@ -238,6 +172,7 @@ impl<'a> Operator<'a> {
     /// The machine is switched off, or runs on where nobody reaches it.
     fn retire(&self, machine: &Machine) {
         machine.is_retired.set(true);
+        machine.removal_index.set(self.ledger.last_index() + 1);
         self.fleet.links().zones.insert(machine.host, 100 + machine.host);
         if self.one_in(2) {
             self.crash(machine);
@@ -280,9 +215,16 @@ impl<'a> Operator<'a> {
     async fn restore(&self, machine: &Machine) -> Option<()> {
         let old = machine.old_copy.borrow().as_ref()?.copy();
         // The worst case: its only partner lags, and may restart. The members that have the last writes are away.
-        let partner = self.pick(&self.fleet.current()).filter(|_| !self.one_in(3));
+        // A retired partner has had that time to learn of its removal.
+        let retired = self.pick(&self.fleet.retired()).filter(|_| self.one_in(2));
+        let partner = retired.or_else(|| self.pick(&self.fleet.current()).filter(|_| !self.one_in(3)));
         if let Some(partner) = &partner {
             self.fleet.links().lagging = Some(partner.host);
+            if partner.is_retired.get() {
+                self.fleet.links().zones.remove(&partner.host);
+                partner.switch_on();
+                sleep(Duration::from_secs(8)).await;
+            }
             sleep(Duration::from_millis(self.below(6_000))).await;
             let mut links = self.fleet.links();
             links.lagging = None;
@@ -469,12 +411,20 @@ impl<'a> Operator<'a> {
     async fn finish(&self) -> Result<()> {
         // A trap or a command may still be under way.
         sleep(Duration::from_secs(5)).await;
+        // Then a member with the lost writes gets a snapshot in place of entries.
+        if self.ledger.has_forked.get() && self.one_in(2) {
+            sleep(Duration::from_secs(30)).await;
+        }
         let acknowledged = self.ledger.acknowledged();
-        let held: Vec<_> = (self.fleet.running().into_iter())
+        let mut held: Vec<_> = (self.fleet.running().into_iter())
             .map(|(machine, process)| {
                 let keys = acknowledged.iter();
                 let keys = keys.filter(|key| process.core.persistent.value(key).is_some());
-                (machine, keys.cloned().collect::<Vec<_>>())
+                (
+                    machine,
+                    process.core.consensus.status(),
+                    keys.cloned().collect::<Vec<_>>(),
+                )
             })
             .collect();
         tracing::info!("the faults end");
@@ -482,6 +432,11 @@ impl<'a> Operator<'a> {
         let repaired = within(RECOVERY_SECONDS, async || self.whole_cluster().await.map(drop)).await;
         if !self.has_risked_majority.get() && !self.ledger.has_restored.get() {
             repaired.context("the cluster has not repaired itself")?;
+        }
+        if let Ok(leader) = self.leader().await {
+            held.retain(|(holder, status, _)| {
+                self.fleet.links().zone(holder.host) == 0 && can_compare(status, &leader)
+            });
         }
         // After a power failure, a log shows what a sync has really written.
         self.fleet.all().iter().for_each(|machine| machine.lose_power());
@@ -501,10 +456,20 @@ impl<'a> Operator<'a> {
             let own = machine.process().map(|it| it.core.consensus.status().members);
             is_listed(&members) && own.is_none_or(|own| own.is_empty() || is_listed(&own))
         };
-        let of_members = held.into_iter().filter(|(holder, _)| is_member(holder));
-        let held = of_members.flat_map(|(_, keys)| keys).collect();
+        let of_members = held.into_iter().filter(|(holder, ..)| is_member(holder));
+        let held = of_members.flat_map(|(.., keys)| keys).collect();
         self.ledger.check_writes(&leader, &acknowledged, &held)
     }
+}
+
+/// The limit of G14: a snapshot replaces the writes of `holder` in silence, unless its sender answers with a hash for their time.
+fn can_compare(holder: &Status, leader: &Server) -> bool {
+    let (own, index) = (leader.core.consensus.status(), holder.applied_index);
+    let address = |status: &Status| {
+        let listed = status.members.iter().find(|it| Some(it.member.id) == own.leader);
+        listed.map(|it| it.member.peer_address.clone())
+    };
+    own.applied_index < index || leader.core.machine.hash_at(index).is_some() && address(holder) == address(&own)
 }
 
 fn copy_disk(machine: &Machine) {
