@@ -101,6 +101,7 @@ pub(crate) fn substitute(request: RefusedRequest) -> Option<Reply> {
 /// The requests of a round that get no answer.
 #[derive(Clone, Copy)]
 enum Withheld {
+    /// Unless an attempt comes late: then a proxy has waited for dead machines, and the client has little time left for its call.
     FirstAttempts,
     /// All within this time from the beginning of the round.
     AllFor(Duration),
@@ -111,7 +112,7 @@ enum Withheld {
 impl Withheld {
     fn includes(self, round: Round, now: Instant) -> bool {
         match self {
-            Self::FirstAttempts => round.visits <= REFUSED_ATTEMPTS,
+            Self::FirstAttempts => round.visits <= REFUSED_ATTEMPTS && now < round.began + NACOS_CALL,
             Self::AllFor(time) => now < round.began + time,
             Self::EveryOtherRound(time) => round.number % 2 == 1 && now < round.began + time,
         }
@@ -175,8 +176,8 @@ mod tests {
     }
 
     #[test]
-    fn the_third_attempt_of_a_long_poll_is_answered_although_a_proxy_waits_for_dead_machines_in_between() {
-        assert_eq!(withheld(Dispensable::LongPoll, [0, 5, 10, 17, 22, 27]), [0, 5, 17, 22]);
+    fn the_second_attempt_of_a_long_poll_is_answered_if_a_proxy_waits_for_dead_machines_in_between() {
+        assert_eq!(withheld(Dispensable::LongPoll, [0, 5, 10, 17, 22, 27]), [0, 17]);
         assert_eq!(withheld(Dispensable::LongPoll, [0, 30, 60]), [0, 30, 60]);
     }
 

@@ -2,7 +2,7 @@
 
 use crate::facts::{Address, Failure, FailureKind, Survey};
 use crate::knock::ask_or_knock;
-use crate::report::{NodeReport, parse};
+use crate::report::{NodeReport, cluster_id_in, parse};
 use crate::rules::ON_LOOPBACK;
 use crate::timing::{LOOK_WAIT, Time, hedged};
 use futures_util::future::{Either, join, join_all, select};
@@ -10,15 +10,18 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use muster_admin_model::answers::{MemberReport, MemberStatus};
 use muster_cli::Connection;
 use muster_sdk::{Client, Error};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 /// How long the other addresses are waited for when one has answered. They are asked again with the members.
 const OTHERS_WAIT: Duration = Duration::from_millis(700);
 /// A member is asked in the second way if the first one has brought no report in this time.
 const SECOND_WAY_AFTER: Duration = Duration::from_millis(1_200);
+/// A proxy that takes turns passes one of this many requests to each of three servers, also with two worker processes.
+const SAMPLES: usize = 6;
+const SAMPLE_WAIT: Duration = Duration::from_millis(300);
 /// Leaves the time to return a report without its write.
 const MARGIN: Duration = Duration::from_millis(100);
 
@@ -74,6 +77,7 @@ impl<'a> Surveyor<'a> {
             }
         }
         drop(asked);
+        join_all(given.iter_mut().map(Given::look_past_strangers)).await;
 
         let answers = given.iter().filter_map(|it| Some((it.seen.told.as_ref().ok()?, it)));
         let best = answers.rev().max_by_key(|(told, _)| told.authority());
@@ -141,6 +145,36 @@ impl Given {
         self.seen.told = ask_or_knock(&self.seen.address, end, asking).await;
         self.seen.told.is_ok()
     }
+
+    /// A proxy that has nodes of several clusters may have mixed their answers. Then the report of the largest cluster counts, because
+    /// a report comes from one node.
+    async fn look_past_strangers(&mut self) {
+        let Ok(told) = &self.seen.told else { return };
+        if told
+            .members()
+            .iter()
+            .any(|member| member.client_address == self.seen.address)
+        {
+            return;
+        }
+        let metrics = samples(SAMPLE_WAIT, async || self.client.metrics().await).await;
+        let metrics: Vec<_> = metrics.iter().map(|text| parse(text)).collect();
+        let ids = metrics.iter().filter_map(cluster_id_in).chain(told.cluster_id());
+        if BTreeSet::from_iter(ids).len() < 2 {
+            return;
+        }
+        let reports = samples(SECOND_WAY_AFTER, async || self.client.quick_report(None).await).await;
+        let reports = reports.into_iter().map(NodeReport::from);
+        if let Some(largest) = reports.max_by_key(|told| told.members().len()) {
+            self.seen.told = Ok(largest);
+        }
+    }
+}
+
+/// Sends a request several times at once, and returns the answers that come in time.
+async fn samples<T>(wait: Duration, request: impl AsyncFn() -> Result<T, Error>) -> Vec<T> {
+    let answers = join_all((0..SAMPLES).map(|_| timeout(wait, request()))).await;
+    answers.into_iter().flatten().flatten().collect()
 }
 
 /// A node with a forgotten `--listen` reports only that the other members do not answer.

@@ -10,6 +10,9 @@ use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::Path;
 
+/// A node that has run out of inodes frees a few when it ends.
+const INODES_MIN: u64 = 100;
+
 /// Returns a sentence for each problem. Changes nothing in the folder.
 pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<String>> {
     let raft = folder.join("raft");
@@ -91,10 +94,10 @@ pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<S
             free >> 20
         ));
     }
-    if muster_runtime::system::lacks_inodes(folder) {
-        problems.push(
-            "the disk has no free inodes, so the node cannot create a file: delete other files on it (`df -i` shows the inodes)".to_owned(),
-        );
+    if let Some(free) = muster_runtime::system::free_inodes(folder).filter(|free| *free < INODES_MIN) {
+        problems.push(format!(
+            "only {free} inodes are free on the disk, and the node needs one for each file: delete other files there (`df -i` counts them)"
+        ));
     }
     Ok(problems)
 }

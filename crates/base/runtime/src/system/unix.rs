@@ -81,9 +81,10 @@ pub fn create_private_folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().mode(0o700).create(path)
 }
 
-/// Whether the file system of `folder` can create no further file. One that counts no inodes reports zero of zero.
-pub fn lacks_inodes(folder: &Path) -> bool {
-    rustix::fs::statvfs(folder).is_ok_and(|stat| stat.f_files > 0 && stat.f_favail == 0)
+/// Returns how many more files the file system of `folder` can create, if it counts them.
+pub fn free_inodes(folder: &Path) -> Option<u64> {
+    let stat = rustix::fs::statvfs(folder).ok()?;
+    (stat.f_files > 0).then_some(stat.f_favail)
 }
 
 /// Makes all files private that this process creates from now on.

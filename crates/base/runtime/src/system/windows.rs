@@ -77,8 +77,8 @@ pub fn create_private_folder(path: &Path) -> io::Result<()> {
     fs::create_dir(path)
 }
 
-pub fn lacks_inodes(_: &Path) -> bool {
-    false
+pub fn free_inodes(_: &Path) -> Option<u64> {
+    None
 }
 
 pub fn make_new_files_private() {}
