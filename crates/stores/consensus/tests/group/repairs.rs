@@ -123,31 +123,27 @@ async fn empty_founders_form_no_second_cluster_with_a_member_that_is_admitted_bu
 
 #[tokio::test(start_paused = true)]
 async fn a_repeated_removal_succeeds_only_when_the_removal_is_committed() {
-    // The first of the two entries of a removal can commit without the second.
-    for passing_ms in (0..40).step_by(2) {
-        let mut cluster = Cluster::started(3).await;
-        let [leader, other, removed] = roles(&cluster).await;
-        cluster.settled().await;
-        cluster.crash(removed).await;
-        cluster
-            .network
-            .delay(MemberId(leader), MemberId(other), Duration::from_millis(10));
-        let node = cluster.node(leader).clone();
-        let remove = async || {
-            node.remove_member(MemberId(removed), cluster.clock.now() + Duration::from_millis(200))
-                .await
-        };
-        let cut = async {
-            sleep(Duration::from_millis(passing_ms)).await;
-            cluster.network.cut(MemberId(leader), MemberId(other));
-        };
-        let _ = tokio::join!(remove(), cut);
-        if remove().await.is_ok() {
-            assert_eq!(cluster.status(other).members.len(), 2, "after {passing_ms} ms");
-        }
-        drop(node);
-        cluster.stop().await;
-    }
+    const HEARTBEAT_BYTES_MAX: usize = 64;
+    let mut cluster = Cluster::started(3).await;
+    let [leader, other, removed] = roles(&cluster).await;
+    cluster.settled().await;
+    cluster.crash(removed).await;
+    let (node, from, to) = (cluster.node(leader).clone(), MemberId(leader), MemberId(other));
+    let remove = || node.remove_member(MemberId(removed), cluster.clock.now() + Duration::from_millis(200));
+    // The first of the two entries of a removal arrives, and after it only heartbeats.
+    cluster.network.delay(from, to, Duration::from_millis(10));
+    let limit = async {
+        sleep(Duration::from_millis(5)).await;
+        cluster.network.limit(from, to, HEARTBEAT_BYTES_MAX);
+    };
+    assert!(tokio::join!(remove(), limit).0.is_err());
+    assert_eq!([leader, other].map(|id| cluster.status(id).members.len()), [2, 3]);
+    assert!(remove().await.is_err(), "the removal is confirmed before its commit");
+
+    cluster.network.heal();
+    node.remove_member(MemberId(removed), cluster.soon()).await.unwrap();
+    drop(node);
+    cluster.stop().await;
 }
 
 #[tokio::test(start_paused = true)]
