@@ -104,7 +104,7 @@ pub(crate) fn ids(call: &Call<'_>) -> Result<BTreeSet<String>, Error> {
         ids.extend(others.map(|one| Address::id(&one.key, one.kind)));
     }
     for listed in call.naming.push().subscriptions(&|_| true) {
-        if let Target::Udp(to) = listed.key.target {
+        if let Target::Udp(to) | Target::UdpById { named: to, .. } = listed.key.target {
             ids.insert(Address::id(&to, Kind::Ephemeral));
         }
     }
@@ -177,7 +177,7 @@ pub(crate) fn subscribed(call: &Call<'_>, client: &Client) -> Vec<SubscriptionSt
 fn subscribed_at(call: &Call<'_>, address: &Address) -> Vec<SubscriptionStatus> {
     let wanted = address.key.to_string();
     let mut all = call.naming.push().subscriptions(&|_| address.kind == Kind::Ephemeral);
-    all.retain(|listed| matches!(listed.key.target, Target::Udp(to) if to.to_string() == wanted));
+    all.retain(|listed| matches!(listed.key.target, Target::Udp(to) | Target::UdpById { named: to, .. } if to.to_string() == wanted));
     all
 }
 
@@ -227,7 +227,7 @@ pub(crate) fn subscribers(
         })
         .filter_map(|listed| {
             let name = match listed.key.target {
-                Target::Udp(to) => Address::id(&to, Kind::Ephemeral),
+                Target::Udp(to) | Target::UdpById { named: to, .. } => Address::id(&to, Kind::Ephemeral),
                 // The connection has just ended.
                 Target::Connection { id, .. } => names.get(&id)?.clone(),
             };

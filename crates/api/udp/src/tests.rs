@@ -59,6 +59,7 @@ fn delivery(target: SocketAddr, snapshot: &Arc<ServiceSnapshot>, agent: &str) ->
         snapshot: snapshot.clone(),
         base: None,
         token: 1_700_000_000_000_001,
+        route: Some(target),
     }
 }
 
@@ -135,13 +136,31 @@ fn datagrams_are_sent_only_to_allowed_networks() {
 fn a_datagram_is_encoded_once_for_all_subscribers_of_one_kind() {
     let snapshot = snapshot(1, 3);
     let to = |port: u16, agent| {
-        let packet = packet::packet(&delivery(SocketAddr::from(([127, 0, 0, 1], port)), &snapshot, agent));
-        packet.unwrap().into_bytes()
+        let delivery = delivery(SocketAddr::from(([127, 0, 0, 1], port)), &snapshot, agent);
+        let packet = Packet::of(&delivery.key, &delivery.info, &snapshot);
+        packet.unwrap().datagram.into_bytes()
     };
     let (one, other) = (to(1, JAVA), to(2, JAVA));
     assert_eq!(one.as_ptr(), other.as_ptr());
     let bare = to(3, "Nacos-Go-Client:v1.1.4");
     assert_ne!(one, bare);
+}
+
+#[test]
+fn a_subscriber_with_an_id_gets_a_notice_of_each_list_that_does_not_fit() {
+    let named = "127.0.0.1:9".parse().unwrap();
+    for (instances, is_notice) in [(0, false), (10, false), (100, true), (20_000, true)] {
+        let delivery = delivery(named, &snapshot(1, instances), "curl/8.5.0");
+        let (mut key, mut info) = ((*delivery.key).clone(), (*delivery.info).clone());
+        let id = SubscriberId(1);
+        (key.target, info.datagram_bytes_max) = (Target::UdpById { id, named }, 1_200);
+        let packet = Packet::of(&key, &info, &delivery.snapshot).unwrap();
+        assert!(packet.datagram.len() <= 1_200, "{instances}");
+        match packet.outcome_when_sent() {
+            SendOutcome::Announced { list_bytes, .. } => assert!(is_notice && list_bytes > 200 * instances),
+            _ => assert!(!is_notice, "{instances}"),
+        }
+    }
 }
 
 /// Lists set by the test.

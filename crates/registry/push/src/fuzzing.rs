@@ -227,7 +227,7 @@ impl World {
         let arriving = self.in_transit.swap_remove(nth % self.in_transit.len());
         let (key, revision, token) = (arriving.key.clone(), arriving.revision, arriving.token);
         match (arriving.is_ack, key.target) {
-            (true, Target::Udp(address)) => {
+            (true, Target::Udp(address) | Target::UdpById { named: address, .. }) => {
                 self.engine.acked(token, address, self.now);
             }
             (true, Target::Connection { id, .. }) => {

@@ -80,6 +80,8 @@ pub enum Obstacle {
     Unanswered,
     /// The newest list does not fit into a datagram or message.
     TooLarge,
+    /// Large datagrams are not acknowledged, but probes are. The network probably drops IP fragments.
+    Fragments,
 }
 
 /// A subscription as shown in listings.
@@ -99,6 +101,8 @@ pub struct SubscriptionStatus {
     pub failures_in_a_row: u32,
     /// The newest list does not fit into a datagram or message. The subscriber gets it when it asks for it.
     pub is_too_large: bool,
+    /// See [`Obstacle::Fragments`].
+    pub loses_fragments: bool,
     pub last_push: Option<LastPush>,
 }
 

@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 fn state(report: &MemberSubscriptions, info: &SubscriberInfo) -> Delivery {
     let only_polls = !info.connected && info.failures >= Subscriber::POLLS_FROM_FAILURES;
     match info.acked_ms {
+        _ if info.loses_fragments => Delivery::LosesFragments,
+        _ if info.is_too_large && !info.connected => Delivery::TooLarge,
         Some(acked_ms) if acked_ms >= report.head.newest_ms && only_polls => Delivery::Polled,
         Some(acked_ms) if acked_ms >= report.head.newest_ms => Delivery::Confirmed,
         _ if info.is_too_large => Delivery::TooLarge,

@@ -14,6 +14,7 @@ texts! {
     only_polls "Only polls: check UDP" "仅靠轮询，请检查 UDP"
     unanswered "Does not answer pushes" "推送无响应"
     too_large "List too large to push" "列表过大，无法推送"
+    loses_fragments "Large pushes are lost: check IP fragments" "较大的推送丢失，请检查 IP 分片"
     attempts "Attempts" "发送次数"
     covered "The service has changed again since then. Its subscribers get the newest list." "此后服务又有变更，订阅者收到的是最新列表。"
     known_since "Known since {}" "记录始于 {}"

@@ -165,6 +165,8 @@ impl ChangesPage {
 pub(crate) enum Delivery {
     /// It does not answer pushes.
     Unanswered,
+    /// It answers small datagrams, but no large ones.
+    LosesFragments,
     /// The newest list is too large to push. The subscriber has to ask for it.
     TooLarge,
     Behind,
@@ -180,6 +182,7 @@ impl Delivery {
             Delivery::Polled => span.warn { (texts.only_polls()) },
             Delivery::Behind => span.warn { (texts.not_confirmed()) },
             Delivery::Unanswered => span.ill { (texts.unanswered()) },
+            Delivery::LosesFragments => span.warn { (texts.loses_fragments()) },
             Delivery::TooLarge => span.warn { (texts.too_large()) },
         } }
     }

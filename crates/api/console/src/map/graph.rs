@@ -237,6 +237,7 @@ mod tests {
             acked_ms: None,
             failures: 0,
             is_too_large: false,
+            loses_fragments: false,
             last_push: None,
         };
         (key, info)

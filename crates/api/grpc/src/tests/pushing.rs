@@ -191,6 +191,7 @@ fn delivery(rig: &Rig, to: &ConnectionInfo) -> Delivery {
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         }),
         base: None,
+        route: None,
         token: 9_007_199_254_740_991,
     }
 }

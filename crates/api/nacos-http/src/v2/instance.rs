@@ -129,6 +129,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         rule: ProtectionRule::Nacos2,
         push_ip: PUSH_IP.read(form)?,
         push_port: list::push_port(PUSH_PORT.int(form)?)?,
+        opt_in: None,
     };
     Ok(result::success_rendered(&list::answer(call, query)?))
 }

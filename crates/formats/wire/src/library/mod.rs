@@ -63,6 +63,8 @@ pub struct Library {
     pub reads_answer_first: bool,
     /// Puts off its next beat whenever a list describes its own instance differently than the list before.
     pub delays_beat_after_change: bool,
+    /// Applies a list that looks older than the one that it has, and logs a warning.
+    pub warns_of_older_lists: bool,
 
     // gRPC
     /// Answers a `ClientDetectionRequest`.
@@ -126,6 +128,7 @@ const UNKNOWN: Library = Library {
     datagram_bytes_max: DATAGRAM_BYTES_MAX,
     reads_answer_first: false,
     delays_beat_after_change: false,
+    warns_of_older_lists: false,
     answers_probes: false,
     moves: Moves::Unknown,
     message_bytes_max: usize::MAX,
@@ -157,6 +160,7 @@ const JAVA: Library = Library {
     needs_strict_put: true,
     retries_in_background: true,
     delays_beat_after_change: true,
+    warns_of_older_lists: true,
     answers_probes: true,
     moves: Moves::OncePerSignal,
     computes_instance_times: true,
@@ -340,6 +344,22 @@ impl Library {
         }
     }
 
+    /// Whether the sender of these headers can read a list that is compressed with gzip.
+    ///
+    /// Most of Nacos's libraries write `Accept-Encoding` themselves, and some cannot unpack the answer: Java 1.3.1 and 1.3.2
+    /// (alibaba/nacos#3790), and C# (nacos-sdk-csharp#161). So only those count that are known to.
+    pub fn unpacks_gzip(agent: &str, accept_encoding: &str) -> bool {
+        if let Some(version) = agent.strip_prefix("Nacos-Java-Client:v") {
+            let mut numbers = version.split('.').map(|number| number.parse().unwrap_or(0_u32));
+            return (numbers.next(), numbers.next()) >= (Some(1), Some(4)) && names_gzip(accept_encoding);
+        }
+        if agent.starts_with("Nacos-") {
+            // Go's HTTP client adds exactly this header, and then unpacks the answer itself.
+            return agent.starts_with("Nacos-Go-Client") && accept_encoding == "gzip";
+        }
+        names_gzip(accept_encoding)
+    }
+
     /// Returns the library that fetches a list from Eureka. Spring Cloud can use any HTTP client for that, so only the agent of another
     /// language rules it out.
     pub fn of_eureka_fetch(agent: &str) -> &'static Self {
@@ -372,6 +392,18 @@ impl Library {
 pub fn agent_text<'a>(user_agent: Option<&'a str>, client_version: Option<&'a str>) -> &'a str {
     let nonblank = |header: Option<&'a str>| header.map(str::trim).filter(|text| !text.is_empty());
     nonblank(user_agent).or(nonblank(client_version)).unwrap_or("")
+}
+
+/// Whether a value of `Accept-Encoding` has gzip with a weight above 0.
+fn names_gzip(accept_encoding: &str) -> bool {
+    accept_encoding.split(',').any(|entry| {
+        let (name, weight) = entry.split_once(';').unwrap_or((entry, "q=1"));
+        let weight = weight
+            .trim()
+            .strip_prefix("q=")
+            .and_then(|number| number.parse::<f32>().ok());
+        name.trim().eq_ignore_ascii_case("gzip") && weight.is_some_and(|weight| weight > 0.0)
+    })
 }
 
 fn is_version_1_or_later(java_agent: &str) -> bool {

@@ -138,7 +138,9 @@ impl Node {
     fn answer(&self, sent: &[Delivery]) {
         for delivery in sent {
             match delivery.key.target {
-                Target::Udp(address) => self.push.acked(delivery.token, address),
+                Target::Udp(address) | Target::UdpById { named: address, .. } => {
+                    self.push.acked(delivery.token, address)
+                }
                 Target::Connection { id, .. } => self.push.acked_by(delivery.token, id),
             }
         }

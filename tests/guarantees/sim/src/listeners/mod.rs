@@ -274,7 +274,7 @@ impl Listeners {
             takes_deltas: false,
             earliest_ms: match target {
                 Target::Connection { .. } => naming.before_next_list_ms(),
-                Target::Udp(_) => 0,
+                Target::Udp(_) | Target::UdpById { .. } => 0,
             },
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),

@@ -8,6 +8,7 @@ mod crowds;
 mod deltas;
 mod java_clients;
 mod overtaking;
+mod routes;
 
 use super::subscribers::SERVICES_PER_RECIPIENT_MAX;
 use super::subscription::Repeat;
@@ -211,7 +212,9 @@ impl World {
     fn ack(&mut self, attempt: &Attempt) -> bool {
         let token = attempt.delivery.token;
         let acked = match attempt.delivery.key.target {
-            Target::Udp(address) => self.engine.acked(token, address, self.now).is_some(),
+            Target::Udp(address) | Target::UdpById { named: address, .. } => {
+                self.engine.acked(token, address, self.now).is_some()
+            }
             Target::Connection { id, .. } => self.engine.acked_by(token, id, self.now),
         };
         self.check();
