@@ -17,8 +17,8 @@ NO_FRAGMENTS = "table ip fragments { chain drop_all { type filter hook preroutin
 # Each node sees another port, and can reach the subscriber only after a datagram from it.
 NAT = """
 table ip nat {{
-    chain out {{ type nat hook postrouting priority 100; ip saddr {ip} masquerade fully-random; }}
-    chain in {{ type filter hook forward priority 0; ip daddr {ip} ct state new drop; }}
+    chain outward {{ type nat hook postrouting priority 100; ip saddr {ip} masquerade fully-random; }}
+    chain inward {{ type filter hook forward priority 0; ip daddr {ip} ct state new drop; }}
 }}
 """
 # A subscriber without `udpId`, as Nacos's libraries are. It polls one node, and prints the reason why it gets no pushes.

@@ -234,10 +234,7 @@ impl Watch {
             return false;
         };
         let found: Vec<IpAddr> = resolver.working_address(host).into_iter().chain(answer).collect();
-        if !found.iter().any(|ip| self.pushers.contains(ip)) {
-            self.hellos = Hellos::default();
-        }
-        self.pushers.clone_from(&found);
+        self.set_pushers(&found);
         for address in found.into_iter().map(|ip| SocketAddr::new(ip, port)) {
             let Some(own) = local_address_to(address).await else {
                 continue;
@@ -252,6 +249,14 @@ impl Watch {
             }
         }
         false
+    }
+
+    /// After a move to another server, the nodes behind the previous one do not count any more: they may be cut off.
+    fn set_pushers(&mut self, addresses: &[IpAddr]) {
+        if !addresses.iter().any(|ip| self.pushers.contains(ip)) {
+            self.hellos = Hellos::default();
+        }
+        self.pushers = addresses.to_vec();
     }
 
     async fn pushed(&mut self, bytes: usize, from: SocketAddr) -> Option<Listed> {
