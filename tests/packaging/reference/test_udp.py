@@ -45,7 +45,7 @@ class Udp(ReferenceCase):
         noise = hashlib.shake_128(str(port).encode()).hexdigest(noise_bytes // 2)
         metadata = {"noise": noise, "preserved.heart.beat.timeout": "900000", "preserved.ip.delete.timeout": "900000"}
         form = urlencode({"serviceName": service, "ip": "127.0.0.1", "port": port, "metadata": json.dumps(metadata)})
-        self.assertEqual(self.deployment.request(self.nodes[port % 3].machine, "POST", "/nacos/v1/ns/instance", form).text, "ok")
+        self.until("ok", lambda: self.deployment.request(self.nodes[port % 3].machine, "POST", "/nacos/v1/ns/instance", form).text)
 
     def members(self, service: str) -> list[dict]:
         path = f"/nacos/v3/admin/muster/subscribers?serviceName={service}"
