@@ -9,6 +9,7 @@ import select
 import socket
 import sys
 import time
+from typing import Any
 from urllib.parse import urlencode
 from urllib.request import Request, urlopen
 
@@ -17,21 +18,23 @@ udp.bind(("", 0))
 query = urlencode({"serviceName": sys.argv[1], "udpPort": udp.getsockname()[1], "udpId": os.urandom(16).hex()})
 login = {"Authorization": f"Bearer {token}"} if (token := os.getenv("MUSTER_TOKEN")) else {}
 request = Request(f"http://{sys.argv[2]}/nacos/v1/ns/instance/list?{query}", headers={"Accept-Encoding": "gzip", **login})
-held, hellos, poll_at = {"lastRefTime": -1, "checksum": None, "hosts": None}, {}, 0.0
+held: Any = {"lastRefTime": -1, "checksum": None, "hosts": None}
+hellos: dict[tuple[str, int], str] = {}
+poll_at = 0.0
 
 
-def decode(data: bytes) -> dict:
+def decode(data: bytes) -> Any:
     return json.loads(gzip.decompress(data) if data[:2] == b"\x1f\x8b" else data)
 
 
-def take(source: str, service: dict) -> None:
+def take(source: str, service: Any) -> None:
     if service["lastRefTime"] >= held["lastRefTime"]:  # A datagram can arrive late, and a node can lag.
         if service["hosts"] != held["hosts"]:
             print(source, [f"{host['ip']}:{host['port']}" for host in service["hosts"] if host["healthy"]], flush=True)
         held.update(service)
 
 
-def poll(notice: dict | None = None) -> float:
+def poll(notice: Any = None) -> float:
     """Fetches the list and renews the subscription. Returns the time of the next poll."""
     service = decode(urlopen(request, timeout=10).read())
     if node := service.get("udp"):
@@ -44,11 +47,11 @@ def poll(notice: dict | None = None) -> float:
     if notice and notice["checksum"] == service["checksum"]:  # Each node has its own time for the same list.
         service["lastRefTime"] = max(service["lastRefTime"], notice["lastRefTime"])
     take("notice" if notice else "poll", service)
-    return time.monotonic() + service["cacheMillis"] / 1000
+    return time.monotonic() + int(service["cacheMillis"]) / 1000
 
 
-def lacks(notice: dict) -> bool:
-    return notice["lastRefTime"] > held["lastRefTime"] and notice["checksum"] != held["checksum"]
+def lacks(notice: Any) -> bool:
+    return bool(notice["lastRefTime"] > held["lastRefTime"] and notice["checksum"] != held["checksum"])
 
 
 while True:
