@@ -114,7 +114,7 @@ fn register_large_list(node: &Process) {
         let mut noise = String::new();
         for _ in 0..50 {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            noise.push_str(&format!("{:016x}", state.rotate_left(32) ^ state));
+            noise.push_str(&format!("{:016x}", (state >> 32) ^ state));
         }
         let lease = "preserved.heart.beat.timeout%3D600000,preserved.ip.delete.timeout%3D600000";
         let query = format!("serviceName=orders&ip=127.0.0.1&port={port}&metadata=noise%3D{noise},{lease}");
@@ -163,7 +163,7 @@ fn a_large_list_is_compressed_only_for_clients_that_can_unpack_it() {
     let plain = query(&node, "", "").1;
     for (agent, is_compressed) in [("curl/8.5.0", true), ("Nacos-Java-Client:v1.3.2", false)] {
         let (head, body) = query(&node, "", &format!("User-Agent: {agent}\r\nAccept-Encoding: gzip\r\n"));
-        assert_eq!(head.contains("content-encoding: gzip"), is_compressed, "{head}");
+        assert_eq!(head.contains("Content-Encoding: gzip"), is_compressed, "{head}");
         assert_eq!(body.len() < plain.len(), is_compressed);
     }
 }
