@@ -63,7 +63,10 @@ fn is_shown(naming: &Naming, caller: &Context, row: &RefusedRegistration) -> boo
         return false;
     }
     match (naming.snapshot(caller, &service), parse_address(&row.address)) {
-        (Ok(list), Ok(key)) => !list.instances.iter().any(|it| it.key == key && !it.is_copy()),
+        (Ok(list), Ok(key)) => !list
+            .instances
+            .iter()
+            .any(|it| it.key.is_same_address(&key) && !it.is_copy()),
         _ => true,
     }
 }

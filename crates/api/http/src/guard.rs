@@ -146,14 +146,18 @@ impl Guard {
                     return self.refuse(api, &head, failure);
                 }
             };
-            let upload = match endpoint.is_some_and(|endpoint| endpoint.body == BodyKind::FormOrFile) {
-                true => Box::pin(upload::read(&head.headers, body.clone())).await,
-                false => None,
-            };
-            let (body, fields) = match upload {
-                None => (body, None),
-                Some(Ok(upload)) => (upload.file, Some(upload.fields)),
-                Some(Err(refusal)) => return self.refuse(api, &head, refusal.into()),
+            let kind = endpoint.map(|endpoint| endpoint.body);
+            let (body, fields) = match kind {
+                Some(kind @ (BodyKind::Form | BodyKind::FormOrFile))
+                    if !body.is_empty() && upload::is_multipart(&head.headers) =>
+                {
+                    // Boxed, so that the other requests need no room for it.
+                    match Box::pin(upload::read(&head.headers, body, kind)).await {
+                        Ok(upload) => (upload.file, Some(upload.fields)),
+                        Err(refusal) => return self.refuse(api, &head, refusal.into()),
+                    }
+                }
+                _ => (body, None),
             };
             let request = CompleteRequest {
                 head: &head,

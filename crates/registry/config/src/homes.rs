@@ -1,7 +1,7 @@
 //! Configurations whose home is another site. Only the copies from there may change them.
 
 use crate::{Error, Store};
-use muster_config_files::is_dubbo_group;
+use muster_config_files::{is_dubbo_group, is_written_by_dubbo};
 use muster_model::{ConfigKey, ErrorKind, NamespaceId, matches_wildcards};
 use muster_persistent::Persistent;
 use std::fmt;
@@ -44,14 +44,17 @@ impl ConfigPattern {
         Self::parse(&text).or_else(|| Self::parse(&format!("{}:config/*", text.strip_suffix(":*")?)))
     }
 
-    /// Whether it selects `namespace/group/id`. A wildcard never selects the groups of Dubbo.
+    /// Whether it selects `namespace/group/id`. A wildcard in the group never selects what Dubbo's applications write.
     pub fn matches(&self, name: &str) -> bool {
-        let parts = name.splitn(3, '/');
-        self.0
-            .iter()
-            .zip(parts.clone())
-            .all(|(pattern, part)| matches_wildcards(pattern, part))
-            && parts.clone().nth(1).is_some_and(|group| self.admits(group))
+        let mut parts = name.splitn(3, '/');
+        let mut pairs = self.0.iter().zip(parts.clone());
+        if !pairs.all(|(pattern, part)| matches_wildcards(pattern, part)) {
+            return false;
+        }
+        let Some(group) = parts.nth(1) else {
+            return false;
+        };
+        self.0[1] == group || !is_written_by_dubbo(group, parts.next().unwrap_or(""))
     }
 
     /// The patterns of namespace, group and id.
@@ -168,6 +171,18 @@ mod tests {
                 format!("a/{group}/c"),
             );
             assert!(!all.matches(&name) && named.matches(&name) && !all.overlaps(&named));
+        }
+    }
+
+    #[test]
+    fn the_definitions_of_dubbo_in_another_group_are_selected_only_with_the_name_of_that_group() {
+        let (all, named) = (pattern("*:*:config/*"), pattern("*:DUBBO_GROUP:config/*"));
+        for id in ["a.Orders:::provider:shop", "a.Orders:1.0:blue:consumer:web"] {
+            let name = format!("a/DUBBO_GROUP/{id}");
+            assert!(!all.matches(&name) && named.matches(&name), "{id}");
+        }
+        for id in ["orders.yaml", "provider:shop", "a:provider:b:c:d", "a:::provider"] {
+            assert!(all.matches(&format!("a/DUBBO_GROUP/{id}")), "{id}");
         }
     }
 

@@ -49,7 +49,7 @@ impl Naming {
         Ok(registered)
     }
 
-    /// Deregisters an instance. Returns `None` if it did not exist.
+    /// Deregisters the instance with this key, or else those with another spelling of its address. Returns `None` if there was none.
     ///
     /// # Errors
     /// [`Error::Denied`], and for persistent instances [`Error::Consensus`].
@@ -110,7 +110,8 @@ impl Naming {
         Ok(removed)
     }
 
-    /// Changes some fields of an instance. Without `kind`, the instance may be of either kind.
+    /// Changes some fields of the instance with exactly this key. Without `kind`, the instance may be of either kind. For an address
+    /// from a request, use [`Naming::edit_at`].
     ///
     /// The changes stay until the instance leaves or its client registers something else, except that of the health. See
     /// [`Edited`](muster_model::Edited).
@@ -153,41 +154,6 @@ impl Naming {
             Err(denied) => Err(denied),
         };
         REQUESTS.edit.count(answer)
-    }
-
-    /// Changes some fields of an instance. If the service has no instance with the key of `instance`, registers `instance`.
-    ///
-    /// # Errors
-    /// Those of [`Naming::register`].
-    pub async fn edit_or_register(
-        &self,
-        context: &Context,
-        service: &ServiceKey,
-        instance: Instance,
-        edit: InstanceEdit,
-    ) -> Result<Option<ChangeId>, Error> {
-        let answer = self.patch_or_register(context, service, instance, edit).await;
-        REQUESTS.edit.count(answer)
-    }
-
-    /// Sets the health of a persistent instance. This is only allowed if the health checker of its cluster is `None`.
-    ///
-    /// # Errors
-    /// [`Error::CheckerWorks`], [`Error::InstanceNotFound`], [`Error::Consensus`].
-    pub async fn set_health(
-        &self,
-        context: &Context,
-        service: &ServiceKey,
-        key: &InstanceKey,
-        healthy: bool,
-    ) -> Result<(), Error> {
-        let edit = InstanceEdit {
-            healthy: Some(healthy),
-            ..InstanceEdit::default()
-        };
-        let answer = self.patch(context, service, key, Some(Kind::Persistent), edit).await;
-        let answer = answer.map(|_change| ());
-        REQUESTS.set_health.count(answer)
     }
 
     /// Returns what keeps an ephemeral instance listed.
@@ -241,16 +207,25 @@ impl Naming {
         key: &InstanceKey,
         kind: Kind,
     ) -> Result<Option<ChangeId>, Error> {
-        let removed = match kind {
-            Kind::Ephemeral => self.ephemeral().deregister(service, key),
-            Kind::Persistent => self.persistent().deregister(service, key, context.deadline).await?,
-        };
-        self.remember_request(context, ChangeCause::Request, removed);
-        Ok(removed)
+        // A client that changes its spelling registers the new one, and then deregisters the old one.
+        let mut keys = vec![key.clone()];
+        if self.find(service, key, Some(kind)).is_none() {
+            keys.extend(self.find_at(service, key, Some(kind)).iter().map(|it| it.key.clone()));
+        }
+        let mut last = None;
+        for key in &keys {
+            let removed = match kind {
+                Kind::Ephemeral => self.ephemeral().deregister(service, key),
+                Kind::Persistent => self.persistent().deregister(service, key, context.deadline).await?,
+            };
+            self.remember_request(context, ChangeCause::Request, removed);
+            last = removed.or(last);
+        }
+        Ok(last)
     }
 
     /// Registers an instance of either kind for a caller whose permission was checked.
-    async fn register_either(
+    pub(crate) async fn register_either(
         &self,
         context: &Context,
         service: &ServiceKey,
@@ -344,26 +319,6 @@ impl Naming {
         record.is_some_and(|record| !record.instances.is_empty())
     }
 
-    async fn patch_or_register(
-        &self,
-        context: &Context,
-        service: &ServiceKey,
-        instance: Instance,
-        edit: InstanceEdit,
-    ) -> Result<Option<ChangeId>, Error> {
-        self.check_write(context, Resource::Service(service))?;
-        self.refuse_copy(service, &instance.key)?;
-        let found = match instance.kind {
-            // Registering it needs no leader, so looking for it must not either.
-            Kind::Ephemeral => self.find(service, &instance.key, None),
-            Kind::Persistent => self.find_committed(context, service, &instance.key, None).await?,
-        };
-        match found {
-            Some(found) => self.patch_found(context, service, found, edit).await,
-            None => self.register_either(context, service, instance).await,
-        }
-    }
-
     async fn patch(
         &self,
         context: &Context,
@@ -376,15 +331,21 @@ impl Naming {
         self.refuse_copy(service, key)?;
         match self.find_committed(context, service, key, kind).await? {
             Some(found) => self.patch_found(context, service, found, edit).await,
-            None if !self.model().snapshot(service).exists => Err(Error::ServiceNotFound(service.clone())),
-            None => Err(Error::InstanceNotFound {
-                service: service.clone(),
-                key: key.clone(),
-            }),
+            None => Err(self.not_found(service, key)),
         }
     }
 
-    async fn patch_found(
+    pub(crate) fn not_found(&self, service: &ServiceKey, key: &InstanceKey) -> Error {
+        if !self.model().snapshot(service).exists {
+            return Error::ServiceNotFound(service.clone());
+        }
+        Error::InstanceNotFound {
+            service: service.clone(),
+            key: key.clone(),
+        }
+    }
+
+    pub(crate) async fn patch_found(
         &self,
         context: &Context,
         service: &ServiceKey,

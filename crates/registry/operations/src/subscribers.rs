@@ -12,7 +12,7 @@ use crate::proto::{PushRecord, SubscriberRecord as Record};
 pub use crate::proto::{SubscribersHead as Head, SubscribersQuery as Query};
 use crate::selection::address;
 use bytes::{Bytes, BytesMut};
-use muster_model::{GroupName, MemberId, NamespaceId, ServiceKey, ServiceName};
+use muster_model::{GroupName, MemberId, NamespaceId, ServiceKey, ServiceName, is_same_host};
 use muster_naming::{Error, Naming};
 use muster_push::{LastPush, Push, SubscriptionStatus, Target};
 use muster_transport::{Route, Rpc};
@@ -175,7 +175,7 @@ impl Query {
     }
 
     fn is_about(&self, subscriber: SocketAddr) -> bool {
-        self.ip.is_empty() || self.ip == subscriber.ip().to_canonical().to_string()
+        self.ip.is_empty() || is_same_host(&self.ip, &subscriber.ip().to_string())
     }
 
     fn matches(&self, service: &ServiceKey) -> bool {

@@ -18,7 +18,7 @@ use hyper::StatusCode;
 use maud::{Markup, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::ServiceKey;
+use muster_model::{ServiceKey, instance_at};
 use muster_naming::{PodEffect, PodState};
 use muster_operations::failed_checks;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
@@ -40,8 +40,11 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let shown = read(&call, &key).await?;
     let address = &*call.form.parse::<AddressForm>()?.address;
     let snapshot = &shown.overview.snapshot;
-    let mut instances = snapshot.instances.iter();
-    let listed = match instances.find(|instance| instance.key.to_string() == address) {
+    let asked = muster_operations::selection::address(address);
+    let listed = match asked
+        .as_ref()
+        .and_then(|key| instance_at(snapshot.instances.iter(), key))
+    {
         Some(instance) => {
             let lease = call.naming.lease(&call.context, &key, &instance.key)?;
             let checks = failed_checks::of_instance(&call.operations, &call.naming, snapshot, instance).await?;
@@ -51,7 +54,9 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         None => None,
     };
     let mut changes = list(&call, Query::of(&key), CHANGES_MAX).await?;
-    changes.rows.retain(|row| row.change.record.address == address);
+    changes
+        .rows
+        .retain(|row| asked.as_ref().is_some_and(|key| key.is_at(&row.change.record.address)));
     if changes.rows.len() > OF_INSTANCE {
         changes.rows.truncate(OF_INSTANCE);
         // The page does not show all since then.

@@ -152,7 +152,7 @@ fn is_found(entry: ListEntry<'_>, search: &str) -> bool {
         "is:healthy" => instance.healthy && entry.is_offered(),
         "is:unhealthy" => !instance.healthy,
         "is:disabled" => !entry.is_offered(),
-        _ if instance.key.to_string().contains(search) => true,
+        _ if instance.key.to_string().contains(search) || instance.key.is_named_by(search) => true,
         _ => search
             .split_once('=')
             .is_some_and(|(key, value)| instance.metadata.get(key).is_some_and(|held| held == value)),

@@ -80,6 +80,8 @@ pub struct Library {
     pub ignores_same_time: bool,
     /// Understands the refusal of a registration, query or subscription only as an `ErrorResponse`.
     pub needs_error_response: bool,
+    /// Tells the application why a registration is invalid only after an `ErrorResponse`, and otherwise returns no error.
+    pub drops_typed_reasons: bool,
     /// Fails on a member of a list that Nacos 2 does not send.
     pub needs_nacos_2_lists: bool,
 
@@ -134,6 +136,7 @@ const UNKNOWN: Library = Library {
     skips_nameless_lists: false,
     ignores_same_time: false,
     needs_error_response: false,
+    drops_typed_reasons: false,
     needs_nacos_2_lists: false,
     retries_renewals: false,
     fetches_deltas_apart: false,
@@ -192,6 +195,7 @@ const GO: Library = Library {
     answers_probes: true,
     moves: Moves::AfterFailedCheck,
     ignores_same_time: true,
+    drops_typed_reasons: true,
     after_misdirected: AfterMisdirected::Repeats,
     ..NACOS
 };

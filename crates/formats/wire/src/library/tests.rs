@@ -35,7 +35,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["Nacos-Go-Client:v1.1.4", "Nacos-Go-Client:v2.3.5"],
         "retries_in_background repeats_long_polls follows_redirects renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck \
-         ignores_same_time after_misdirected=Repeats",
+         ignores_same_time drops_typed_reasons after_misdirected=Repeats",
     ),
     (
         &[
@@ -56,7 +56,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["Nacos-go-Client:v1.0.1"],
         "repeats_long_polls follows_redirects renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck ignores_same_time \
-         after_misdirected=Repeats",
+         drops_typed_reasons after_misdirected=Repeats",
     ),
     (&["Nacos-Hyperf-Client:v3.1"], "repeats_long_polls needs_nacos_2_lists"),
     (&["Nacos-SDK-Java:v2.0.0"], "may_cache_lists repeats_long_polls"),
