@@ -26,7 +26,7 @@ impl Naming {
     ///
     /// # Errors
     /// Those of [`Naming::edit`].
-    pub async fn update(
+    pub async fn update_at(
         &self,
         context: &Context,
         service: &ServiceKey,
@@ -38,7 +38,7 @@ impl Naming {
         REQUESTS.edit.count(answer)
     }
 
-    /// As [`Naming::update`]. If the service has no instance at the address of `instance`, registers `instance`.
+    /// As [`Naming::update_at`]. If the service has no instance at the address of `instance`, registers `instance`.
     ///
     /// # Errors
     /// Those of [`Naming::register`].
@@ -72,7 +72,7 @@ impl Naming {
         REQUESTS.set_health.count(answer.await.map(|_change| ()))
     }
 
-    /// Whether an [update](Naming::update) ends the earlier edits of the metadata.
+    /// Whether an [update](Naming::update_at) ends the earlier edits of the metadata.
     pub fn update_replaces_metadata(&self) -> bool {
         self.config().update_replaces_metadata
     }

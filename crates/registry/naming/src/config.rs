@@ -29,7 +29,7 @@ pub struct Config {
     pub metadata_chars_max: usize,
     /// Whether registrations, new services and new namespaces may have relaxed names.
     pub relaxed_names: bool,
-    /// Whether the metadata of an [update](crate::Naming::update) takes the place of all earlier edits of the metadata.
+    /// Whether the metadata of an [update](crate::Naming::update_at) takes the place of all earlier edits of the metadata.
     pub update_replaces_metadata: bool,
     /// The addresses that health probes may connect to.
     pub probe_targets: ProbeTargets,

@@ -57,7 +57,7 @@ pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
     let (context, service) = (&call.context, &form.service);
     if call.library().needs_strict_put {
         let key = &form.instance.key;
-        call.naming.update(context, service, key, edit).await?;
+        call.naming.update_at(context, service, key, edit).await?;
     } else {
         let edited = call.naming.edit_or_register(context, service, form.instance, edit);
         edited.await?;

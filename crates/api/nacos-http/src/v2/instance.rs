@@ -48,7 +48,7 @@ pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
     let (service, key) = (v2::service(form)?, v2::instance_key(form)?);
     v2::cluster(form)?;
     let edit = sent_fields(form, MetadataEdit::Merge)?;
-    match call.naming.update(&call.context, &service, &key, edit).await {
+    match call.naming.update_at(&call.context, &service, &key, edit).await {
         Ok(_) => Ok(result::ok()),
         // The code is that of an instance error also if the service does not exist.
         Err(error @ (Error::ServiceNotFound(_) | Error::InstanceNotFound { .. })) => {

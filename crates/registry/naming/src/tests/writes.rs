@@ -547,7 +547,7 @@ async fn only_with_the_setting_an_update_removes_the_labels_that_it_leaves_out()
                 metadata: Some(MetadataEdit::Merge(sent)),
                 ..InstanceEdit::default()
             };
-            bed.naming.update(&context, &s, &key("h:1"), edit).await.unwrap();
+            bed.naming.update_at(&context, &s, &key("h:1"), edit).await.unwrap();
         }
         let expected = match replaces {
             true => registered.metadata,

@@ -13,7 +13,7 @@ use muster_operations::drain_times::RECONNECT;
 use muster_operations::drains::{SiteFacts, SiteState};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 const KEPT_MAX: usize = 1_000;
