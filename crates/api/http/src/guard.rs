@@ -146,13 +146,12 @@ impl Guard {
                     return self.refuse(api, &head, failure);
                 }
             };
-            let kind = endpoint.map(|endpoint| endpoint.body);
-            let (body, fields) = match kind {
-                Some(kind @ (BodyKind::Form | BodyKind::FormOrFile))
-                    if !body.is_empty() && upload::is_multipart(&head.headers) =>
-                {
+            let reads_form = |endpoint: &&Endpoint| matches!(endpoint.body, BodyKind::Form | BodyKind::FormOrFile);
+            let (body, fields) = match endpoint.filter(reads_form) {
+                Some(endpoint) if !body.is_empty() && upload::is_multipart(&head.headers) => {
+                    let parameters: Vec<_> = endpoint.parameters().map(|parameter| parameter.name).collect();
                     // Boxed, so that the other requests need no room for it.
-                    match Box::pin(upload::read(&head.headers, body, kind)).await {
+                    match Box::pin(upload::read(&head.headers, body, endpoint.body, parameters)).await {
                         Ok(upload) => (upload.file, Some(upload.fields)),
                         Err(refusal) => return self.refuse(api, &head, refusal.into()),
                     }

@@ -12,7 +12,7 @@ use std::fmt::Display;
 pub(crate) struct Upload {
     /// The parts, encoded as a usual form. For the file, it has its name.
     pub(crate) fields: Bytes,
-    /// For [`BodyKind::FormOrFile`]: the first part that has a file name, or is called `file`.
+    /// For [`BodyKind::FormOrFile`]: the first part that is called `file`, or that has a file name and is no parameter.
     pub(crate) file: Bytes,
 }
 
@@ -27,9 +27,14 @@ pub(crate) fn is_multipart(headers: &HeaderMap) -> bool {
     has_type(headers, "multipart/form-data")
 }
 
-/// Splits a body for which [`is_multipart`] holds. If the endpoint takes no file, a file is the value of its parameter, as in
+/// Splits a body for which [`is_multipart`] holds. A file that is sent for one of the endpoint's `parameters` is its value, as in
 /// `curl -F content=@app.yaml`.
-pub(crate) async fn read(headers: &HeaderMap, body: Bytes, kind: BodyKind) -> Result<Upload, Refusal> {
+pub(crate) async fn read(
+    headers: &HeaderMap,
+    body: Bytes,
+    kind: BodyKind,
+    parameters: Vec<&'static str>,
+) -> Result<Upload, Refusal> {
     let content_type = headers.get(header::CONTENT_TYPE).and_then(|sent| sent.to_str().ok());
     let boundary = multer::parse_boundary(content_type.unwrap_or("")).map_err(invalid)?;
     let mut parts = multer::Multipart::new(stream::iter([Ok::<_, Infallible>(body)]), boundary);
@@ -38,8 +43,9 @@ pub(crate) async fn read(headers: &HeaderMap, body: Bytes, kind: BodyKind) -> Re
         && let Some(part) = parts.next_field().await.map_err(invalid)?
     {
         let name = part.name().unwrap_or_default().to_owned();
-        let file_name = part.file_name().or((name == "file").then_some(""));
-        let file_name = file_name.filter(|_| kind == BodyKind::FormOrFile).map(str::to_owned);
+        let is_other_file = part.file_name().is_some() && parameters.iter().all(|known| *known != name);
+        let is_file = kind == BodyKind::FormOrFile && (name == "file" || is_other_file);
+        let file_name = is_file.then(|| part.file_name().unwrap_or_default().to_owned());
         let content = part.bytes().await.map_err(invalid)?;
         let value = match file_name {
             Some(file_name) => {
@@ -76,7 +82,7 @@ mod tests {
     async fn of(content_type: &str, body: &'static str) -> Option<Result<Upload, Refusal>> {
         let headers = HeaderMap::from_iter([(header::CONTENT_TYPE, content_type.parse().unwrap())]);
         match is_multipart(&headers) {
-            true => Some(read(&headers, body.into(), BodyKind::FormOrFile).await),
+            true => Some(read(&headers, body.into(), BodyKind::FormOrFile, Vec::new()).await),
             false => None,
         }
     }

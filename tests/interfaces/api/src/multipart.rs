@@ -4,7 +4,7 @@ use super::rig::{Answer, Rig};
 
 /// The name of a part can be followed by further parameters of its `Content-Disposition`.
 async fn send(rig: &Rig, method: &str, path: &str, parts: &[(&str, &[u8])]) -> Answer {
-    let mut body = Vec::new();
+    let mut body: Vec<u8> = Vec::new();
     for (name, value) in parts {
         body.extend(format!("--b\r\nContent-Disposition: form-data; name={name}\r\n\r\n").bytes());
         body.extend([*value, &b"\r\n"[..]].concat());
