@@ -110,10 +110,10 @@ impl Failure {
             name: ERROR_RESPONSE,
             json,
         };
-        // With the type of the response, the application would run unregistered without an error.
         let is_registration = [INSTANCE_RESPONSE, BATCH_INSTANCE_RESPONSE].contains(&response);
+        // With the type of the response, their applications would run unregistered without an error.
         let needs_error = library.needs_error_response || library.drops_typed_reasons && is_registration;
-        match self.report() {
+        match self.report(is_registration) {
             Report::Invalid(message) if needs_error && is_registration => {
                 error(coded_error_response(BAD_REQUEST, &message))
             }
@@ -130,11 +130,13 @@ impl Failure {
         }
     }
 
-    fn report(self) -> Report {
+    fn report(self, is_registration: bool) -> Report {
         match self {
             Failure::Request(RequestError::Decode(reason)) => {
                 Report::Unreadable(format!("the request cannot be read: {reason}"))
             }
+            // Nacos has no prefix before these reasons.
+            Failure::Request(RequestError::Refused(wrong)) if is_registration => Report::Invalid(wrong.to_string()),
             Failure::Request(wrong) => Report::Invalid(wrong.to_string()),
             Failure::NotNaming => Report::NotNaming,
             Failure::Typed(code, message) => Report::Typed(code, message),
