@@ -146,14 +146,17 @@ impl Guard {
                     return self.refuse(api, &head, failure);
                 }
             };
-            let upload = match endpoint.is_some_and(|endpoint| endpoint.body == BodyKind::FormOrFile) {
-                true => Box::pin(upload::read(&head.headers, body.clone())).await,
-                false => None,
-            };
-            let (body, fields) = match upload {
-                None => (body, None),
-                Some(Ok(upload)) => (upload.file, Some(upload.fields)),
-                Some(Err(refusal)) => return self.refuse(api, &head, refusal.into()),
+            let reads_form = |endpoint: &&Endpoint| matches!(endpoint.body, BodyKind::Form | BodyKind::FormOrFile);
+            let (body, fields) = match endpoint.filter(reads_form) {
+                Some(endpoint) if !body.is_empty() && upload::is_multipart(&head.headers) => {
+                    let parameters: Vec<_> = endpoint.parameters().map(|parameter| parameter.name).collect();
+                    // Boxed, so that the other requests need no room for it.
+                    match Box::pin(upload::read(&head.headers, body, endpoint.body, parameters)).await {
+                        Ok(upload) => (upload.file, Some(upload.fields)),
+                        Err(refusal) => return self.refuse(api, &head, refusal.into()),
+                    }
+                }
+                _ => (body, None),
             };
             let request = CompleteRequest {
                 head: &head,
