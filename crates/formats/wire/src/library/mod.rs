@@ -92,6 +92,8 @@ pub struct Library {
     // The admin API
     /// Expects an undo to delete a configuration that the last change has created again, and has no parameter to say so.
     pub expects_undo_to_delete: bool,
+    /// Expects all logins of a user to end when it sets the same password again, and has no parameter to say so.
+    pub expects_logins_to_end: bool,
 
     // All HTTP APIs
     /// Has 3 s for all attempts of a write together, so it tries another node only after a quick refusal.
@@ -138,6 +140,7 @@ const UNKNOWN: Library = Library {
     retries_renewals: false,
     fetches_deltas_apart: false,
     expects_undo_to_delete: false,
+    expects_logins_to_end: false,
     needs_quick_refusal: false,
     after_misdirected: AfterMisdirected::Unknown,
 };
@@ -235,6 +238,7 @@ const MUSTER_BEFORE_0_6: [&str; 5] = [
 ];
 
 const MUSTER: Library = Library {
+    expects_logins_to_end: true,
     after_misdirected: AfterMisdirected::GivesUp,
     renews_on_time: true,
     needs_grouped_names: true,
@@ -299,6 +303,7 @@ impl Library {
             },
             _ if MUSTER_BEFORE_0_6.into_iter().any(begins) => &MUSTER,
             _ if begins("muster-sdk") => &Self {
+                expects_logins_to_end: false,
                 after_misdirected: AfterMisdirected::Repeats,
                 ..MUSTER
             },

@@ -163,6 +163,16 @@ fn only_version_0_4_of_the_sdk_expects_an_undo_to_delete() {
 }
 
 #[test]
+fn only_the_sdk_before_version_0_6_expects_the_same_password_to_end_logins() {
+    let expects = |version| Library::of(&format!("muster-sdk:v{version}")).expects_logins_to_end;
+    assert_eq!(
+        ["0.1.0", "0.4.0", "0.5.0", "0.6.0", "0.50.0"].map(expects),
+        [true, true, true, false, false]
+    );
+    assert!(!Library::of("curl/8.5.0").expects_logins_to_end);
+}
+
+#[test]
 fn the_sdk_repeats_misdirected_requests_from_version_0_6_on() {
     let repeats =
         |version| Library::of(&format!("muster-sdk:v{version}")).after_misdirected == AfterMisdirected::Repeats;
