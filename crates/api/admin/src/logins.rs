@@ -1,7 +1,7 @@
 //! Rotates the password of a user, and lists the running clients that still have an old one.
 
 use crate::relay::{Query, ask_member};
-use crate::running_clients::own_logins;
+use crate::running_clients::KnownClients;
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
@@ -21,7 +21,6 @@ use muster_model::AuditAction;
 use muster_operations::ask_members::answering;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -131,33 +130,30 @@ impl Admin {
         let query = &Query::Logins(user.map(str::to_owned));
         let ask = |(id, answers): (_, Result<(), String>)| async move {
             let answer = match answers {
-                Ok(()) => ask_member::<Logins>(self, id, query).await,
+                Ok(()) => ask_member::<KnownClients>(self, id, query).await,
                 Err(reason) => Err(reason),
             };
             (id, answer)
         };
         let answers = join_all(answering(&self.naming).into_iter().map(ask)).await;
-        let mut all = own_logins(self, user);
+        let mut known = KnownClients::of_this_member(self, user);
+        let (mut members, mut outdated_members) = (Vec::new(), Vec::new());
         for (id, answer) in answers {
             let error = match answer {
                 Ok(Some(of_member)) => {
-                    all.clients.extend(of_member.clients);
-                    all.cut |= of_member.cut;
+                    known.add(of_member);
                     None
                 }
                 Ok(None) => {
-                    all.outdated_members.push(id.0);
+                    outdated_members.push(id.0);
                     Some("it has a version before 0.6.0".to_owned())
                 }
                 Err(reason) => Some(reason),
             };
-            all.members.push(AskedMember { id: id.0, error });
+            members.push(AskedMember { id: id.0, error });
         }
-        all.clients.sort();
-        // An HTTP client can send its requests to several members.
-        let mut seen = HashSet::new();
-        all.clients
-            .retain(|it| seen.insert((it.login.as_str(), it.user.clone(), it.id.clone())));
+        let mut all = known.into_logins();
+        (all.members, all.outdated_members) = (members, outdated_members);
         all.old_until_ms = user.and_then(|user| self.auth.old_logins_end_ms(user));
         all
     }

@@ -257,7 +257,10 @@ async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
         Query::Events(filter) => to_json(&own_events(admin, &filter)),
         Query::Ldap => to_json(&own_ldap(admin, LdapCheck::All).await),
         Query::LdapNotPaused => to_json(&own_ldap(admin, LdapCheck::NotPaused).await),
-        Query::Logins(user) => to_json(&crate::running_clients::own_logins(admin, user.as_deref())),
+        Query::Logins(user) => to_json(&crate::running_clients::KnownClients::of_this_member(
+            admin,
+            user.as_deref(),
+        )),
         Query::Pods => to_json(&crate::pods::own_status(admin, |_| true)),
         Query::Refusals => to_json(&own_refusals(admin)),
         Query::Report => to_json(&own_report(admin, WRITE_WAIT).await?),

@@ -401,9 +401,8 @@ impl Connection {
     /// Returns the login of a user that the client has, valid or not.
     pub(crate) fn login_of_user(&self) -> Option<Arc<muster_model::Login>> {
         let last = self.last_login.lock();
-        match last.caller.as_ref().map(|caller| &caller.principal) {
-            Some(Principal::Login(login)) => Some(Arc::clone(login)),
-            Some(_) => None,
+        match &last.caller {
+            Some(caller) => caller.principal.login(),
             None => last.ended.clone(),
         }
     }
