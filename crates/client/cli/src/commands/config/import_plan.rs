@@ -241,18 +241,20 @@ impl<'a> Plan<'a> {
         Ok(())
     }
 
+    fn writes_something(&self, ends_grays: bool) -> bool {
+        let is_written = |step: &ImportStep| matches!(step.effect, ImportEffect::Create | ImportEffect::Update);
+        let ends_gray = ends_grays && !self.report.grays.is_empty();
+        ends_gray || self.report.steps.iter().any(is_written)
+    }
+
     /// Whether the import would change nothing, although files differ from the cluster.
     ///
     /// An import that has written something beside the same skipped files has succeeded, so its repetition is not futile.
     pub(super) async fn is_futile(&self, folder: &ExportedFolder, ends_grays: bool, client: &Client) -> bool {
-        let is_written = |step: &ImportStep| match step.effect {
-            ImportEffect::Create | ImportEffect::Update => true,
-            _ => ends_grays && self.report.grays.contains_key(&step.key),
-        };
         let Some(skipped) = self.skipped_revision else {
             return false;
         };
-        if self.report.steps.iter().any(is_written) {
+        if self.writes_something(ends_grays) {
             return false;
         }
         for (item, step) in self.items.iter().zip(&self.report.steps) {
