@@ -71,6 +71,7 @@ mod tests {
                 datagram_bytes_max: 1_400,
                 reads_answer_first: false,
                 delays_beat_after_change: false,
+                fetches_gzip: false,
                 takes_deltas: false,
                 earliest_ms: 0,
                 reported_ip: None,

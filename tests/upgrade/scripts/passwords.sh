@@ -45,6 +45,8 @@ old_clients() {
 }
 before=$(old_clients)
 check "a program that uses the admin API at two members is one client" "200 200 $((before + 1))" "$(asks "$own") $(asks "$own" 8858) $(old_clients)"
+muster user logins nacos --token "$own" > /dev/null
+check "it stays one when it asks for the logins of another user" $((before + 1)) "$(old_clients)"
 check "so is one with an OAuth2 token" "200 $((before + 2))" "$(asks "$sent" 8858) $(old_clients)"
 check "and one whose token another server checks" "true $((before + 3))" "$(oauth introspect "token=$checked" | jq .active) $(old_clients)"
 oauth token "grant_type=refresh_token&refresh_token=$refresh" > /dev/null

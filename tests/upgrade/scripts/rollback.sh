@@ -68,3 +68,18 @@ check "it changes nothing once that is finished" "$safe" "$(incident promote rol
 check "it undoes a main content once" "$safe" "$(incident end 'set --content worse')"
 check "it keeps the rollback of a main content" "$safe" "$(incident end 'set --content worse' rollback)"
 check "its repetition reports no change" false "$(muster config rollback shop --end-gray --output json | jq .changed)"
+newest=$(muster config history shop --output json | jq '[.. | .version? | numbers] | max')
+check "it names the version that clients get" 1 "$(muster config rollback shop --end-gray | grep -c "is unchanged.* get version $newest;")"
+
+# warnings ID: runs the guide's command, and prints the number of its warnings and the content.
+warnings() {
+  muster config rollback "$1" --end-gray > said 2>&1
+  echo "$(grep -c 'may have been a rollback' said || true) $(served "$1")"
+}
+muster config set cart --content good
+muster config delete cart
+check "--end-gray restores a deleted configuration" "0 good" "$(warnings cart)"
+muster config delete cart
+muster config set cart --content bad
+muster config rollback cart --delete
+check "it warns if a rollback may have deleted it" "1 bad" "$(warnings cart)"

@@ -155,8 +155,9 @@ async fn caller(
     let has_login = !matches!(credentials, Credentials::None);
     // A person at the console signs in again.
     if has_login && login != Login::Session {
-        let kind = client_kind(endpoint.path, basic.is_some(), sender.form);
-        note_client(auth, sender, kind, credentials, identified.as_deref().ok());
+        let caller = identified.as_deref().ok();
+        let kind = client_kind(endpoint.path, basic.is_some(), sender.form, caller);
+        note_client(auth, sender, kind, credentials, caller);
     }
     identified.map_err(|error| match error {
         LoginError::Refused
@@ -168,10 +169,14 @@ async fn caller(
     })
 }
 
-fn client_kind(path: &str, has_basic_login: bool, form: &Form<'_>) -> ClientKind {
+fn client_kind(path: &str, has_basic_login: bool, form: &Form<'_>, caller: Option<&Caller>) -> ClientKind {
+    let names_own_user = || {
+        let login = caller.and_then(|caller| caller.principal.login_parts());
+        login.is_some_and(|(user, ..)| form.optional("username") == Some(user))
+    };
     if has_basic_login || CLIENT_PATHS.contains(&path) {
         ClientKind::Application
-    } else if ROTATION_PATHS.contains(&path) && form.optional("username").is_some() {
+    } else if ROTATION_PATHS.contains(&path) && names_own_user() {
         ClientKind::Rotator
     } else {
         ClientKind::Tool

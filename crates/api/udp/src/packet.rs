@@ -15,7 +15,7 @@ const PUSH_CACHE_MS: u64 = 10_000;
 /// The datagram for a subscriber, still without its token.
 pub(super) struct Packet {
     pub(super) datagram: Datagram,
-    /// If the datagram is a notice, the length of the list that it announces.
+    /// If the datagram is a notice, the length of the answer that the subscriber then fetches.
     announced_bytes: Option<usize>,
 }
 
@@ -35,7 +35,12 @@ impl Packet {
             return list();
         }
         let summary = ListSummary::of(snapshot, &key.clusters, bare_names);
-        let notice = || fitting(Datagram::notice(snapshot, &key.clusters, summary), Some(summary.bytes));
+        let fetched_bytes = if info.fetches_gzip {
+            summary.gzip_bytes
+        } else {
+            summary.bytes
+        };
+        let notice = || fitting(Datagram::notice(snapshot, &key.clusters, summary), Some(fetched_bytes));
         // To compress a list that cannot fit would only delay its notice.
         let may_fit = summary.bytes <= COMPRESSION_MAX * info.datagram_bytes_max;
         may_fit.then(list).flatten().or_else(notice)

@@ -51,6 +51,7 @@ fn delivery(target: SocketAddr, snapshot: &Arc<ServiceSnapshot>, agent: &str) ->
             datagram_bytes_max: muster_wire::Library::of(agent).datagram_bytes_max,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,
@@ -163,6 +164,23 @@ fn a_subscriber_with_an_id_gets_a_notice_of_each_list_that_does_not_fit() {
     }
 }
 
+#[test]
+fn a_notice_is_charged_as_the_compressed_list_if_the_subscriber_fetches_that() {
+    let named = "127.0.0.1:9".parse().unwrap();
+    let delivery = delivery(named, &snapshot(1, 3_000), "curl/8.5.0");
+    let [plain, compressed] = [false, true].map(|fetches_gzip| {
+        let (mut key, mut info) = ((*delivery.key).clone(), (*delivery.info).clone());
+        let id = SubscriberId(1);
+        key.target = Target::UdpById { id, named };
+        (info.datagram_bytes_max, info.fetches_gzip) = (1_200, fetches_gzip);
+        match Packet::of(&key, &info, &delivery.snapshot).unwrap().outcome_when_sent() {
+            SendOutcome::Announced { list_bytes, .. } => list_bytes,
+            other => panic!("{other:?}"),
+        }
+    });
+    assert!((plain / 50..plain / 4).contains(&compressed), "{compressed} of {plain}");
+}
+
 /// Lists set by the test.
 struct Lists(Mutex<Arc<ServiceSnapshot>>);
 
@@ -201,6 +219,7 @@ async fn a_change_is_pushed_over_real_sockets_and_acks_in_every_format_end_the_d
         datagram_bytes_max: 65_507,
         reads_answer_first: false,
         delays_beat_after_change: false,
+        fetches_gzip: false,
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,

@@ -99,6 +99,15 @@ impl Principal {
         }
     }
 
+    /// The user, `password_set_ms` and `token_id` of [`Principal::login`]. Allocates nothing.
+    pub fn login_parts(&self) -> Option<(&str, u64, &str)> {
+        match self {
+            Principal::Login(login) => Some((&login.user, login.password_set_ms, &login.token_id)),
+            Principal::Bearer(bearer) => Some((bearer.subject.user()?, bearer.password_set_ms, &bearer.token_id)),
+            Principal::Anonymous | Principal::User(_) | Principal::Client(_) | Principal::External(_) => None,
+        }
+    }
+
     /// Returns the principal without the data of a single login or token, to compare who sent two requests. The scope of a token
     /// stays.
     #[must_use]

@@ -6,6 +6,12 @@ use flate2::{Compress, Compression, FlushCompress};
 /// Deflate, without a name, a time or an operating system (RFC 1952).
 const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
 
+/// Shorter answers are not compressed. This is about 70 instances.
+pub const GZIP_FROM_BYTES: usize = 32 * 1_024;
+
+/// The number of places from which [`estimated_gzip_bytes`] takes its sample.
+const SAMPLE_PARTS: usize = 4;
+
 /// What [`finish`] adds to a short end: the header of its block, the checksum and the length.
 pub(crate) const FINISH_BYTES: usize = 5 + 8;
 
@@ -51,19 +57,26 @@ pub fn begin_gzip(start: &[u8]) -> Bytes {
         .into()
 }
 
-/// Returns the whole answer as gzip. `None` if the result of [`begin_gzip`] is empty.
-pub fn finish_gzip(begun: &[u8], end: &[u8]) -> Option<Vec<u8>> {
+/// Returns the answer as gzip, in two parts: bytes of `begun`, and the rest. `None` if the result of [`begin_gzip`] is empty.
+pub fn finish_gzip(begun: &Bytes, end: &[u8]) -> Option<(Bytes, Vec<u8>)> {
     let (checksum, rest) = begun.split_first_chunk()?;
     let (length, compressed) = rest.split_first_chunk()?;
-    let mut whole = Vec::with_capacity(compressed.len() + end.len() + FINISH_BYTES);
-    whole.extend_from_slice(compressed);
-    finish(
-        &mut whole,
-        u32::from_le_bytes(*checksum),
-        u32::from_le_bytes(*length),
-        end,
-    );
-    Some(whole)
+    let (checksum, length) = (u32::from_le_bytes(*checksum), u32::from_le_bytes(*length));
+    let mut finished = Vec::with_capacity(end.len() + FINISH_BYTES);
+    finish(&mut finished, checksum, length, end);
+    Some((begun.slice_ref(compressed), finished))
+}
+
+/// Estimates the length of an answer for a client that accepts gzip. Only a sample is compressed, so a long text takes no longer.
+pub(crate) fn estimated_gzip_bytes(text: &[u8]) -> usize {
+    if text.len() < GZIP_FROM_BYTES {
+        return text.len();
+    }
+    let parts = text.chunks_exact(text.len() / SAMPLE_PARTS);
+    let parts: Vec<_> = parts.map(|part| &part[..GZIP_FROM_BYTES / SAMPLE_PARTS]).collect();
+    let sample = parts.concat();
+    let compressed = begin(&sample, Compression::fast(), sample.len());
+    compressed.map_or(text.len(), |compressed| compressed.len() * text.len() / sample.len())
 }
 
 #[cfg(test)]
@@ -78,11 +91,27 @@ mod tests {
         assert!(begun.len() < start.len() / 10);
         for length in [1, 65_535, 65_536, 200_000] {
             let end = "x".repeat(length);
-            let whole = finish_gzip(&begun, end.as_bytes()).unwrap();
+            let (shared, own) = finish_gzip(&begun, end.as_bytes()).unwrap();
+            let whole = [&shared[..], &own].concat();
             let mut text = String::new();
             flate2::read::GzDecoder::new(&*whole).read_to_string(&mut text).unwrap();
             assert!(text == format!("{start}{end}"), "{length}");
         }
+    }
+
+    #[test]
+    fn the_estimate_is_near_the_compressed_length() {
+        let instance = |n: u32| {
+            format!(
+                r#"{{"ip":"10.0.{}.{}","port":80,"healthy":true,"weight":1.0}},"#,
+                n / 256,
+                n % 256
+            )
+        };
+        let list: String = (0..20_000).map(instance).collect();
+        let (estimated, real) = (estimated_gzip_bytes(list.as_bytes()), begin_gzip(list.as_bytes()).len());
+        assert!((real / 2..real * 2).contains(&estimated), "{estimated} for {real}");
+        assert_eq!(estimated_gzip_bytes(&list.as_bytes()[..1_000]), 1_000);
     }
 
     #[test]

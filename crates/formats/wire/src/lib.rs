@@ -42,7 +42,7 @@ pub mod v3;
 pub use checker::{Checker, parse_checker};
 pub use config::{ListenedConfig, changed_configs, config_draft, config_key, listening_configs};
 pub use form::{Form, parse_fraction};
-pub use gzip::{begin_gzip, finish_gzip};
+pub use gzip::{GZIP_FROM_BYTES, begin_gzip, finish_gzip};
 pub use json::DecodeError;
 pub use library::{AfterMisdirected, DATAGRAM_BYTES_MAX, EUREKA_AGENT, Library, Moves, agent_text};
 pub use list::{

@@ -1,5 +1,6 @@
 //! The fields of a rendered list that follow its `hosts`. They can differ for each client, while all clients share the bytes before.
 
+use crate::gzip::estimated_gzip_bytes;
 use crate::list::{ListFilter, service_list_for_datagram};
 use bytes::Bytes;
 use muster_model::{Renders, ServiceSnapshot};
@@ -46,6 +47,8 @@ pub fn append_field(list: &mut Vec<u8>, name: &str, value: &impl Serialize) {
 pub struct ListSummary {
     /// The length of its JSON.
     pub bytes: usize,
+    /// About the length of the answer to a poll that accepts gzip.
+    pub gzip_bytes: usize,
     hash: u64,
 }
 
@@ -65,12 +68,14 @@ impl ListSummary {
             let mut hash = Xxh3::new();
             hash.update(start);
             hash.update(after_checksum(end));
-            Bytes::from([list.len() as u64, hash.digest()].map(u64::to_le_bytes).concat())
+            let numbers = [list.len() as u64, estimated_gzip_bytes(&list) as u64, hash.digest()];
+            Bytes::from(numbers.map(u64::to_le_bytes).concat())
         });
         let number_at = |at: usize| u64::from_le_bytes(kept[at..at + 8].try_into().expect("eight bytes"));
         Self {
             bytes: number_at(0) as usize,
-            hash: number_at(8),
+            gzip_bytes: number_at(8) as usize,
+            hash: number_at(16),
         }
     }
 

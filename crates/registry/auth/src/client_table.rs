@@ -1,7 +1,7 @@
 //! The clients that this member has seen lately. `running_clients.rs` judges their logins.
 
 use foldhash::quality::RandomState;
-use muster_model::Login;
+use muster_model::{Login, Principal};
 use std::hash::BuildHasher;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -48,7 +48,7 @@ pub enum ClientKind {
     Application,
     /// Any other program, such as one that uses the admin API. It can be a command that has ended.
     Tool,
-    /// A tool that rotates a password, or looks who uses the old one. The end of its own old login is no surprise to it.
+    /// A tool that rotates the password of its own user, or looks who uses the old one. The end of its own old login is no surprise to it.
     Rotator,
 }
 
@@ -108,20 +108,21 @@ impl RunningClients {
     }
 
     /// Each request with a login takes this path, so it allocates only for a new client.
-    pub(crate) fn note(&self, login: &Arc<Login>, request: HttpRequest<'_>, is_refused: bool) {
+    pub(crate) fn note(&self, sender: &Principal, request: HttpRequest<'_>, is_refused: bool) {
+        let Some((user, password_set_ms, token_id)) = sender.login_parts() else {
+            return;
+        };
         // Each client has a token of its own. Those that send their password can only be told apart by their addresses.
-        let token = &login.token_id[login.token_id.len().saturating_sub(ID_DIGITS)..];
+        let token = &token_id[token_id.len().saturating_sub(ID_DIGITS)..];
         let has_own_token = token.len() == ID_DIGITS;
         let source = (!has_own_token).then_some(request.source);
         let key = match source {
-            None => self.hasher.hash_one((token, login.password_set_ms)),
-            Some(source) => self
-                .hasher
-                .hash_one((&login.user, login.password_set_ms, token, source)),
+            None => self.hasher.hash_one((token, password_set_ms)),
+            Some(source) => self.hasher.hash_one((user, password_set_ms, token, source)),
         };
         let clients = self.of_http.pin();
-        let new = || HttpClient {
-            login: Arc::clone(login),
+        let new = |login| HttpClient {
+            login,
             info: ClientInfo {
                 id: source.map_or_else(|| token.to_owned(), |source| source.to_string()),
                 ..(request.describe)()
@@ -134,7 +135,10 @@ impl RunningClients {
         let client = match clients.get(&key) {
             Some(known) => known,
             None if clients.len() >= HTTP_CLIENTS_MAX => return,
-            None => clients.get_or_insert_with(key, new),
+            None => match sender.login() {
+                Some(login) => clients.get_or_insert_with(key, || new(login)),
+                None => return,
+            },
         };
         client.seen.store(self.second_of(request.received), Ordering::Relaxed);
         match request.kind {

@@ -48,9 +48,7 @@ impl Auth {
 
     /// Notes that the sender of an HTTP request is a running client.
     pub fn note_client(&self, sender: &Principal, request: HttpRequest<'_>) {
-        if let Some(login) = sender.login() {
-            self.inner.running.note(&login, request, false);
-        }
+        self.inner.running.note(sender, request, false);
     }
 
     /// Notes that an OAuth2 token is refreshed, or checked for another server.
@@ -70,7 +68,7 @@ impl Auth {
         if request.kind == ClientKind::Application
             && let Some(login) = self.ended_login(credentials)
         {
-            self.inner.running.note(&login, request, true);
+            self.inner.running.note(&Principal::Login(login), request, true);
         }
     }
 

@@ -1,7 +1,7 @@
 //! Configurations whose home is another site. Only the copies from there may change them.
 
 use crate::{Error, Store};
-use muster_config_files::{is_dubbo_group, is_written_by_dubbo};
+use muster_config_files::is_dubbo_group;
 use muster_model::{ConfigKey, ErrorKind, NamespaceId, matches_wildcards};
 use muster_persistent::Persistent;
 use std::fmt;
@@ -44,17 +44,14 @@ impl ConfigPattern {
         Self::parse(&text).or_else(|| Self::parse(&format!("{}:config/*", text.strip_suffix(":*")?)))
     }
 
-    /// Whether it selects `namespace/group/id`. A wildcard in the group never selects what Dubbo's applications write.
+    /// Whether it selects `namespace/group/id`. A wildcard never selects the groups of Dubbo.
     pub fn matches(&self, name: &str) -> bool {
-        let mut parts = name.splitn(3, '/');
-        let mut pairs = self.0.iter().zip(parts.clone());
-        if !pairs.all(|(pattern, part)| matches_wildcards(pattern, part)) {
-            return false;
-        }
-        let Some(group) = parts.nth(1) else {
-            return false;
-        };
-        self.0[1] == group || !is_written_by_dubbo(group, parts.next().unwrap_or(""))
+        let parts = name.splitn(3, '/');
+        self.0
+            .iter()
+            .zip(parts.clone())
+            .all(|(pattern, part)| matches_wildcards(pattern, part))
+            && parts.clone().nth(1).is_some_and(|group| self.admits(group))
     }
 
     /// The patterns of namespace, group and id.
@@ -175,15 +172,8 @@ mod tests {
     }
 
     #[test]
-    fn the_definitions_of_dubbo_in_another_group_are_selected_only_with_the_name_of_that_group() {
-        let (all, named) = (pattern("*:*:config/*"), pattern("*:DUBBO_GROUP:config/*"));
-        for id in ["a.Orders:::provider:shop", "a.Orders:1.0:blue:consumer:web"] {
-            let name = format!("a/DUBBO_GROUP/{id}");
-            assert!(!all.matches(&name) && named.matches(&name), "{id}");
-        }
-        for id in ["orders.yaml", "provider:shop", "a:provider:b:c:d", "a:::provider"] {
-            assert!(all.matches(&format!("a/DUBBO_GROUP/{id}")), "{id}");
-        }
+    fn a_wildcard_selects_the_definitions_of_dubbo_in_a_group_of_the_team() {
+        assert!(pattern("*:*:config/*").matches("a/DUBBO_GROUP/a.Orders:::provider:shop"));
     }
 
     #[test]

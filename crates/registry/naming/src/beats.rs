@@ -67,20 +67,8 @@ impl Naming {
         REQUESTS.beat.count(answer)
     }
 
-    /// Renews the lease of the instance with this key, or else of one with another spelling of its address.
-    fn renew(&self, service: &ServiceKey, key: &InstanceKey) -> ephemeral::Beat {
-        let beat = self.ephemeral().beat(service, key);
-        if beat != ephemeral::Beat::Unknown {
-            return beat;
-        }
-        match self.find_at(service, key, Some(Kind::Ephemeral)).first() {
-            Some(found) => self.ephemeral().beat(service, &found.key),
-            None => beat,
-        }
-    }
-
     fn light(&self, service: &ServiceKey, key: &InstanceKey) -> BeatAnswer {
-        match self.renew(service, key) {
+        match self.ephemeral().beat(service, key) {
             ephemeral::Beat::Renewed { interval } => self.renewed(service, key, interval),
             ephemeral::Beat::JustDeregistered => BeatAnswer::Renewed {
                 interval: self.default_interval(),
@@ -90,7 +78,7 @@ impl Naming {
     }
 
     fn full(&self, context: &Context, service: &ServiceKey, instance: Instance) -> Result<BeatAnswer, Error> {
-        match self.renew(service, &instance.key) {
+        match self.ephemeral().beat(service, &instance.key) {
             ephemeral::Beat::Renewed { interval } => Ok(self.renewed(service, &instance.key, interval)),
             ephemeral::Beat::JustDeregistered => Ok(BeatAnswer::Renewed {
                 interval: own_interval(&instance.metadata).unwrap_or_else(|| self.default_interval()),
@@ -115,8 +103,7 @@ impl Naming {
     fn beat_persistent(&self, service: &ServiceKey, key: &InstanceKey) -> BeatAnswer {
         let interval = self.default_interval();
         let record = self.persistent().service(service);
-        let has_key = record.is_some_and(|record| record.instances.contains_key(key));
-        if has_key || !self.find_at(service, key, Some(Kind::Persistent)).is_empty() {
+        if record.is_some_and(|record| record.instances.contains_key(key)) {
             BeatAnswer::Renewed { interval }
         } else {
             BeatAnswer::Unknown { interval }

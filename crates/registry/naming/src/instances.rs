@@ -49,7 +49,7 @@ impl Naming {
         Ok(registered)
     }
 
-    /// Deregisters the instance with this key, or else those with another spelling of its address. Returns `None` if there was none.
+    /// Deregisters the instance with exactly this key. Returns `None` if there was none.
     ///
     /// # Errors
     /// [`Error::Denied`], and for persistent instances [`Error::Consensus`].
@@ -62,6 +62,24 @@ impl Naming {
     ) -> Result<Option<ChangeId>, Error> {
         let answer = match self.check_write(context, Resource::Service(service)) {
             Ok(()) => self.remove(context, service, key, kind).await,
+            Err(denied) => Err(denied),
+        };
+        REQUESTS.deregister.count(answer)
+    }
+
+    /// As [`Naming::deregister`], for a caller who may spell the address differently than its client did.
+    ///
+    /// # Errors
+    /// Those of [`Naming::deregister`].
+    pub async fn deregister_at(
+        &self,
+        context: &Context,
+        service: &ServiceKey,
+        address: &InstanceKey,
+        kind: Kind,
+    ) -> Result<Option<ChangeId>, Error> {
+        let answer = match self.check_write(context, Resource::Service(service)) {
+            Ok(()) => self.remove_at(context, service, address, kind).await,
             Err(denied) => Err(denied),
         };
         REQUESTS.deregister.count(answer)
@@ -104,7 +122,7 @@ impl Naming {
         self.check_write(context, Resource::Service(service))?;
         self.refuse_copy(service, key)?;
         let mut change = self.audit(context, AuditAction::DeregisterInstance, described(service, key));
-        let answer = self.remove(context, service, key, kind).await;
+        let answer = self.remove_at(context, service, key, kind).await;
         let removed = REQUESTS.deregister.count(answer)?;
         change.done();
         Ok(removed)
@@ -207,19 +225,24 @@ impl Naming {
         key: &InstanceKey,
         kind: Kind,
     ) -> Result<Option<ChangeId>, Error> {
-        // A client that changes its spelling registers the new one, and then deregisters the old one.
-        let mut keys = vec![key.clone()];
-        if self.find(service, key, Some(kind)).is_none() {
-            keys.extend(self.find_at(service, key, Some(kind)).iter().map(|it| it.key.clone()));
-        }
+        let removed = match kind {
+            Kind::Ephemeral => self.ephemeral().deregister(service, key),
+            Kind::Persistent => self.persistent().deregister(service, key, context.deadline).await?,
+        };
+        self.remember_request(context, ChangeCause::Request, removed);
+        Ok(removed)
+    }
+
+    async fn remove_at(
+        &self,
+        context: &Context,
+        service: &ServiceKey,
+        address: &InstanceKey,
+        kind: Kind,
+    ) -> Result<Option<ChangeId>, Error> {
         let mut last = None;
-        for key in &keys {
-            let removed = match kind {
-                Kind::Ephemeral => self.ephemeral().deregister(service, key),
-                Kind::Persistent => self.persistent().deregister(service, key, context.deadline).await?,
-            };
-            self.remember_request(context, ChangeCause::Request, removed);
-            last = removed.or(last);
+        for key in self.keys_to_remove(service, address, kind) {
+            last = self.remove(context, service, &key, kind).await?.or(last);
         }
         Ok(last)
     }
@@ -427,7 +450,12 @@ impl Naming {
     }
 
     /// Finds an instance of the given kind, or of either kind.
-    fn find(&self, service: &ServiceKey, key: &InstanceKey, kind: Option<Kind>) -> Option<(Kind, Arc<Instance>)> {
+    pub(crate) fn find(
+        &self,
+        service: &ServiceKey,
+        key: &InstanceKey,
+        kind: Option<Kind>,
+    ) -> Option<(Kind, Arc<Instance>)> {
         let ephemeral = || {
             let found = self.ephemeral().instance(service, key)?;
             Some((Kind::Ephemeral, found))

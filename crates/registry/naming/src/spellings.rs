@@ -26,4 +26,24 @@ impl Naming {
         }
         found
     }
+
+    /// Returns the keys that a deregistration of this address means.
+    ///
+    /// A client that changes its spelling registers the new one, and then deregisters the old one, maybe twice. So other spellings count
+    /// only if this one is neither listed nor remembered as removed.
+    pub(crate) fn keys_to_remove(&self, service: &ServiceKey, address: &InstanceKey, kind: Kind) -> Vec<InstanceKey> {
+        let is_known = match kind {
+            Kind::Ephemeral => self.ephemeral().knows_key(service, address),
+            Kind::Persistent => self.find(service, address, Some(kind)).is_some(),
+        };
+        let others = match is_known {
+            true => Vec::new(),
+            false => self.find_at(service, address, Some(kind)),
+        };
+        // With other spellings, this one gets no tombstone, which would keep the same request from finding them after a restart.
+        match others.is_empty() {
+            true => vec![address.clone()],
+            false => others.iter().map(|it| it.key.clone()).collect(),
+        }
+    }
 }

@@ -35,7 +35,8 @@ pub enum SendOutcome {
         /// The size that the client has to parse. It counts against the budget of the client.
         text_bytes: usize,
     },
-    /// A notice was sent instead of the list. The subscriber fetches the list, so `list_bytes` count against both budgets.
+    /// A notice was sent instead of the list. `list_bytes` is the size on the network of the list that the subscriber fetches. It
+    /// counts against both budgets.
     Announced { bytes: usize, list_bytes: usize },
     /// Larger than this subscriber can receive. It is not sent this list, but can get a later one that is shorter.
     TooLarge,

@@ -9,7 +9,7 @@ use crate::{
     SubscriptionInfo, SubscriptionKey, SubscriptionStatus, Target, metrics,
 };
 use muster_model::{ConnectionId, Principal, ServiceKey, ServiceSnapshot};
-use muster_runtime::{Clock, Full, Quota, TaskKind, Tasks};
+use muster_runtime::{Clock, Full, Quota, TaskKind, Tasks, long_work};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::collections::hash_map::DefaultHasher;
@@ -18,6 +18,9 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+
+/// To encode and compress a list of this many instances takes too long for a thread that other requests wait for.
+const LONG_LIST_INSTANCES: usize = 100;
 
 /// Handle to the push service. Cheap to clone.
 #[derive(Clone)]
@@ -150,7 +153,7 @@ impl Push {
                     return SubscribeOutcome::PollOnly(Obstacle::NotAllowed);
                 }
                 // A new subscriber must not wait for a change to learn that its list is too large.
-                match new_by_udp.filter(|(key, info)| !inner.shared.sink.fits(key, info, list)) {
+                match new_by_udp.filter(|(key, info)| !inner.fits(key, info, list)) {
                     Some((key, _)) => shard.with_engine(|engine| engine.starts_too_large(&key, list.instances.len())),
                     None => answer,
                 }
@@ -173,6 +176,10 @@ impl Push {
     /// Handles the datagram with which a subscriber opens its NAT, or keeps it open.
     pub fn hello(&self, id: SubscriberId, from: SocketAddr) {
         let from = SocketAddr::new(from.ip().to_canonical(), from.port());
+        // Its probe could not be sent, and would replace the probe of the address that the subscriber has named.
+        if !self.0.shared.sink.allows(from) {
+            return;
+        }
         let now = self.0.shared.clock.now();
         let shard = &self.0.shards[shard_of(Recipient::Address(AddressKey::Id(id)))];
         if shard.with_engine(|engine| engine.hello(id, from, now)) {
@@ -388,6 +395,14 @@ impl Push {
 }
 
 impl Inner {
+    fn fits(&self, key: &SubscriptionKey, info: &SubscriptionInfo, list: &ServiceSnapshot) -> bool {
+        let fits = || self.shared.sink.fits(key, info, list);
+        match list.instances.len() >= LONG_LIST_INSTANCES {
+            true => long_work(fits),
+            false => fits(),
+        }
+    }
+
     fn set_gate(&self, set: impl FnOnce(&mut Gate)) {
         let mut gate = self.gate.lock();
         set(&mut gate);

@@ -36,6 +36,8 @@ pub struct SubscriptionInfo {
     pub reads_answer_first: bool,
     /// Whether the client puts off its next beat when a list changes its own instance. Not used for connections.
     pub delays_beat_after_change: bool,
+    /// Whether the client fetches the list compressed after a notice. Not used for connections.
+    pub fetches_gzip: bool,
     /// Whether the client can apply the difference between two lists. Only for connections.
     pub takes_deltas: bool,
     /// A list with an earlier stamp is sent with this time. Otherwise a client that comes from another node would ignore it, if that

@@ -201,3 +201,22 @@ fn an_incomplete_opt_in_is_refused_by_name() {
         );
     }
 }
+
+#[test]
+fn a_single_node_takes_the_address_for_hellos_from_the_request_unless_a_proxy_has_sent_it() {
+    let node = Process::start(&[]);
+    let named = |headers: &str| {
+        let mut stream = TcpStream::connect(&node.http).unwrap();
+        let path = "/nacos/v1/ns/instance/list?serviceName=orders&udpPort=9&udpId=a";
+        write!(
+            stream,
+            "GET {path} HTTP/1.1\r\nHost: front:18848\r\n{headers}Connection: close\r\n\r\n"
+        )
+        .unwrap();
+        let answer = std::io::read_to_string(stream).unwrap();
+        let list: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
+        list["udp"]["host"].clone()
+    };
+    assert_eq!(named(""), "front");
+    assert_eq!(named("X-Forwarded-For: 127.0.0.1\r\n"), "127.0.0.1");
+}

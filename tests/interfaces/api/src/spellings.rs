@@ -11,7 +11,7 @@ const ASKED: &str = "serviceName=s&ip=2001:db8::7&port=80";
 const DRAIN: &str = "/v3/admin/muster/drain";
 
 #[tokio::test]
-async fn nacos_routes_read_change_renew_and_remove_an_instance_by_another_spelling() {
+async fn nacos_routes_read_change_and_remove_an_instance_by_another_spelling() {
     for (kind, is_ephemeral) in [(Kind::Ephemeral, true), (Kind::Persistent, false)] {
         for route in ["/v1/ns/instance", "/v2/ns/instance", "/v3/admin/ns/instance"] {
             let rig = Rig::open().await;
@@ -23,8 +23,6 @@ async fn nacos_routes_read_change_renew_and_remove_an_instance_by_another_spelli
                 shown.contains("[2001:db8:0:0:0:0:0:7]") && shown.contains("3.0"),
                 "{path}: {shown}"
             );
-            let beat = rig.call("PUT", &format!("/v1/ns/instance/beat?{ASKED}")).await;
-            assert_eq!(beat.json()["code"], 10200, "{path}");
             assert_eq!(rig.listed("s").await, [REGISTERED]);
             assert_eq!(rig.call("DELETE", &path).await.status, 200, "{path}");
             assert!(rig.listed("s").await.is_empty(), "{path}");
@@ -55,8 +53,22 @@ async fn a_client_that_changes_its_spelling_deregisters_only_the_old_one() {
     for address in [SHORT, REGISTERED] {
         rig.register("s", address, Kind::Ephemeral).await;
     }
-    rig.call("DELETE", &format!("/v1/ns/instance?{ASKED}"))
-        .await
-        .is(200, "ok");
-    assert_eq!(rig.listed("s").await, [REGISTERED]);
+    for _ in 0..2 {
+        rig.call("DELETE", &format!("/v1/ns/instance?{ASKED}"))
+            .await
+            .is(200, "ok");
+        assert_eq!(rig.listed("s").await, [REGISTERED]);
+    }
+}
+
+#[tokio::test]
+async fn the_same_request_removes_another_spelling_again_after_a_restart_of_its_client() {
+    let rig = Rig::open().await;
+    for _ in 0..2 {
+        rig.register("s", REGISTERED, Kind::Ephemeral).await;
+        rig.call("DELETE", &format!("/v1/ns/instance?{ASKED}"))
+            .await
+            .is(200, "ok");
+        assert!(rig.listed("s").await.is_empty());
+    }
 }

@@ -45,7 +45,9 @@ pub(crate) async fn deregister(call: &Call<'_>) -> Result<Reply, Failure> {
 /// Deregisters an instance. An unknown one is no error.
 pub(crate) async fn remove(call: &Call<'_>, form: &v1::InstanceForm) -> Result<(), Error> {
     let (key, kind) = (&form.instance.key, form.instance.kind);
-    call.naming.deregister(&call.context, &form.service, key, kind).await?;
+    call.naming
+        .deregister_at(&call.context, &form.service, key, kind)
+        .await?;
     Ok(())
 }
 

@@ -12,8 +12,8 @@ use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
 use muster_push::{Obstacle, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
 use muster_runtime::long_work;
 use muster_wire::{
-    Library, ListFilter, ListSummary, ProtectionRule, Refusal, append_field, begin_gzip, check_cluster_filter,
-    finish_gzip, list_end, service_hosts, service_list_by, split_list, v1,
+    GZIP_FROM_BYTES, Library, ListFilter, ListSummary, ProtectionRule, Refusal, append_field, begin_gzip,
+    check_cluster_filter, finish_gzip, list_end, service_hosts, service_list_by, split_list, v1,
 };
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -26,9 +26,6 @@ const BARE_NAMES: u16 = 2;
 const HOSTS_ALONE: u16 = 4;
 const RULE_OF_NACOS_2: u16 = 8;
 const GZIP: u16 = 16;
-
-/// Shorter lists are not compressed. This is about 70 instances.
-const GZIP_FROM_BYTES: usize = 32 * 1_024;
 
 /// The longest text, in bytes, that is kept of what a subscriber says about itself.
 const TEXT_BYTES_MAX: usize = 128;
@@ -83,15 +80,24 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         return Ok(Reply::empty(StatusCode::NOT_MODIFIED));
     }
     let own_end = before_ms.and_then(|before_ms| own_end(call, &listed, before_ms));
-    if let Some(body) = compressed(call, &listed, own_end.as_deref()) {
-        return Ok(Reply::rendered_json(body.into())
+    let shared = |start| {
+        call.server
+            .listings
+            .count_cached(call.peer.ip(), start)
+            .map(Reply::rendered_json)
+    };
+    if let Some((start, end)) = compressed(call, &listed, own_end.as_deref()) {
+        return Ok(shared(start)?
+            .with_end(end.into())
             .with_header(CONTENT_ENCODING, HeaderValue::from_static("gzip"))
             .with_header(VARY, HeaderValue::from_static("Accept-Encoding")));
     }
-    Ok(Reply::rendered_json(match own_end {
-        Some(end) => [split_list(&listed.json).0, &end].concat().into(),
-        None => call.server.listings.count_cached(call.peer.ip(), listed.json)?,
-    }))
+    let mut json = listed.json;
+    let Some(end) = own_end else {
+        return shared(json);
+    };
+    json.truncate(split_list(&json).0.len());
+    Ok(shared(json)?.with_end(end.into()))
 }
 
 /// Returns the fields after `hosts`, if this subscriber needs others than the shared list has.
@@ -114,19 +120,21 @@ fn own_end(call: &Call<'_>, listed: &Listed<'_>, before_ms: u64) -> Option<Vec<u
     }
 }
 
-/// Returns a long list as gzip, if the client can read that. The instances are compressed once for each snapshot and filter.
-fn compressed(call: &Call<'_>, listed: &Listed<'_>, own_end: Option<&[u8]>) -> Option<Vec<u8>> {
-    // If the snapshot had no room to keep the list, it would have to be compressed for each request.
-    if listed.json.len() < GZIP_FROM_BYTES || listed.json.is_unique() {
-        return None;
-    }
-    if !Library::unpacks_gzip(call.agent_text(), call.header("accept-encoding")?) {
+/// Returns the shared start and the own end of a long list as gzip, if the client can read that.
+fn compressed(call: &Call<'_>, listed: &Listed<'_>, own_end: Option<&[u8]>) -> Option<(Bytes, Vec<u8>)> {
+    if listed.json.len() < GZIP_FROM_BYTES || !unpacks_gzip(call) {
         return None;
     }
     let (start, shared_end) = split_list(&listed.json);
     let (renders, key) = (&listed.snapshot.renders, key(&listed.filter, GZIP, None));
-    let begun = renders.get_or_render(&key, || long_work(|| begin_gzip(start)));
+    // Without room in the snapshot, the instances would be compressed for each request.
+    let begun = renders.get_or_render_if_room(&key, || long_work(|| begin_gzip(start)))?;
     finish_gzip(&begun, own_end.unwrap_or(shared_end))
+}
+
+fn unpacks_gzip(call: &Call<'_>) -> bool {
+    call.header("accept-encoding")
+        .is_some_and(|accepted| Library::unpacks_gzip(call.agent_text(), accepted))
 }
 
 /// Whether a subscriber may know instances that this node has not heard of, and would lose them to an empty list.
@@ -232,6 +240,7 @@ fn subscribe(
         // A subscriber that opts in ignores older lists, so a late answer cannot replace a push.
         reads_answer_first: library.reads_answer_first || query.opt_in.is_some(),
         delays_beat_after_change: library.delays_beat_after_change,
+        fetches_gzip: query.opt_in.is_some() && unpacks_gzip(call),
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,

@@ -53,16 +53,31 @@ impl Hello {
     pub(super) fn of(call: &Call<'_>, id: SubscriberId) -> Option<Self> {
         let view = call.naming.membership().view();
         let own = view.members.iter().find(|seen| seen.member.id == view.local);
+        let advertised = own.map(|seen| &*seen.member.client_address);
+        let is_proxied = call.shows_proxy() || call.server.config.source_share.proxies.contain(call.peer.ip());
         // A node without peers is reached as the client has reached it, also through a published port of its container.
-        let asked = call.header("host").filter(|_| view.members.len() == 1).map(host_of);
-        let advertised = own.map(|seen| host_of(&seen.member.client_address));
-        let is_usable = |host: &&str| !host.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified());
+        let asked = call.header("host").filter(|_| view.members.len() == 1 && !is_proxied);
+        let (host, port) = destination(asked, advertised, call.naming.push().udp_port()?)?;
         Some(Self {
-            host: asked.into_iter().chain(advertised).find(is_usable)?.to_owned(),
-            port: call.naming.push().udp_port()?,
+            host: host.to_owned(),
+            port,
             hello: muster_wire::hello(id.0),
         })
     }
+}
+
+/// Returns where hellos go. `asked` is the address at which the client has reached this node without a proxy.
+fn destination<'a>(asked: Option<&'a str>, advertised: Option<&'a str>, udp_port: u16) -> Option<(&'a str, u16)> {
+    let is_usable = |address: &&str| !host_of(address).parse().is_ok_and(|ip: IpAddr| ip.is_unspecified());
+    let address = asked.into_iter().chain(advertised).find(is_usable)?;
+    // If UDP and HTTP share a port, they are also published under one.
+    let shares_port = advertised.and_then(port_of) == Some(udp_port);
+    let port = port_of(address).filter(|_| shares_port).unwrap_or(udp_port);
+    Some((host_of(address), port))
+}
+
+fn port_of(authority: &str) -> Option<u16> {
+    authority.rsplit_once(':')?.1.parse().ok()
 }
 
 /// Removes the port, and the brackets of an IPv6 address.
@@ -74,6 +89,16 @@ fn host_of(authority: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn hellos_go_to_the_published_port_only_if_udp_has_the_main_port() {
+        let own = Some("172.17.0.2:8848");
+        assert_eq!(destination(Some("machine:18848"), own, 8848), Some(("machine", 18848)));
+        assert_eq!(destination(Some("machine:18848"), own, 5000), Some(("machine", 5000)));
+        assert_eq!(destination(Some("[::1]"), own, 8848), Some(("::1", 8848)));
+        assert_eq!(destination(None, own, 8848), Some(("172.17.0.2", 8848)));
+        assert_eq!(destination(None, Some("0.0.0.0:8848"), 8848), None);
+    }
 
     #[test]
     fn the_host_of_an_address_has_neither_port_nor_brackets() {

@@ -15,7 +15,7 @@ pub fn is_dubbo_group(group: &str) -> bool {
 
 /// Whether Dubbo's applications publish this configuration when they start. With `dubbo.registry.group`, their definitions of
 /// interfaces are in a group of the team's choice, with the ids `INTERFACE:VERSION:GROUP:SIDE:APPLICATION`.
-pub fn is_written_by_dubbo(group: &str, id: &str) -> bool {
+fn is_written_by_dubbo(group: &str, id: &str) -> bool {
     let mut from_side = id.split(':').skip(3);
     let is_definition = matches!(from_side.next(), Some("provider" | "consumer")) && from_side.next().is_some();
     is_definition || is_dubbo_group(group)
@@ -125,4 +125,19 @@ fn has_mapping(content: &str) -> bool {
     tree.documents
         .iter()
         .any(|root| matches!(tree.nodes[*root].value, Value::Mapping(_)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_definitions_of_dubbo_are_its_own_in_any_group() {
+        for id in ["a.Orders:::provider:shop", "a.Orders:1.0:blue:consumer:web"] {
+            assert!(is_written_by_dubbo("DUBBO_GROUP", id), "{id}");
+        }
+        for id in ["orders.yaml", "provider:shop", "a:provider:b:c:d", "a:::provider"] {
+            assert!(!is_written_by_dubbo("DUBBO_GROUP", id), "{id}");
+        }
+    }
 }

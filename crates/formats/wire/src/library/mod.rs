@@ -356,11 +356,13 @@ impl Library {
     /// Whether the sender of these headers can read a list that is compressed with gzip.
     ///
     /// Most of Nacos's libraries write `Accept-Encoding` themselves, and some cannot unpack the answer: Java 1.3.1 and 1.3.2
-    /// (alibaba/nacos#3790), and C# (nacos-sdk-csharp#161). So only those count that are known to.
+    /// (alibaba/nacos#3790), and C# (nacos-sdk-csharp#161). Java 1.4.0 and 1.4.1 miss a `Content-Encoding` in lower case, as
+    /// HAProxy writes it. So only those count that are known to.
     pub fn unpacks_gzip(agent: &str, accept_encoding: &str) -> bool {
         if let Some(version) = agent.strip_prefix("Nacos-Java-Client:v") {
             let mut numbers = version.split('.').map(|number| number.parse().unwrap_or(0_u32));
-            return (numbers.next(), numbers.next()) >= (Some(1), Some(4)) && names_gzip(accept_encoding);
+            let version = [(); 3].map(|()| numbers.next().unwrap_or(0));
+            return version >= [1, 4, 2] && names_gzip(accept_encoding);
         }
         if agent.starts_with("Nacos-") {
             // Go's HTTP client adds exactly this header, and then unpacks the answer itself.

@@ -187,6 +187,8 @@ fn only_clients_that_can_unpack_gzip_are_sent_it() {
     for (agent, header, expected) in [
         ("Nacos-Java-Client:v1.4.6", "gzip,deflate,sdch", true),
         ("Nacos-Java-Client:v2.0.4", "gzip,deflate,sdch", true),
+        ("Nacos-Java-Client:v1.4.2", "gzip,deflate,sdch", true),
+        ("Nacos-Java-Client:v1.4.1", "gzip,deflate,sdch", false),
         ("Nacos-Java-Client:v1.3.2", "gzip,deflate,sdch", false),
         ("Nacos-Java-Client:v1.0.0", "gzip,deflate,sdch", false),
         ("Nacos-CSharp-Client:v1.1.0", "gzip", false),

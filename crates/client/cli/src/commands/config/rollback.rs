@@ -3,7 +3,9 @@
 use super::command::RollbackArgs;
 use super::delivery::{Outcome, Remainder, finish};
 use super::protect::note_verdict;
-use super::rollback_goal::{goal_of, is_last_change_rollback, only_ends_grays, row_of, undoes_only_main};
+use super::rollback_goal::{
+    goal_of, is_last_change_rollback, may_follow_deleting_rollback, only_ends_grays, row_of, undoes_only_main,
+};
 use super::target::{NO_HISTORY, Target, check_options, content_of, described, end_command, name_of, show_diff};
 use crate::Format;
 use crate::connection::{Connection, Rank};
@@ -366,11 +368,40 @@ fn doubt_of_second_rollback(target: &Target<'_>, plan: &Plan, cluster_option: &s
     }
 }
 
-fn nothing_to_end(target: &Target<'_>) -> String {
-    format!(
-        "{} is unchanged: it has no gray release, and --end-gray undoes neither a rollback nor the end of a gray release",
-        target.key
-    )
+/// Returns why a person should look before the command undoes the last change.
+fn doubt_of_undo(
+    target: &Target<'_>,
+    plan: &Plan,
+    (history, arguments): (&ConfigHistory, &RollbackArgs),
+    follows_rollback: bool,
+    cluster_option: &str,
+) -> Option<String> {
+    if arguments.version.is_some() {
+        return None;
+    }
+    if follows_rollback {
+        return Some(doubt_of_second_rollback(target, plan, cluster_option));
+    }
+    (arguments.writing.end_gray && may_follow_deleting_rollback(history)).then(|| {
+        format!(
+            "the last change has deleted {}, and may have been a rollback; this brings back the deleted content",
+            target.key
+        )
+    })
+}
+
+/// `rolled_back` is the main version, if the last change was a rollback. That rollback can be the mistake that the user wants to undo.
+fn nothing_to_end(target: &Target<'_>, rolled_back: Option<u64>, cluster_option: &str) -> String {
+    let (key, name) = (&target.key, shell_word(&target.key));
+    match rolled_back {
+        Some(number) => format!(
+            "{key} is unchanged: the last change was a rollback, and all clients get version {number}; for another version, see \
+             `muster config history {name}{cluster_option}`, and run `muster config rollback {name} VERSION{cluster_option}`"
+        ),
+        None => format!(
+            "{key} is unchanged: it has no gray release, and --end-gray undoes neither a rollback nor the end of a gray release"
+        ),
+    }
 }
 
 /// Names the gray version whose promotion has made the main content.
@@ -418,7 +449,7 @@ pub(super) async fn run(
                 !had_grays,
                 "{key} has no main content; `muster config end` ends its gray releases"
             );
-            return Outcome::new(false, nothing_to_end(target), String::new()).show(output);
+            return Outcome::new(false, nothing_to_end(target, None, ""), String::new()).show(output);
         };
         arguments.version = Some(main.number);
     }
@@ -455,11 +486,11 @@ pub(super) async fn run(
         target.key
     );
     let (sentences, diff) = plan.show(&arguments, output)?;
+    let cluster_option = cluster_option(connection);
+    let doubt = doubt_of_undo(target, &plan, (&history, &arguments), follows_rollback, &cluster_option);
     let mut waiting = arguments.waiting;
     let writer = client.config_writer(&options);
-    let cluster_option = cluster_option(connection);
-    if follows_rollback && !keeps_main {
-        let doubt = doubt_of_second_rollback(target, &plan, &cluster_option);
+    if let Some(doubt) = doubt {
         match arguments.dry_run || options.propose {
             true => note(doubt),
             false => ask_or_warn(doubt)?,
@@ -499,7 +530,7 @@ pub(super) async fn run(
     let published = plan.steps.iter().find(|step| step.to.is_some());
     let sentence = match (published.and_then(|step| step.to.as_ref()), written.changed) {
         _ if keeps_main && had_grays => format!("ended the gray releases of {key}"),
-        _ if keeps_main => nothing_to_end(target),
+        _ if keeps_main => nothing_to_end(target, number.filter(|_| follows_rollback), &cluster_option),
         (Some(to), true) => format!("published version {} of {key} again", to.version),
         (Some(to), false) => format!("{key} is equal to version {} already", to.version),
         (None, _) => format!("undid the last change of {key}"),

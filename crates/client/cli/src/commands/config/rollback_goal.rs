@@ -30,7 +30,8 @@ pub(super) fn undoes_only_main(arguments: &RollbackArgs, history: &ConfigHistory
 /// Whether the command leaves the last change alone, and only ends the gray releases.
 ///
 /// Invariant: `--end-gray` without a number never brings back a content that a rollback, or the end of a gray release, has taken from
-/// clients. So it finishes an earlier rollback, and is safe to repeat.
+/// clients. So it finishes an earlier rollback, and is safe to repeat. Where the history cannot tell, the command asks or warns: see
+/// [`may_follow_deleting_rollback`].
 pub(super) fn only_ends_grays(arguments: &RollbackArgs, history: &ConfigHistory, follows_rollback: bool) -> bool {
     if arguments.version.is_some() || !arguments.writing.end_gray || arguments.waiting.keep_gray || arguments.delete {
         return false;
@@ -54,6 +55,17 @@ pub(super) fn only_ends_grays(arguments: &RollbackArgs, history: &ConfigHistory,
         (Some(_), Some(from), Some(to)) => md5_of(from) == md5_of(to),
     };
     undo.iter().all(keeps_clients_in_gray)
+}
+
+/// Whether the last change may have been a rollback that has deleted a configuration again. The history has the same rows for `delete`.
+pub(super) fn may_follow_deleting_rollback(history: &ConfigHistory) -> bool {
+    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
+    let mut of_main = rows.iter().filter(|row| row.gray.is_none());
+    let (Some(last), Some(before)) = (of_main.next(), of_main.next()) else {
+        return false;
+    };
+    // No rollback undoes the first publication.
+    last.is_removal && last.is_written_with(&rows[0]) && before.is_creation && before.number > 1
 }
 
 /// Returns a goal that means the same at the servers of all releases: the last change, or the number of a version.
