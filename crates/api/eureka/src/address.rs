@@ -43,6 +43,11 @@ pub(crate) fn uses_secure_port<'d>(details: &Details, mut others: impl Iterator<
             || others.any(|other| differ_in_secure_port(details, other)))
 }
 
+/// Whether the host name is an IP address, and not the one in `ipAddr`.
+fn names_other_ip(details: &Details) -> bool {
+    ip_of(&details.host).is_some() && !is_same_host(&details.host, &details.ip)
+}
+
 /// Returns the address at which clients of other protocols call an instance, or the spare one if it has none that they could use.
 ///
 /// Eureka clients call the host name. Other clients may be unable to resolve it, so they get `ipAddr`, with three exceptions:
@@ -54,9 +59,8 @@ pub(crate) fn choose(details: &Details, is_secure: bool, is_taken: impl Fn(&Inst
     let port = if is_secure { details.secure_port } else { details.port };
     let at = |host: &str| Some(InstanceKey::new(Host::parse(host).ok()?, port.number));
     let (by_ip, by_name) = (at(&details.ip), at(&details.host));
-    let names_other_ip = ip_of(&details.host).is_some() && !is_same_host(&details.host, &details.ip);
     let is_ip_useless = is_local(&details.ip) || by_ip.as_ref().is_some_and(is_taken);
-    let prefers_name = !is_local(&details.host) && (names_other_ip || is_ip_useless);
+    let prefers_name = !is_local(&details.host) && (names_other_ip(details) || is_ip_useless);
     let chosen = if prefers_name {
         by_name.or(by_ip)
     } else {
