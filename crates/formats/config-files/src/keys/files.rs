@@ -15,7 +15,7 @@ pub fn is_dubbo_group(group: &str) -> bool {
 
 /// Whether Dubbo's applications publish this configuration when they start. With `dubbo.registry.group`, their definitions of
 /// interfaces are in a group of the team's choice, with the ids `INTERFACE:VERSION:GROUP:SIDE:APPLICATION`.
-fn is_written_by_dubbo(group: &str, id: &str) -> bool {
+pub fn is_written_by_dubbo(group: &str, id: &str) -> bool {
     let mut from_side = id.split(':').skip(3);
     let is_definition = matches!(from_side.next(), Some("provider" | "consumer")) && from_side.next().is_some();
     is_definition || is_dubbo_group(group)
