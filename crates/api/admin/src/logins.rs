@@ -1,11 +1,10 @@
 //! Rotates the password of a user, and lists the running clients that still have an old one.
 
-use crate::relay::{Query, ask_member};
+use crate::relay::{Query, ask_others};
 use crate::running_clients::own_logins;
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
-use futures_util::future::join_all;
 use hyper::StatusCode;
 use muster_admin_model::answers::AskedMember;
 use muster_admin_model::envelopes::{DONE, Done};
@@ -18,7 +17,7 @@ use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::AuditAction;
-use muster_operations::ask_members::answering;
+use muster_operations::ask_members::Absence;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::HashSet;
@@ -129,27 +128,20 @@ impl Admin {
     /// caller has checked the permission.
     pub async fn logins(&self, user: Option<&str>) -> Logins {
         let query = &Query::Logins(user.map(str::to_owned));
-        let ask = |(id, answers): (_, Result<(), String>)| async move {
-            let answer = match answers {
-                Ok(()) => ask_member::<Logins>(self, id, query).await,
-                Err(reason) => Err(reason),
-            };
-            (id, answer)
-        };
-        let answers = join_all(answering(&self.naming).into_iter().map(ask)).await;
+        let answers = ask_others::<Logins>(self, query).await;
         let mut all = own_logins(self, user);
         for (id, answer) in answers {
             let error = match answer {
-                Ok(Some(of_member)) => {
+                Ok(of_member) => {
                     all.clients.extend(of_member.clients);
                     all.cut |= of_member.cut;
                     None
                 }
-                Ok(None) => {
+                Err(Absence::OlderVersion) => {
                     all.outdated_members.push(id.0);
                     Some("it has a version before 0.6.0".to_owned())
                 }
-                Err(reason) => Some(reason),
+                Err(Absence::NoAnswer(reason)) => Some(reason),
             };
             all.members.push(AskedMember { id: id.0, error });
         }

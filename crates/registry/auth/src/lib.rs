@@ -102,6 +102,7 @@ pub use manage::Request;
 pub use muster_ldap::Servers as LdapCheck;
 pub use nacos_tokens::{LINK_KEY, NacosKey};
 pub use oauth::{AccessToken, AuthenticatedClient, TokenRequest};
+pub use password::generate_password;
 pub use provider_login::{Callback, ProviderRedirect};
 pub use records::{ADMIN_ROLE, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
 pub use roles::level_of_roles;

@@ -15,6 +15,7 @@ mod configs;
 mod connections;
 mod consoles;
 mod cut_off;
+mod daily_pages;
 mod discovery;
 mod drains;
 mod endpoints;

@@ -8,17 +8,18 @@ use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
 use crate::request::failure::not_found;
 use crate::request::frame::frame;
-use crate::request::key::{key, service_link};
-use crate::request::visit::{Visit, page};
+use crate::request::key::{key, link_about, service_link};
+use crate::request::visit::{Visit, may, page};
 use crate::service::basis;
 use crate::service::handlers::{instance_row, read};
 use crate::service::target::Target;
-use crate::service::view::{InstanceRow, kind_of, pairs};
+use crate::service::view::{InstanceRow, instance_fields, instance_link, kind_of, pairs};
 use hyper::StatusCode;
 use maud::{Markup, html};
+use muster_http::endpoint::WRITE;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::ServiceKey;
+use muster_model::{Kind, Resource, ServiceKey};
 use muster_naming::{PodEffect, PodState};
 use muster_operations::failed_checks;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
@@ -66,6 +67,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         None => StatusCode::NOT_FOUND,
     };
     let view = WhyPage {
+        may_write: may(&call, WRITE, Resource::Service(&key)),
         service: key,
         address: address.to_owned(),
         listed,
@@ -124,6 +126,8 @@ pub(crate) struct WhyPage {
     /// `None` if the instance has left.
     pub listed: Option<(InstanceRow, Why)>,
     pub changes: ChangeList,
+    /// Whether the visitor may change the service.
+    pub may_write: bool,
 }
 
 impl WhyPage {
@@ -138,7 +142,10 @@ impl WhyPage {
                 a href=(frame.link("services")) { (texts.services()) } " / "
                 a href=(service_link(service)) { (service.name()) }
             }
-            div.head { h1.long { (self.address) } }
+            div.head {
+                h1.long { (self.address) }
+                @if let Some((instance, _)) = &self.listed { (self.buttons(texts, instance)) }
+            }
             @match &self.listed {
                 Some((instance, why)) => (self.instance(texts, instance, why)),
                 None => p.sum { span.badge.off { (icon("empty", 14)) } span { (texts.has_left_list()) (texts.full_stop()) } },
@@ -147,7 +154,27 @@ impl WhyPage {
                 p.sum { a href=(Target::AtHost(host.to_owned()).page()) { (texts.everything_at(host)) } }
             }
             h2.part { (texts.changes()) }
-            (self.changes.render(texts, false, texts.no_changes()))
+            (self.changes.render(texts))
+        }
+    }
+
+    fn buttons(&self, texts: Texts, instance: &InstanceRow) -> Markup {
+        if !self.may_write || instance.is_copy {
+            return html! {};
+        }
+        let ask = |act| instance_link(&self.service, instance, act);
+        html! {
+            a.btn href=(ask("deregister")) data-dialog { (texts.deregister_ask()) }
+            @if instance.kind == Kind::Persistent {
+                a.btn href=(link_about("check", &self.service, &[("cluster", &instance.cluster)])) data-dialog { (texts.check_ask()) }
+            }
+            @if instance.enabled { a.btn href=(ask("disable")) data-dialog { (texts.disable_ask()) } } @else {
+                form method="post" action="instance" {
+                    (instance_fields(&self.service, &instance.address, instance.kind))
+                    button name="act" value="enable" { (texts.enable()) }
+                }
+            }
+            a.btn.main href=(ask("edit")) data-dialog { (texts.edit_ask()) }
         }
     }
 

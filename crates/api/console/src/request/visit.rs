@@ -20,15 +20,19 @@ use muster_http::sender::{cookie, session_token};
 use muster_model::{Access, Caller, Principal, Resource};
 use muster_naming::Context;
 use muster_operations::recent_changes::{LatestChanges, Query, latest};
+use muster_standing::Standing;
 use std::hash::{DefaultHasher, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// Nothing from other servers, no inline script, no frames, and forms only to this node.
 const CONTENT_SECURITY: HeaderValue = HeaderValue::from_static(
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; form-action 'self'; \
      frame-ancestors 'none'; base-uri 'none'",
 );
+/// The longest wait of a page for the writes of other nodes.
+const CATCH_UP_WAIT: Duration = Duration::from_millis(500);
 pub(crate) const OPTIONS_COOKIE: &str = "muster_options";
 
 /// A request for a page, with the state of the console. The frame of every page needs all of it.
@@ -67,6 +71,26 @@ impl Deref for Visit {
 impl Visit {
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).and_then(|value| value.to_str().ok())
+    }
+
+    /// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
+    pub(crate) fn asks_again(&self) -> bool {
+        self.header("cache-control") == Some("max-age=1")
+    }
+
+    /// Waits until this node has the persistent writes that any node has acknowledged. The visitor's last form may have gone to another one.
+    pub(crate) async fn catch_up(&self) {
+        let is_stranger = self.server.config.access == Mode::Enforced && self.context.caller.principal == Principal::Anonymous;
+        let is_confirmed = self.naming.standing().current() == Standing::Serving;
+        if is_stranger || self.context.access == Access::Public || self.asks_again() || !is_confirmed {
+            return;
+        }
+        let context = Context {
+            deadline: self.context.deadline.min(self.server.clock.now() + CATCH_UP_WAIT),
+            ..self.context.clone()
+        };
+        // People need the console most when the cluster fails. The page then shows what this node has.
+        let _ = self.naming.read_barrier(&context).await;
     }
 
     /// A cluster without a name is called by the address that the request names.

@@ -42,7 +42,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     // Checks the permission first, because the next step queries all members.
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
     let sees_all = call.naming.visible(&call.context).is_everything();
-    let list = if sees_all && asks_again(&call) {
+    let list = if sees_all && call.asks_again() {
         // Open pages ask again and again. Without sharing, each of them would search all services.
         let shared = call.lists.0.about(&query, call.server.clock.now());
         let read = || async {
@@ -54,7 +54,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         list(&call, &query, &namespace).await?
     };
     // The start page of somebody who may read nothing in `public`, and has only configurations.
-    let is_start = call.uri.query().is_none() && namespace != NamespaceId::public() && !asks_again(&call);
+    let is_start = call.uri.query().is_none() && namespace != NamespaceId::public() && !call.asks_again();
     if is_start && list.total == 0 && call.configs.namespaces(&call.context).contains_key(&namespace) {
         return Ok(see_other(&link("configs", &[("ns", namespace.as_str())])));
     }
@@ -71,11 +71,6 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     Ok(page(
         view.render(&frame(&call, Some(Section::Services)).counted(&view.counts)),
     ))
-}
-
-/// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
-fn asks_again(call: &Visit) -> bool {
-    call.header("cache-control") == Some("max-age=1")
 }
 
 /// Reads the part of the page that is the same for all visitors with these permissions.

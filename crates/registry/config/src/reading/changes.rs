@@ -1,10 +1,13 @@
 //! Follows the writes of configurations. There is no queue: the writes that wait are in the history.
 
 use crate::reading::history::versions;
+use crate::store::{reading, resource};
 use crate::{Store, Version};
-use muster_model::ConfigKey;
+use muster_access::Context;
+use muster_model::{ConfigKey, NamespaceId};
 use muster_persistent::{KeysChanged, config_name};
-use std::collections::{BTreeMap, HashMap};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 
@@ -50,6 +53,37 @@ impl Store {
             searched: since_ms.map(|_| String::new()),
             found: Vec::new(),
         }
+    }
+
+    /// Returns the latest writes in a namespace that the history has and the caller may read, newest first, `count` at most. It reads all
+    /// configurations of the namespace.
+    pub fn latest_writes(&self, context: &Context, namespace: &NamespaceId, count: usize) -> Vec<(ConfigKey, Version)> {
+        let (table, context) = (self.persistent().table(), reading(context));
+        let visible = self.rights().visible(&context);
+        let prefix = format!("{namespace}/");
+        let mut names = BTreeSet::from_iter(table.config_names_in_history(&prefix));
+        let current = table.current_configs().filter_map(|(path, _)| config_name(path));
+        names.extend(current.filter(|name| name.starts_with(&prefix)));
+
+        let mut written = Vec::new();
+        for name in names {
+            if let Some(key) = ConfigKey::from_name(name).filter(|key| visible.shows(resource(key))) {
+                let last_ms = table.newest_configs(name).map(|it| it.record.modified_ms).max();
+                written.push((Reverse(last_ms), name, key));
+            }
+        }
+        // Each of the first `count` configurations has a write that is newer than all writes of the others.
+        written.sort();
+        written.truncate(count);
+
+        let mut writes = Vec::new();
+        for (_, name, key) in written {
+            let newest = versions(&table, name).into_iter().take(count);
+            writes.extend(newest.map(|version| (key.clone(), version)));
+        }
+        writes.sort_by_key(|(_, version)| Reverse(version.entry.modified_ms));
+        writes.truncate(count);
+        writes
     }
 }
 
