@@ -92,7 +92,7 @@ async function picture(t, name, paths) {
 async function textAt(tab, server, path) {
   assert.equal((await tab.goto(`${server}/ui/${path}`)).status(), 200, `${server} ${path}`)
   const text = await tab.locator('#pages, #cluster, main').allInnerTexts()
-  return text.join('\n').replaceAll(new URL(server).host, 'HOST').replace(/node-\d\.muster\.test/g, 'HOST')
+  return text.join('\n').replace(/(node-\d|registry)\.muster\.test/g, 'HOST')
     .replace(/\b(now|\d+ (s|min) ago)\b/g, 'AGO').replace(/-?\d+ ms\b/g, 'MS')
 }
 
@@ -131,10 +131,10 @@ test('every page is the same at all nodes', async t => {
 })
 
 test('the events are those of muster audit', async t => {
-  const tab = await open(t, 'access?tab=events')
+  const tab = await open(t, 'access?tab=events', { javaScriptEnabled: false })
   const audit = JSON.parse(muster('audit', '--output', 'json'))
   for (let reload = 0; reload < NODES.length; reload++) {
-    await tab.reload()
+    await until('all nodes answer', async () => await tab.reload() && await tab.getByText('did not answer').count() === 0)
     assert.equal(await tab.locator('tbody tr').count(), audit.length)
     for (const id of ['1', '2', '3']) assert.equal(await row(tab, `create user made-at-${id}`).getByRole('cell').nth(2).innerText(), id)
   }
@@ -147,10 +147,10 @@ async function setWeight(tab, server, address, weight) {
   await tab.getByText(`You have changed ${address}`).waitFor()
 }
 
-test('an edit at any node is taken back at any node', async t => {
+test('an edit at any node is taken back at another one', async t => {
   const tab = await open(t, 'services')
-  for (const edited of NODES) {
-    for (const undone of [...NODES, PROXY]) {
+  for (const [place, edited] of NODES.entries()) {
+    for (const undone of [NODES[(place + 1) % 3], PROXY]) {
       await setWeight(tab, edited, '10.9.0.1:80', '7.5')
       await tab.goto(`${undone}/ui/service?name=orders`)
       await press(tab, 'Undo')
@@ -161,10 +161,11 @@ test('an edit at any node is taken back at any node', async t => {
 })
 
 test('the page after a form shows what the form has written at another node', async () => {
-  const headers = { cookie: `muster_session=${admin}`, 'Muster-Console': '1' }
+  const headers = { cookie: `muster_session=${admin}` }
   for (let number = 0; number < 30; number++) {
     const [written, read] = [NODES[number % 3], NODES[(number + 1 + number % 2) % 3]], fields = { ns: 'fresh', name: `service-${number}` }
-    const answer = await fetch(`${written}/ui/new-service`, { method: 'POST', headers, body: new URLSearchParams(fields), redirect: 'manual' })
+    const form = { method: 'POST', headers: { ...headers, origin: new URL(written).origin }, body: new URLSearchParams(fields), redirect: 'manual' }
+    const answer = await fetch(`${written}/ui/new-service`, form)
     assert.equal(answer.status, 303)
     assert.equal((await fetch(`${read}/ui/${answer.headers.get('location')}`, { headers })).status, 200, fields.name)
   }

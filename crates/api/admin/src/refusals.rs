@@ -34,7 +34,9 @@ async fn list(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<Re
         Absence::NoAnswer(reason) => reason,
         Absence::OlderVersion => "a member before version 0.6.0 remembers no refusals".to_owned(),
     };
-    let answers = ask_others::<Vec<RefusedRegistration>>(admin, &Query::Refusals).await.into_iter();
+    let answers = ask_others::<Vec<RefusedRegistration>>(admin, &Query::Refusals)
+        .await
+        .into_iter();
     let answers = BTreeMap::from_iter(answers.map(|(id, rows)| (id, rows.map_err(explained))));
     let mut all = RefusedRegistrations::default();
     all.members = asked(&answers);

@@ -114,7 +114,12 @@ pub(crate) enum Query {
     Logins(Option<String>),
     Activity,
     /// The latest edit of a service that this person has made in the console.
-    LatestEdit { by: String, namespace: String, group: String, name: String },
+    LatestEdit {
+        by: String,
+        namespace: String,
+        group: String,
+        name: String,
+    },
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -216,14 +221,13 @@ pub(crate) async fn ask_others<T: DeserializeOwned>(admin: &Admin, query: &Query
         };
         (id, answer)
     };
-    join_all(answering(&admin.naming).into_iter().map(ask)).await.into_iter().collect()
+    join_all(answering(&admin.naming).into_iter().map(ask))
+        .await
+        .into_iter()
+        .collect()
 }
 
-async fn ask_member<T: DeserializeOwned>(
-    admin: &Admin,
-    id: MemberId,
-    query: &Query,
-) -> Result<T, Absence> {
+async fn ask_member<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: &Query) -> Result<T, Absence> {
     let (transport, rpc) = (&*admin.operations.parts.transport, json_rpc(Route::Relay));
     match rpc.call(transport, id, query, QUICK_WAIT).await {
         Ok(body) => serde_json::from_slice(&body).map_err(|error| Absence::NoAnswer(error.to_string())),
@@ -270,7 +274,12 @@ async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
     match query {
         Query::Activity => to_json(&Activity::of_this_node(&admin.operations)),
         Query::Events(filter) => to_json(&own_events(admin, &filter)),
-        Query::LatestEdit { by, namespace, group, name } => {
+        Query::LatestEdit {
+            by,
+            namespace,
+            group,
+            name,
+        } => {
             let service = ServiceKey::parse(&namespace, &group, &name).map_err(|error| error.to_string())?;
             to_json(&own_edit(admin, &by, &service))
         }

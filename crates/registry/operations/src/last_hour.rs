@@ -127,11 +127,14 @@ mod tests {
     fn each_minute_has_its_own_changes_and_average_delay_and_an_hour_is_kept() {
         let hour = LastHour::default();
         let end = |changes, pushed, delays_ms| {
-            hour.end_minute(0, Totals {
-                changes,
-                pushed,
-                delays: Duration::from_millis(delays_ms),
-            });
+            hour.end_minute(
+                0,
+                Totals {
+                    changes,
+                    pushed,
+                    delays: Duration::from_millis(delays_ms),
+                },
+            );
         };
         end(10, 5, 50);
         assert!(hour.minutes().is_empty());
@@ -148,7 +151,12 @@ mod tests {
 
     #[test]
     fn the_cluster_counts_each_change_once_and_weighs_delays_by_their_pushes() {
-        let minute = |number, changes, pushed, delays_us| Minute { number, changes, pushed, delays_us };
+        let minute = |number, changes, pushed, delays_us| Minute {
+            number,
+            changes,
+            pushed,
+            delays_us,
+        };
         let one = [minute(100, 5, 3, 300), minute(102, 2, 0, 0)];
         let restarted = [minute(100, 4, 1, 500)];
         let merged = of_cluster(one.iter().chain(&restarted));

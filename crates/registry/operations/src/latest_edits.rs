@@ -48,7 +48,10 @@ pub struct Reversal {
 
 impl Reversal {
     fn new(before: &Instance, after: &Instance) -> Self {
-        let pairs = before.metadata.iter().map(|(key, value)| (key.to_owned(), value.to_owned()));
+        let pairs = before
+            .metadata
+            .iter()
+            .map(|(key, value)| (key.to_owned(), value.to_owned()));
         Self {
             address: before.key.to_string(),
             is_ephemeral: before.kind == Kind::Ephemeral,
@@ -59,7 +62,11 @@ impl Reversal {
     }
 
     pub fn kind(&self) -> Kind {
-        if self.is_ephemeral { Kind::Ephemeral } else { Kind::Persistent }
+        if self.is_ephemeral {
+            Kind::Ephemeral
+        } else {
+            Kind::Persistent
+        }
     }
 
     /// The edit that restores the earlier values.
@@ -67,7 +74,9 @@ impl Reversal {
         InstanceEdit {
             weight: self.weight.and_then(|weight| Weight::new(weight).ok()),
             enabled: self.enabled,
-            metadata: self.metadata.map(|pairs| MetadataEdit::Replace(pairs.into_iter().collect())),
+            metadata: self
+                .metadata
+                .map(|pairs| MetadataEdit::Replace(pairs.into_iter().collect())),
             ..InstanceEdit::default()
         }
     }
@@ -76,7 +85,9 @@ impl Reversal {
 /// Returns the newest edit that the members know, if it can be taken back. An older one at another member does not take its place.
 pub fn newest(answers: Answers<Option<LatestEdit>>) -> Option<LatestEdit> {
     let known = answers.into_values().flatten().flatten();
-    known.max_by_key(|edit| edit.at_ms).filter(|edit| !edit.reversals.is_empty())
+    known
+        .max_by_key(|edit| edit.at_ms)
+        .filter(|edit| !edit.reversals.is_empty())
 }
 
 /// The latest edit of each person in each service, the newest one first.
@@ -97,7 +108,14 @@ fn are_edited_equally(one: &Instance, other: &Instance) -> bool {
 
 impl LatestEdits {
     /// `before` are the instances that were edited, as they were.
-    pub fn add(&self, by: Arc<str>, clock: &Clock, service: &ServiceKey, before: Vec<Arc<Instance>>, edit: &InstanceEdit) {
+    pub fn add(
+        &self,
+        by: Arc<str>,
+        clock: &Clock,
+        service: &ServiceKey,
+        before: Vec<Arc<Instance>>,
+        edit: &InstanceEdit,
+    ) {
         // The list of this member may not show the edit yet.
         let changed = |before: Arc<Instance>| {
             let after = edit.apply(&before);
@@ -129,10 +147,17 @@ impl LatestEdits {
             let instance = listed.get(&(&after.key, after.kind));
             instance.is_some_and(|instance| are_edited_equally(instance, after))
         };
-        let reversible: &[_] = if edit.instances.iter().all(stays) { &edit.instances } else { &[] };
+        let reversible: &[_] = if edit.instances.iter().all(stays) {
+            &edit.instances
+        } else {
+            &[]
+        };
         Some(LatestEdit {
             at_ms: edit.at_ms,
-            reversals: reversible.iter().map(|(before, after)| Reversal::new(before, after)).collect(),
+            reversals: reversible
+                .iter()
+                .map(|(before, after)| Reversal::new(before, after))
+                .collect(),
         })
     }
 }

@@ -29,7 +29,10 @@ async fn a_new_instance_replaces_neither_another_one_nor_the_check_of_others_una
 
     let second = NEW.replace("10.0.0.1", "10.0.0.2").replace("NONE", "TCP");
     let warned = post(&rig, "new-instance", OWN, &second).await;
-    assert_eq!((warned.status, instances().len(), checker(&rig)), (409, 1, HealthChecker::None));
+    assert_eq!(
+        (warned.status, instances().len(), checker(&rig)),
+        (409, 1, HealthChecker::None)
+    );
     let (_, basis) = warned.body.split_once("name=\"basis\" value=\"").expect("a basis");
     let confirmed = format!("{second}&basis={}", basis.split('"').next().unwrap());
     assert_eq!(post(&rig, "new-instance", OWN, &confirmed).await.status, 303);
@@ -39,13 +42,28 @@ async fn a_new_instance_replaces_neither_another_one_nor_the_check_of_others_una
 #[tokio::test]
 async fn a_refused_instance_changes_nothing() {
     let rig = Rig::open().await;
-    for (right, wrong) in [(":5432", ""), ("weight=2", "weight=-1"), ("NONE", "PING"), ("=NONE", "=TCP&port=0"), ("DEFAULT", "a%20b")] {
+    for (right, wrong) in [
+        (":5432", ""),
+        ("weight=2", "weight=-1"),
+        ("NONE", "PING"),
+        ("=NONE", "=TCP&port=0"),
+        ("DEFAULT", "a%20b"),
+    ] {
         let refused = post(&rig, "new-instance", OWN, &NEW.replace(right, wrong)).await;
-        assert!(refused.status == 400 && refused.body.contains("role=\"alert\""), "{wrong}: {}", refused.body);
+        assert!(
+            refused.status == 400 && refused.body.contains("role=\"alert\""),
+            "{wrong}: {}",
+            refused.body
+        );
         assert!(!rig.bed.snapshot(&service("db")).exists, "{wrong}");
     }
     rig.register("db", "10.0.0.9:80", Kind::Ephemeral).await;
-    assert!(!get(&rig, "/nacos/ui/service?name=db", "").await.body.contains("new-instance"));
+    assert!(
+        !get(&rig, "/nacos/ui/service?name=db", "")
+            .await
+            .body
+            .contains("new-instance")
+    );
     let other_kind = post(&rig, "new-instance", OWN, &NEW.replace("DEFAULT", "other")).await;
     assert_eq!(other_kind.status, 400, "{}", other_kind.body);
     assert!(rig.bed.snapshot(&service("db")).settings.clusters.is_empty());
@@ -56,7 +74,12 @@ async fn the_timeline_and_the_buttons_of_an_instance_follow_the_permissions() {
     let rig = Rig::enforced().await;
     let admin = rig.admin_token().await;
     rig.register("orders", "10.0.0.1:80", Kind::Ephemeral).await;
-    for (method, id) in [("POST", "open.yaml"), ("POST", "closed.yaml"), ("POST", "gone.yaml"), ("DELETE", "gone.yaml")] {
+    for (method, id) in [
+        ("POST", "open.yaml"),
+        ("POST", "closed.yaml"),
+        ("POST", "gone.yaml"),
+        ("DELETE", "gone.yaml"),
+    ] {
         let path = format!("/v1/cs/configs?group=DEFAULT_GROUP&dataId={id}&content=hush");
         rig.call_by(admin, method, &path, "").await.is(200, "true");
     }
@@ -70,7 +93,9 @@ async fn the_timeline_and_the_buttons_of_an_instance_follow_the_permissions() {
         (&*reader, "", [false, true, false, false]),
         (&*watcher, "", [true, false, false, false]),
     ] {
-        let page = get(&rig, &format!("/nacos/ui/changes{query}"), &signed_in(token)).await.body;
+        let page = get(&rig, &format!("/nacos/ui/changes{query}"), &signed_in(token))
+            .await
+            .body;
         let shown = ["10.0.0.1:80", "id=open.yaml", "id=closed.yaml", "id=gone.yaml"].map(|text| page.contains(text));
         assert!(shown == expected && !page.contains("hush"), "{query} {shown:?}: {page}");
     }
@@ -90,6 +115,8 @@ async fn a_new_user_needs_a_typed_or_a_generated_password_which_no_browser_keeps
     assert!(made.header("cache-control").is_some_and(|it| it.contains("no-store")));
     let start = made.body.find(">muster_").expect(&made.body) + 1;
     let password = made.body[start..].split('<').next().unwrap();
-    let login = rig.form("POST", "/v1/auth/login", &format!("username=app&password={password}")).await;
+    let login = rig
+        .form("POST", "/v1/auth/login", &format!("username=app&password={password}"))
+        .await;
     assert_eq!(login.status, 200, "{}", login.body);
 }

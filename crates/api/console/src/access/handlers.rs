@@ -15,8 +15,8 @@ use crate::request::visit::{Visit, page, see_other};
 use hyper::StatusCode;
 use muster_admin_model::logins::{LoginState, Logins};
 use muster_auth::{
-    ADMIN_ROLE, Authorization, Credentials, Grant, KEEP_DEFAULT, LoginError, OAuthClient, OAuthClientEdit,
-    OldLogins, Request, User, generate_password,
+    ADMIN_ROLE, Authorization, Credentials, Grant, KEEP_DEFAULT, LoginError, OAuthClient, OAuthClientEdit, OldLogins,
+    Request, User, generate_password,
 };
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;

@@ -59,7 +59,13 @@ impl Row<'_> {
             }
             Row::Config(key, version) => {
                 let (entry, operation) = (&version.entry, operation_of(texts, version));
-                is_in([key.id.as_str(), key.group.as_str(), &entry.note, &operation, author(entry)])
+                is_in([
+                    key.id.as_str(),
+                    key.group.as_str(),
+                    &entry.note,
+                    &operation,
+                    author(entry),
+                ])
             }
         }
     }
@@ -93,11 +99,21 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         INSTANCES => Vec::new(),
         _ => call.server.listings.in_turn(call.context.source, read_writes).await?,
     };
-    let timeline = Timeline { namespace, form, instances, writes, count };
+    let timeline = Timeline {
+        namespace,
+        form,
+        instances,
+        writes,
+        count,
+    };
     let frame = frame(&call, Some(Section::Changes));
     let (title, content) = (frame.texts().changes(), timeline.render(frame.texts()));
     // A long list takes too long to read it every second.
-    Ok(page(if is_long { frame.around(title, &content) } else { frame.live(title, &content) }))
+    Ok(page(if is_long {
+        frame.around(title, &content)
+    } else {
+        frame.live(title, &content)
+    }))
 }
 
 impl Timeline {
@@ -113,7 +129,11 @@ impl Timeline {
         } else {
             rows.retain(|row| row.shows(texts, &search));
         }
-        let nothing = if search.is_empty() { texts.no_changes() } else { texts.nothing_found() };
+        let nothing = if search.is_empty() {
+            texts.no_changes()
+        } else {
+            texts.nothing_found()
+        };
         let earlier = link_in("changes", &self.namespace, &[("is", &self.form.is), ("all", "true")]);
         html! {
             div.head { h1 { (texts.changes()) } }

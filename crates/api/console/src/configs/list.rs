@@ -100,7 +100,12 @@ impl List<'_> {
         link_in(
             "configs",
             &self.namespace,
-            &[("q", &self.query.q), ("deleted", deleted), ("sort", &self.query.sort), ("page", &page)],
+            &[
+                ("q", &self.query.q),
+                ("deleted", deleted),
+                ("sort", &self.query.sort),
+                ("page", &page),
+            ],
         )
     }
 

@@ -9,9 +9,7 @@ use crate::html::Texts;
 use crate::html::format::{age, link, or_dash};
 use crate::request::visit::Visit;
 use maud::{Markup, html};
-use muster_config::{
-    Caution, Decision, Entry, FileUndo, Gray, Proposal, ProposalState, ProposedChange, UndoEffect,
-};
+use muster_config::{Caution, Decision, Entry, FileUndo, Gray, Proposal, ProposalState, ProposedChange, UndoEffect};
 use muster_config_files::mask;
 use muster_http::extract::Params;
 use muster_http::failure::Failure;

@@ -112,5 +112,13 @@ fn show(call: &Visit, service: &ServiceKey, check: &CheckView, basis: &str, refu
     let title = texts.register_title(service.name().as_str());
     let confirm = html! { button.main { (texts.register()) } };
     let back = service_link(service);
-    page(question(&frame, "new-instance", &title, refused, &fields, &back, &confirm))
+    page(question(
+        &frame,
+        "new-instance",
+        &title,
+        refused,
+        &fields,
+        &back,
+        &confirm,
+    ))
 }

@@ -17,14 +17,14 @@ pub(crate) fn routes() -> Routes<Console> {
                 .named("ui_instances_ask", "Asks whether to change several instances"),
         )
         .route(Endpoint::post("/ui/instances", WRITE, many::act).named("ui_instances", "Changes several instances"))
-        .route(
-            Endpoint::get("/ui/new-instance", WRITE, register::ask)
-                .named("ui_instance_register_ask", "Shows the form for a new persistent instance"),
-        )
-        .route(
-            Endpoint::post("/ui/new-instance", WRITE, register::act)
-                .named("ui_instance_register", "Registers a persistent instance, and sets its health check"),
-        )
+        .route(Endpoint::get("/ui/new-instance", WRITE, register::ask).named(
+            "ui_instance_register_ask",
+            "Shows the form for a new persistent instance",
+        ))
+        .route(Endpoint::post("/ui/new-instance", WRITE, register::act).named(
+            "ui_instance_register",
+            "Registers a persistent instance, and sets its health check",
+        ))
         .route(Endpoint::post("/ui/undo", WRITE, undo::undo).named(
             "ui_undo",
             "Takes back the visitor's latest change of a service's instances",

@@ -53,7 +53,9 @@ pub(super) async fn undo(call: Visit) -> Result<Reply, Failure> {
     }
     for reversal in latest.reversals {
         let (instance, kind) = (parse_address(&reversal.address)?, Some(reversal.kind()));
-        naming.edit(&call.context, &service, &instance, kind, reversal.into_edit()).await?;
+        naming
+            .edit(&call.context, &service, &instance, kind, reversal.into_edit())
+            .await?;
     }
     Ok(see_other(&service_link(&service)))
 }

@@ -48,7 +48,9 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         local: view.local.0,
         leader: status.leader.map(|id| id.0),
         quorum: view.quorum,
-        is_examination_current: examination.as_ref().is_some_and(|it| it.outline == Outline::of(&status, &view)),
+        is_examination_current: examination
+            .as_ref()
+            .is_some_and(|it| it.outline == Outline::of(&status, &view)),
         examination,
         restores: naming.unfinished_restores(&call.context)?,
         now_ms: call.server.clock.wall_ms(),

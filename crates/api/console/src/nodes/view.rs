@@ -92,7 +92,10 @@ impl NodesPage {
     /// An examination is some seconds older than the rest of the page, and must not contradict it.
     fn findings(&self, texts: Texts) -> Markup {
         let may_pass = self.is_examination_current && !self.cluster.has_silent_member();
-        let shown = self.examination.as_ref().filter(|it| may_pass || !it.problems.is_empty());
+        let shown = self
+            .examination
+            .as_ref()
+            .filter(|it| may_pass || !it.problems.is_empty());
         let Some(examination) = shown else {
             return html! { div.card #findings { p.reason.dim { (texts.being_examined()) } } };
         };

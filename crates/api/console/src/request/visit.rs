@@ -80,7 +80,8 @@ impl Visit {
 
     /// Waits until this node has the persistent writes that any node has acknowledged. The visitor's last form may have gone to another one.
     pub(crate) async fn catch_up(&self) {
-        let is_stranger = self.server.config.access == Mode::Enforced && self.context.caller.principal == Principal::Anonymous;
+        let is_stranger =
+            self.server.config.access == Mode::Enforced && self.context.caller.principal == Principal::Anonymous;
         let is_confirmed = self.naming.standing().current() == Standing::Serving;
         if is_stranger || self.context.access == Access::Public || self.asks_again() || !is_confirmed {
             return;

@@ -38,7 +38,9 @@ impl Cluster {
     }
 
     pub(crate) async fn save(&self, call: &Visit, settings: ClusterSettings) -> Result<(), Failure> {
-        let saved = call.naming.set_cluster(&call.context, &self.service, &self.name, settings);
+        let saved = call
+            .naming
+            .set_cluster(&call.context, &self.service, &self.name, settings);
         Ok(saved.await?)
     }
 }

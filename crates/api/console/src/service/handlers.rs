@@ -84,7 +84,10 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
         dns_name: call.operations.parts.dns.as_ref().and_then(|dns| dns.name_of(&key)),
         tab,
         may_write: may(call, Access::Naming(Action::Write), Resource::Service(&key)),
-        takes_persistent: snapshot.instances.iter().all(|it| it.kind == Kind::Persistent || it.is_copy()),
+        takes_persistent: snapshot
+            .instances
+            .iter()
+            .all(|it| it.kind == Kind::Persistent || it.is_copy()),
         search: search.to_owned(),
         page: asked.page(),
         total: 0,
