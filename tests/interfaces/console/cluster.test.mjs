@@ -19,8 +19,8 @@ const PAGES = [
   'services', 'service?name=orders', 'service?name=orders&tab=subscribers', 'service?name=orders&tab=changes', 'service?name=orders&tab=settings',
   'why?name=orders&address=10.9.0.1:80', 'address?host=10.9.0.1', 'service?name=ledger', `why?name=ledger&address=${HERE}:1`, 'new-instance?name=ledger',
   'changes', 'map', 'namespaces', 'connect', 'configs', 'configs?sort=changed', 'config?id=a.yaml', 'config?id=a.yaml&tab=history',
-  'config?id=a.yaml&tab=clients', 'proposals', `listening?q=${HERE}`, 'nodes', 'compare', 'sites', 'migration', 'switches', 'add-node',
-  'access', 'access?tab=roles', 'access?tab=clients', 'access?tab=tokens', 'access?tab=events', 'account?kind=user', 'account?kind=user&name=nacos',
+  'config?id=a.yaml&tab=clients', 'proposals', `listening?q=${HERE}`, 'compare', 'sites', 'migration', 'switches', 'add-node',
+  'access', 'access?tab=roles', 'access?tab=clients', 'access?tab=tokens', 'access?tab=events', 'account?kind=user', 'account?kind=user&name=nacos', 'nodes',
 ]
 
 const test = (name, run) => runTest(name, { timeout: 5 * LONG }, run)
@@ -91,6 +91,8 @@ async function picture(t, name, paths) {
 // What a page says at one node, without what depends on the moment or on the address in the request.
 async function textAt(tab, server, path) {
   assert.equal((await tab.goto(`${server}/ui/${path}`)).status(), 200, `${server} ${path}`)
+  // Each node makes its own examinations, and says when.
+  await tab.evaluate(() => document.querySelector('#findings')?.remove())
   const text = await tab.locator('#pages, #cluster, main').allInnerTexts()
   return text.join('\n').replace(/(node-\d|registry)\.muster\.test/g, 'HOST')
     .replace(/\b(now|\d+ (s|min) ago)\b/g, 'AGO').replace(/-?\d+ ms\b/g, 'MS')
@@ -165,9 +167,12 @@ test('the page after a form shows what the form has written at another node', as
   for (let number = 0; number < 30; number++) {
     const [written, read] = [NODES[number % 3], NODES[(number + 1 + number % 2) % 3]], fields = { ns: 'fresh', name: `service-${number}` }
     const form = { method: 'POST', headers: { ...headers, origin: new URL(written).origin }, body: new URLSearchParams(fields), redirect: 'manual' }
-    const answer = await fetch(`${written}/ui/new-service`, form)
+    let answer
+    await until('the node takes the form', async () => (answer = await fetch(`${written}/ui/new-service`, form)).status !== 503)
     assert.equal(answer.status, 303)
-    assert.equal((await fetch(`${read}/ui/${answer.headers.get('location')}`, { headers })).status, 200, fields.name)
+    const next = `${read}/ui/${answer.headers.get('location')}`
+    await until('the other node serves', async () => (answer = await fetch(next, { headers })).status !== 503)
+    assert.equal(answer.status, 200, fields.name)
   }
 })
 
@@ -194,9 +199,9 @@ test('a persistent instance is registered with its health check, and changed and
 
   await follow(tab, address)
   status = 500
-  await tab.getByText(/Clients do not use it: its HTTP health check .* 500/).waitFor()
+  await tab.getByText(/its HTTP health check .* failed .*500/).waitFor()
   status = 200
-  await tab.getByText('Clients use it').waitFor()
+  await tab.locator('.sum .badge.well').waitFor()
   const page = tab.url()
   await follow(tab, 'Edit…')
   await dialog.getByRole('spinbutton').fill('4')

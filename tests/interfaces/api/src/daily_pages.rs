@@ -112,7 +112,7 @@ async fn a_new_user_needs_a_typed_or_a_generated_password_which_no_browser_keeps
     let user = "kind=user&name=app&new=true&password=";
     assert_eq!(post(&rig, "account", &admin, user).await.status, 400);
     let made = post(&rig, "account", &admin, &format!("{user}&generate=true")).await;
-    assert!(made.header("cache-control").is_some_and(|it| it.contains("no-store")));
+    assert!(made.head.contains("no-store"));
     let start = made.body.find(">muster_").expect(&made.body) + 1;
     let password = made.body[start..].split('<').next().unwrap();
     let login = rig

@@ -184,7 +184,7 @@ fn write_row(texts: Texts, key: &ConfigKey, version: &Version, now_ms: u64) -> M
     html! { tr id=(short_id('v', &(key, entry.version))) {
         td { (age(texts, entry.modified_ms, now_ms)) }
         td.long {
-            a href=(link_to("config", key, &[])) { (wrappable(key.id.as_str())) } " " small { (texts.config()) }
+            a href=(link_to("config", key, &[])) { (wrappable(key.id.as_str())) }
             // On narrow screens, instead of the next column.
             small.slim { (name) }
         }
@@ -193,7 +193,7 @@ fn write_row(texts: Texts, key: &ConfigKey, version: &Version, now_ms: u64) -> M
             a.name.term href=(link_to("config-diff", key, &[("to", &entry.version.to_string())])) { (operation_of(texts, version)) }
             @if let Some(gray) = &entry.gray { " " small { (texts.gray()) " · " (audience(texts, &gray.rule)) } }
         }
-        td.wide { (author(entry)) (review_mark(texts, entry)) @if !entry.note.is_empty() { " · " bdi.dim { (entry.note) } } }
+        td.wide.plain { (author(entry)) (review_mark(texts, entry)) @if !entry.note.is_empty() { " · " bdi.dim { (entry.note) } } }
         td.mid { @if version.is_current { a href=(link_to("config", key, &[("tab", "clients")])) { (texts.listeners()) } } @else { (texts.no_details()) } }
     } }
 }
