@@ -19,8 +19,10 @@ use muster_http::reply::Reply;
 use muster_http::sender::{cookie, session_token};
 use muster_model::{Access, Caller, Principal, Resource};
 use muster_naming::Context;
+use muster_operations::ask_members::answering;
 use muster_operations::recent_changes::{LatestChanges, Query, latest};
 use muster_standing::Standing;
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
@@ -92,6 +94,17 @@ impl Visit {
         };
         // People need the console most when the cluster fails. The page then shows what this node has.
         let _ = self.naming.read_barrier(&context).await;
+    }
+
+    /// The members whose clients a page lacks: the `silent` ones, and those that count as dead. These may only be cut off, and keep theirs.
+    pub(crate) fn missing_members(&self, silent: impl IntoIterator<Item = u64>) -> Vec<u64> {
+        let mut missing = BTreeSet::from_iter(silent);
+        for (member, answers) in answering(&self.naming) {
+            if answers.is_err() {
+                missing.insert(member.0);
+            }
+        }
+        missing.into_iter().collect()
     }
 
     /// A cluster without a name is called by the address that the request names.

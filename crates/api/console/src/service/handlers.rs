@@ -56,7 +56,7 @@ pub(crate) async fn read(call: &Visit, key: &ServiceKey) -> Result<ServiceSummar
     Ok(ServiceSummary {
         row: row(call, &overview, &call.naming.namesakes(&call.context, missing)),
         overview,
-        silent: silent.into_iter().map(|member| member.0).collect(),
+        silent: call.missing_members(silent.into_iter().map(|member| member.0)),
     })
 }
 

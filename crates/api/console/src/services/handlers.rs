@@ -87,7 +87,7 @@ async fn list(call: &Visit, query: &ServicesQuery, namespace: &NamespaceId) -> R
             rows: rows(call, &overview.services),
             elsewhere: elsewhere(call, query, namespace, &overview)?,
             unknown_key: ServiceSearch::unknown_key(&query.search).map(str::to_owned),
-            silent: silent.iter().map(|member| member.0).collect(),
+            silent: call.missing_members(silent.iter().map(|member| member.0)),
             is_complete,
             may_write: false,
             address: String::new(),
