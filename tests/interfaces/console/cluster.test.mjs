@@ -314,8 +314,8 @@ async function watchNodes(tab, settled) {
   }
 }
 
-async function namesMissing(tab, ids) {
-  for (const path of ['services', 'service?name=orders', 'changes', 'map', 'config?id=a.yaml', 'nodes', 'access?tab=events']) {
+async function namesMissing(tab, ids, ...morePages) {
+  for (const path of ['services', 'service?name=orders', 'changes', 'map', 'nodes', 'access?tab=events', ...morePages]) {
     await tab.goto(`${PROXY}/ui/${path}`)
     const named = (await tab.getByRole('main').innerText()).matchAll(/Node (\d) did not answer/g)
     assert.deepEqual([...new Set([...named].map(found => found[1]))], ids, path)
@@ -329,7 +329,7 @@ test('with one node down, each page names the missing part and is the same at th
   await offered.goto(`${PROXY}/ui/service?name=orders`)
   await fault('kill/1')
   await watchNodes(tab, page => page.down === 1 && /Examined: [^·]*$/.test(page.findings) && /leader \d/i.test(page.text))
-  await namesMissing(tab, ['1'])
+  await namesMissing(tab, ['1'], 'config?id=a.yaml')
   await areSameAt(t, [NODES[1], NODES[2], PROXY])
   await picture(t, 'one-down', ['nodes', 'access?tab=events', 'changes'])
 
@@ -348,6 +348,9 @@ test('with two nodes down, every page loads and names the missing parts, and a p
   await fault('kill/3')
   await watchNodes(tab, page => page.down === 2 && page.text.includes('Node 1 has served this page and cannot reach a majority') && page.text.includes('no leader'))
   await namesMissing(tab, ['2', '3'])
+  // Without a leader, this page asks no node for its clients.
+  await tab.goto(`${PROXY}/ui/config?id=a.yaml`)
+  await tab.getByText('The clients cannot be counted without a leader.').first().waitFor()
   await areSameAt(t, [NODES[0], PROXY])
   await picture(t, 'two-down', ['nodes', 'services'])
 
