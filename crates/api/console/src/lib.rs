@@ -71,13 +71,15 @@ pub fn api(state: Option<&Arc<Console>>) -> Api {
         .layer(|console| from_fn_with_state(console.clone(), finish));
     Api::new(routes, state, failure::DIALECT, Login::Session)
         .claims(&["/ui"])
-        .fallback(session::welcome::welcome)
+        .waits_for(|request| Box::pin(request::catch_up::catch_up(request)))
+        .fallback(|head, stage| {
+            session::welcome::welcome(head, stage).or_else(|| request::assets::of_other_version(head, stage))
+        })
 }
 
 /// Shows the failure of a handler as a page, and compresses the page.
 async fn finish(visit: Visit, request: Request, next: Next) -> Result<Reply, Failure> {
     let only_reads = request.method() == hyper::Method::GET;
-    visit.catch_up().await;
     let handled = outcome(next.run(request).await).await;
     let mut reply = failure::shown(&visit, handled)?;
     if only_reads {

@@ -120,3 +120,25 @@ async fn a_new_user_needs_a_typed_or_a_generated_password_which_no_browser_keeps
         .await;
     assert_eq!(login.status, 200, "{}", login.body);
 }
+
+#[tokio::test]
+async fn a_page_of_another_version_gets_the_files_of_this_node_which_no_browser_keeps() {
+    let rig = Rig::enforced().await;
+    for (file, kind) in [
+        ("console-0123456789abcdef.css", "text/css"),
+        ("console-0123456789abcdef.js", "text/javascript"),
+        ("editor-0123456789abcdef.js", "text/javascript"),
+    ] {
+        let answer = get(&rig, &format!("/nacos/ui/{file}"), "").await;
+        assert_eq!(answer.status, 200, "{file}");
+        assert!(answer.head.contains("no-store") && !answer.head.contains("immutable"));
+        assert!(answer.header("content-type").unwrap().starts_with(kind), "{file}");
+    }
+    for file in [
+        "console-0123.css",
+        "editor-0123456789abcdef.css",
+        "other-0123456789abcdef.js",
+    ] {
+        assert_eq!(get(&rig, &format!("/nacos/ui/{file}"), "").await.status, 404, "{file}");
+    }
+}

@@ -49,6 +49,9 @@ impl Row<'_> {
 
     /// Whether the row shows this text, which is in lower case.
     fn shows(&self, texts: Texts, text: &str) -> bool {
+        if text.is_empty() {
+            return true;
+        }
         let is_in = |shown: [&str; 5]| shown.iter().any(|shown| shown.to_lowercase().contains(text));
         match self {
             Row::Instance(row) => {
@@ -94,10 +97,13 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         CONFIGS => ChangeList::empty(call.server.clock.wall_ms()),
         _ => list(&call, query, count).await?,
     };
-    let read_writes = || call.configs.latest_writes(&call.context, &namespace, count);
+    let frame = frame(&call, Some(Section::Changes));
+    let (texts, search) = (frame.texts(), form.q.to_lowercase());
+    let is_found = |key: &ConfigKey, version: &Version| Row::Config(key, version).shows(texts, &search);
+    let read_writes = || call.configs.latest_writes(&call.context, &namespace, count, is_found);
     let writes = match &*form.is {
         INSTANCES => Vec::new(),
-        _ => call.server.listings.in_turn(call.context.source, read_writes).await?,
+        _ => call.server.budget.inspect(&call.context, read_writes).await?,
     };
     let timeline = Timeline {
         namespace,
@@ -106,8 +112,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         writes,
         count,
     };
-    let frame = frame(&call, Some(Section::Changes));
-    let (title, content) = (frame.texts().changes(), timeline.render(frame.texts()));
+    let (title, content) = (texts.changes(), timeline.render(texts));
     // A long list takes too long to read it every second.
     Ok(page(if is_long {
         frame.around(title, &content)
@@ -122,13 +127,10 @@ impl Timeline {
         let writes = self.writes.iter().map(|(key, version)| Row::Config(key, version));
         let mut rows: Vec<_> = instances.chain(writes).collect();
         rows.sort_by_key(|row| Reverse(row.time_ms()));
-        let is_cut = rows.len() >= self.count;
         let search = self.form.q.to_lowercase();
-        if search.is_empty() {
-            rows.truncate(self.count);
-        } else {
-            rows.retain(|row| row.shows(texts, &search));
-        }
+        rows.retain(|row| row.shows(texts, &search));
+        let is_cut = rows.len() >= self.count;
+        rows.truncate(self.count);
         let nothing = if search.is_empty() {
             texts.no_changes()
         } else {

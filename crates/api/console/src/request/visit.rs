@@ -21,20 +21,16 @@ use muster_model::{Access, Caller, Principal, Resource};
 use muster_naming::Context;
 use muster_operations::ask_members::answering;
 use muster_operations::recent_changes::{LatestChanges, Query, latest};
-use muster_standing::Standing;
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
-use std::time::Duration;
 
 /// Nothing from other servers, no inline script, no frames, and forms only to this node.
 const CONTENT_SECURITY: HeaderValue = HeaderValue::from_static(
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; form-action 'self'; \
      frame-ancestors 'none'; base-uri 'none'",
 );
-/// The longest wait of a page for the writes of other nodes.
-const CATCH_UP_WAIT: Duration = Duration::from_millis(500);
 pub(crate) const OPTIONS_COOKIE: &str = "muster_options";
 
 /// A request for a page, with the state of the console. The frame of every page needs all of it.
@@ -75,27 +71,6 @@ impl Visit {
         self.headers.get(name).and_then(|value| value.to_str().ok())
     }
 
-    /// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
-    pub(crate) fn asks_again(&self) -> bool {
-        self.header("cache-control") == Some("max-age=1")
-    }
-
-    /// Waits until this node has the persistent writes that any node has acknowledged. The visitor's last form may have gone to another one.
-    pub(crate) async fn catch_up(&self) {
-        let is_stranger =
-            self.server.config.access == Mode::Enforced && self.context.caller.principal == Principal::Anonymous;
-        let is_confirmed = self.naming.standing().current() == Standing::Serving;
-        if is_stranger || self.context.access == Access::Public || self.asks_again() || !is_confirmed {
-            return;
-        }
-        let context = Context {
-            deadline: self.context.deadline.min(self.server.clock.now() + CATCH_UP_WAIT),
-            ..self.context.clone()
-        };
-        // People need the console most when the cluster fails. The page then shows what this node has.
-        let _ = self.naming.read_barrier(&context).await;
-    }
-
     /// The members whose clients a page lacks: the `silent` ones, and those that count as dead. These may only be cut off, and keep theirs.
     pub(crate) fn missing_members(&self, silent: impl IntoIterator<Item = u64>) -> Vec<u64> {
         let mut missing = BTreeSet::from_iter(silent);
@@ -122,6 +97,11 @@ impl Visit {
         let found = latest(&self.operations, &self.naming, &self.context, turns, query, count);
         found.await.map_err(listings::refused)
     }
+}
+
+/// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
+pub(crate) fn asks_again(headers: &HeaderMap) -> bool {
+    headers.get(header::CACHE_CONTROL).is_some_and(|it| it == "max-age=1")
 }
 
 /// Reads what the visitor prefers: from the cookie, and the language otherwise from the browser.

@@ -8,7 +8,7 @@ use crate::request::frame::frame;
 use crate::request::key::namespace;
 use crate::request::namespace::listed_namespace;
 use crate::request::service_list::{Cause, ServiceRow, ServicesPage, ServicesQuery};
-use crate::request::visit::{Visit, may, own_address, page, see_other};
+use crate::request::visit::{Visit, asks_again, may, own_address, page, see_other};
 use muster_http::endpoint::WRITE;
 use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
@@ -42,7 +42,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     // Checks the permission first, because the next step queries all members.
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
     let sees_all = call.naming.visible(&call.context).is_everything();
-    let list = if sees_all && call.asks_again() {
+    let list = if sees_all && asks_again(&call.headers) {
         // Open pages ask again and again. Without sharing, each of them would search all services.
         let shared = call.lists.0.about(&query, call.server.clock.now());
         let read = || async {
@@ -54,7 +54,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         list(&call, &query, &namespace).await?
     };
     // The start page of somebody who may read nothing in `public`, and has only configurations.
-    let is_start = call.uri.query().is_none() && namespace != NamespaceId::public() && !call.asks_again();
+    let is_start = call.uri.query().is_none() && namespace != NamespaceId::public() && !asks_again(&call.headers);
     if is_start && list.total == 0 && call.configs.namespaces(&call.context).contains_key(&namespace) {
         return Ok(see_other(&link("configs", &[("ns", namespace.as_str())])));
     }

@@ -18,6 +18,9 @@ const BATCH: usize = 256;
 /// How many configurations a search of the history holds at a time.
 const SEARCHED_MAX: usize = 4_096;
 
+/// Sorts writes, the newest first: the time, the name of the configuration, and the number of the version.
+type Place<'a> = (Reverse<u64>, &'a str, Reverse<u64>);
+
 /// The writes of configurations, those of each one in order. It checks no permissions: see [`Store::shows`].
 pub struct Changes {
     store: Store,
@@ -55,9 +58,15 @@ impl Store {
         }
     }
 
-    /// Returns the latest writes in a namespace that the history has and the caller may read, newest first, `count` at most. It reads all
-    /// configurations of the namespace.
-    pub fn latest_writes(&self, context: &Context, namespace: &NamespaceId, count: usize) -> Vec<(ConfigKey, Version)> {
+    /// Returns the latest writes in a namespace that the history has, the caller may read and `is_wanted` selects: newest first, and
+    /// `count` at most. It reads the last write of each configuration of the namespace, and all histories if few writes are wanted.
+    pub fn latest_writes(
+        &self,
+        context: &Context,
+        namespace: &NamespaceId,
+        count: usize,
+        is_wanted: impl Fn(&ConfigKey, &Version) -> bool,
+    ) -> Vec<(ConfigKey, Version)> {
         let (table, context) = (self.persistent().table(), reading(context));
         let visible = self.rights().visible(&context);
         let prefix = format!("{namespace}/");
@@ -69,21 +78,27 @@ impl Store {
         for name in names {
             if let Some(key) = ConfigKey::from_name(name).filter(|key| visible.shows(resource(key))) {
                 let last_ms = table.newest_configs(name).map(|it| it.record.modified_ms).max();
-                written.push((Reverse(last_ms), name, key));
+                written.extend(last_ms.map(|last_ms| (Reverse(last_ms), name, key)));
             }
         }
-        // Each of the first `count` configurations has a write that is newer than all writes of the others.
         written.sort();
-        written.truncate(count);
 
-        let mut writes = Vec::new();
-        for (_, name, key) in written {
-            let newest = versions(&table, name).into_iter().take(count);
-            writes.extend(newest.map(|version| (key.clone(), version)));
+        let mut writes: BTreeMap<Place<'_>, _> = BTreeMap::new();
+        for (last_ms, name, key) in written {
+            let oldest_ms = writes.last_key_value().map(|((time_ms, ..), _)| *time_ms);
+            // No write of this configuration, or of those after it, is newer than one that is collected.
+            if writes.len() == count && oldest_ms.is_none_or(|oldest_ms| oldest_ms.0 >= last_ms.0) {
+                break;
+            }
+            for version in versions(&table, name).into_iter().filter(|it| is_wanted(&key, it)) {
+                let place = (Reverse(version.entry.modified_ms), name, Reverse(version.entry.version));
+                writes.insert(place, (key.clone(), version));
+                if writes.len() > count {
+                    writes.pop_last();
+                }
+            }
         }
-        writes.sort_by_key(|(_, version)| Reverse(version.entry.modified_ms));
-        writes.truncate(count);
-        writes
+        writes.into_values().collect()
     }
 }
 
