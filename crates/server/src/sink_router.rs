@@ -1,7 +1,6 @@
 //! Chooses how a push is sent: as a datagram or on a gRPC connection.
 
-use muster_model::ServiceSnapshot;
-use muster_push::{Delivery, SendOutcome, Sink, SubscriptionInfo, SubscriptionKey, Target};
+use muster_push::{Delivery, SendOutcome, Sink, Target};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -21,21 +20,13 @@ impl SinkRouter {
 impl Sink for SinkRouter {
     fn deliver(&self, delivery: &Delivery) -> SendOutcome {
         match delivery.key.target {
-            Target::Udp(_) | Target::UdpById { .. } => self.udp.deliver(delivery),
+            Target::Udp(_) => self.udp.deliver(delivery),
             Target::Connection { .. } => self.connections.deliver(delivery),
         }
     }
 
     fn allows(&self, address: SocketAddr) -> bool {
         self.udp.allows(address)
-    }
-
-    fn fits(&self, key: &SubscriptionKey, info: &SubscriptionInfo, list: &ServiceSnapshot) -> bool {
-        self.udp.fits(key, info, list)
-    }
-
-    fn udp_port(&self) -> Option<u16> {
-        self.udp.udp_port()
     }
 
     fn probe(&self, address: SocketAddr, token: u64) {
@@ -46,7 +37,8 @@ impl Sink for SinkRouter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use muster_model::{ConnectionId, Principal};
+    use muster_model::{ConnectionId, Principal, ServiceSnapshot};
+    use muster_push::{SubscriptionInfo, SubscriptionKey};
 
     struct Says(SendOutcome);
 
@@ -71,7 +63,6 @@ mod tests {
                 datagram_bytes_max: 1_400,
                 reads_answer_first: false,
                 delays_beat_after_change: false,
-                fetches_gzip: false,
                 takes_deltas: false,
                 earliest_ms: 0,
                 reported_ip: None,
@@ -80,7 +71,6 @@ mod tests {
             snapshot: Arc::new(ServiceSnapshot::new(service, 1, [])),
             base: None,
             token: 1,
-            route: None,
         }
     }
 

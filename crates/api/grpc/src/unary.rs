@@ -201,7 +201,7 @@ async fn handle(
     }
     if !registry.request_rate.allows(connection.peer.ip()) {
         GRPC_LIMITED.inc();
-        return request_type.limit(connection.library());
+        return request_type.limit();
     }
     call_handler(
         registry,
@@ -241,7 +241,7 @@ async fn call_handler(
         Ok(caller) => caller,
         Err(error) => {
             span.record("error", true);
-            return request_type.refuse(error, connection.library());
+            return request_type.refuse(error);
         }
     };
     if connection.has_new_login(&caller) {

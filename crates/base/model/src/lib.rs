@@ -12,7 +12,6 @@
 //! crate `wire` encodes them for clients, and the crates that store or replicate them have formats of their own.
 
 mod access;
-mod address;
 mod attempt;
 mod audit_action;
 mod caller;
@@ -48,7 +47,6 @@ mod translation;
 mod until_restart;
 
 pub use access::{Access, Action};
-pub use address::{AddressSet, canonical_host, instance_at, is_same_host};
 pub use attempt::RegistrationAttempt;
 pub use audit_action::AuditAction;
 pub use caller::{

@@ -14,7 +14,6 @@ pub mod envelopes;
 pub mod logins;
 pub mod migration;
 pub mod pods;
-pub mod pushes;
 pub mod refusals;
 #[doc(hidden)]
 pub mod sentences;

@@ -18,10 +18,10 @@ use std::sync::Arc;
 #[serde(default)]
 pub(crate) struct Filter {
     /// the most events
-    pub(crate) count: usize,
+    count: usize,
     /// only events with this end
     #[schemars(extend("enum" = ["done", "refused", "observed", "failed"]))]
-    pub(crate) outcome: Option<String>,
+    outcome: Option<String>,
 }
 
 impl Default for Filter {

@@ -109,8 +109,6 @@ pub(crate) struct Frame {
     pub current: Option<Section>,
     /// The namespace of the page, which the links to other pages keep. Empty for `public`.
     pub namespace: String,
-    /// The proposals that wait for a reviewer.
-    pub waiting_proposals: usize,
     pub cluster: Option<ClusterStrip>,
     /// `None` before the visitor has signed in.
     pub finder: Option<Finder>,
@@ -152,7 +150,7 @@ impl Frame {
             (document(self.options, &self.label.title(title), &html! {
                 a.skip href="#main" { (texts.skip()) }
                 header.top data-colour=(self.label.colour) {
-                    a.brand href=(self.link("services")) { (icon("mark", 16)) span { "muster" } }
+                    a.brand href=(self.link("services")) { (icon("mark", 16)) "muster" }
                     (self.label.badge())
                     nav #pages aria-label=(texts.pages()) {
                         @for section in &self.sections {
@@ -160,16 +158,13 @@ impl Frame {
                                 (section.label(texts))
                             }
                         }
-                        @if self.waiting_proposals > 0 {
-                            a #waiting href=(self.link("proposals")) { b.warn { (texts.waiting_proposals(self.waiting_proposals)) } }
-                        }
                     }
                     div.strip {
                         @if let Some(cluster) = &self.cluster { (strip(texts, cluster, self.sections.contains(&Section::Nodes))) }
                         button #live .quiet.well type="button" hidden { (texts.live()) }
                         button.quiet type="button" popovertarget="options" title=(texts.options()) {
                             @match &self.visitor {
-                                Visitor::User(name) | Visitor::External(name) => span.visitor { (name) },
+                                Visitor::User(name) | Visitor::External(name) => (name),
                                 _ => { (icon("options", 14)) span.hidden { (texts.options()) } }
                             }
                         }

@@ -1,7 +1,7 @@
 //! The page of one service: its instances, subscribers, settings and health checks.
 
 pub(crate) mod basis;
-pub(crate) mod checks;
+mod checks;
 pub(crate) mod handlers;
 pub(crate) mod metadata;
 pub(crate) mod routes;

@@ -22,7 +22,6 @@ mod proposal;
 mod protect;
 mod publish;
 mod rollback;
-mod rollback_goal;
 mod source;
 mod target;
 mod versions;
