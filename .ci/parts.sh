@@ -172,6 +172,7 @@ part_apis() {
 
 part_console() {
   step browser need chromium:chromium
+  step surroundings install_surroundings
   step console cargo xtask console
 }
 

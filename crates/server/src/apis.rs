@@ -1,6 +1,7 @@
 //! All APIs of the HTTP server, in both stages of the node.
 
 use crate::doctor::Examiner;
+use crate::relay::Relay;
 use muster_admin::{Admin, OwnSettings};
 use muster_auth::Auth;
 use muster_collector::{Collector, Traces};
@@ -106,11 +107,7 @@ impl States {
             parts.tasks,
         );
         muster_admin::serve_members(&admin);
-        let asking = admin.clone();
-        let logins_of: muster_console::LoginsOf = Box::new(move |user| {
-            let admin = asking.clone();
-            Box::pin(async move { admin.logins(Some(&user)).await })
-        });
+        let members = Box::new(Relay(admin.clone()));
         let share = &server.config.source_share;
         Self {
             nacos: Arc::new(Nacos::new(
@@ -135,7 +132,7 @@ impl States {
                 sites: parts.sites,
                 traces: traces.clone(),
                 registered_by: muster_eureka::registered_by,
-                logins_of,
+                members,
                 findings: Box::new(examiner),
                 label: parts.console_label,
                 lists: muster_console::ServiceLists::default(),

@@ -31,6 +31,7 @@ mod metrics;
 mod names;
 mod next_start;
 mod node;
+mod relay;
 mod reload;
 pub mod saved_configs;
 mod sealed;

@@ -28,10 +28,14 @@ pub(crate) fn may_be_secret(value: &Path) -> bool {
     if value == Path::new("-") || value.exists() || folder.is_some_and(Path::is_dir) {
         return false;
     }
-    let is_plain = |it: char| it.is_ascii_lowercase() || it.is_ascii_digit() || "/._-~".contains(it);
     let has_extension = EXTENSIONS.iter().any(|known| value.extension() == Some(known.as_ref()));
-    let is_path = value.to_string_lossy().chars().all(is_plain) && (folder.is_some() || has_extension);
+    let is_path = has_plain_characters(value) && (folder.is_some() || has_extension);
     !is_path
+}
+
+fn has_plain_characters(path: &Path) -> bool {
+    let is_plain = |it: char| it.is_ascii_lowercase() || it.is_ascii_digit() || "/._-~".contains(it);
+    path.to_string_lossy().chars().all(is_plain)
 }
 
 /// Replaces the values in a tree of settings that may be secrets, and returns their keys. `key` is that of `tree` itself.

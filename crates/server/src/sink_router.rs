@@ -1,6 +1,7 @@
 //! Chooses how a push is sent: as a datagram or on a gRPC connection.
 
-use muster_push::{Delivery, SendOutcome, Sink, Target};
+use muster_model::ServiceSnapshot;
+use muster_push::{Delivery, SendOutcome, Sink, SubscriptionInfo, SubscriptionKey, Target};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -20,13 +21,21 @@ impl SinkRouter {
 impl Sink for SinkRouter {
     fn deliver(&self, delivery: &Delivery) -> SendOutcome {
         match delivery.key.target {
-            Target::Udp(_) => self.udp.deliver(delivery),
+            Target::Udp(_) | Target::UdpById { .. } => self.udp.deliver(delivery),
             Target::Connection { .. } => self.connections.deliver(delivery),
         }
     }
 
     fn allows(&self, address: SocketAddr) -> bool {
         self.udp.allows(address)
+    }
+
+    fn fits(&self, key: &SubscriptionKey, info: &SubscriptionInfo, list: &ServiceSnapshot) -> bool {
+        self.udp.fits(key, info, list)
+    }
+
+    fn udp_port(&self) -> Option<u16> {
+        self.udp.udp_port()
     }
 
     fn probe(&self, address: SocketAddr, token: u64) {
@@ -37,8 +46,7 @@ impl Sink for SinkRouter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use muster_model::{ConnectionId, Principal, ServiceSnapshot};
-    use muster_push::{SubscriptionInfo, SubscriptionKey};
+    use muster_model::{ConnectionId, Principal};
 
     struct Says(SendOutcome);
 
@@ -63,6 +71,7 @@ mod tests {
                 datagram_bytes_max: 1_400,
                 reads_answer_first: false,
                 delays_beat_after_change: false,
+                fetches_gzip: false,
                 takes_deltas: false,
                 earliest_ms: 0,
                 reported_ip: None,
@@ -71,6 +80,7 @@ mod tests {
             snapshot: Arc::new(ServiceSnapshot::new(service, 1, [])),
             base: None,
             token: 1,
+            route: None,
         }
     }
 

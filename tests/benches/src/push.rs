@@ -2,6 +2,7 @@
 
 use crate::http::Frame;
 use anyhow::{Context, Result, ensure};
+use std::borrow::Cow;
 use std::io::Read;
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
@@ -48,8 +49,22 @@ impl Http {
     /// # Errors
     /// Fails if the connection ends, or if the server sends something else.
     pub fn exchange(&mut self, method: &str, path_and_query: &str) -> Result<(u16, Vec<u8>)> {
+        self.exchange_with(method, path_and_query, &format!("User-Agent: {AGENT}\r\n"))
+    }
+
+    /// Gets a path as a program that is none of Nacos's libraries, and accepts gzip. Returns the unpacked body.
+    ///
+    /// # Errors
+    /// The same as for [`Http::call`].
+    pub fn get_compressed(&mut self, path_and_query: &str) -> Result<Vec<u8>> {
+        let (status, body) = self.exchange_with("GET", path_and_query, "Accept-Encoding: gzip\r\n")?;
+        ensure!(status == 200, "GET {path_and_query}: {status}");
+        Ok(unpacked(&body)?.into_owned())
+    }
+
+    fn exchange_with(&mut self, method: &str, path_and_query: &str, headers: &str) -> Result<(u16, Vec<u8>)> {
         let request = format!(
-            "{method} {path_and_query} HTTP/1.1\r\nHost: {}\r\nUser-Agent: {AGENT}\r\nContent-Length: 0\r\n\r\n",
+            "{method} {path_and_query} HTTP/1.1\r\nHost: {}\r\n{headers}Content-Length: 0\r\n\r\n",
             self.server
         );
         std::io::Write::write_all(&mut self.stream, request.as_bytes())?;
@@ -108,6 +123,19 @@ impl Http {
     }
 }
 
+/// Returns the text of bytes that may be compressed with gzip.
+///
+/// # Errors
+/// Fails if the compressed bytes are damaged.
+pub fn unpacked(bytes: &[u8]) -> Result<Cow<'_, [u8]>> {
+    if !bytes.starts_with(&[0x1f, 0x8b]) {
+        return Ok(bytes.into());
+    }
+    let mut text = Vec::new();
+    flate2::read::GzDecoder::new(bytes).read_to_end(&mut text)?;
+    Ok(text.into())
+}
+
 /// The content of a datagram.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Datagram {
@@ -122,14 +150,7 @@ pub struct Datagram {
 /// # Errors
 /// Fails if Nacos clients would not understand the datagram.
 pub fn read_datagram(datagram: &[u8]) -> Result<Datagram> {
-    let mut unzipped = Vec::new();
-    let packet = if datagram.starts_with(&[0x1f, 0x8b]) {
-        flate2::read::GzDecoder::new(datagram).read_to_end(&mut unzipped)?;
-        &unzipped
-    } else {
-        datagram
-    };
-    let outer: serde_json::Value = serde_json::from_slice(packet)?;
+    let outer: serde_json::Value = serde_json::from_slice(&unpacked(datagram)?)?;
     let n = match outer["data"].as_str().context("data")? {
         "" => None,
         list => {

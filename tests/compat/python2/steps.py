@@ -6,7 +6,7 @@ import subprocess
 import sys
 import time
 
-from v2.nacos import ListServiceParam
+from v2.nacos import ListServiceParam, NacosException
 
 from nodes import GROUP, IP, NODES, PORT, Watch, batch, cached, connect, deregister, has, instance, listed, register, service_name
 from report import ask, check, eventually, run, say, since, times
@@ -14,6 +14,30 @@ from report import ask, check, eventually, run, say, since, times
 
 async def play():
     await asyncio.gather(run("stays_alive", stays_alive()), Stage().play())
+
+
+async def refusals() -> str:
+    """A refused registration names its reason, and leaves the connection healthy for the other calls."""
+    client, service = await connect(NODES[0]), service_name("refusals")
+    await register(client, service + "-stored", 61, ephemeral=False)
+    cases: list[tuple[str, str, dict[str, object]]] = [
+        ("relaxed_names", service + " name", {}),
+        ("persistent", service + "-stored", {}),
+        ("Metadata", service, {"metadata": {"k": "x" * 20000}}),
+        ("bj_1", service, {"cluster_name": "bj_1"}),
+    ]
+    for reason, name, more in cases:
+        said = "no error"
+        try:
+            await client.register_instance(instance(name, 62, **more))
+        except NacosException as refused:
+            said = str(refused)
+        check(reason in said, "expected %s, got %s" % (reason, said))
+        check(await client.server_health(), "the client takes its connection for unhealthy after %s" % said)
+        await register(client, service, 60)
+    await deregister(client, service + "-stored", 61, ephemeral=False)
+    await deregister(client, service, 60)
+    return "four reasons, each followed by a valid call"
 
 
 class Stage:
@@ -40,6 +64,7 @@ class Stage:
         await run("service_list", self.service_list())
         await self.batches()
         await self.persistent()
+        await run("refusals", refusals())
         await run("unsubscribe", self.unsubscribe())
         await run("deregister", self.deregister())
 

@@ -122,7 +122,7 @@ const PAGES = [
   'instance?name=search&address=10.4.5.12:8080&kind=ephemeral&act=edit',
   'instances?name=search&address=10.4.5.12:8080&address=10.4.5.13:8080&act=disable',
   'instances?name=search&address=10.4.5.12:8080&act=weight', 'instances?name=search&address=10.4.5.12:8080&act=metadata', 'drain?name=search&address=10.4.5.12:8080',
-  'services?q=10.4.5.12', 'address?host=10.4.5.12', 'new-service', 'check?name=search&cluster=DEFAULT', 'namespaces', 'namespace', 'connect', 'connect?name=search&with=go', 'nodes', 'add-node', 'remove-node?id=2', 'sites', 'switches', 'switch?entry=check', 'compare', 'sign-in',
+  'services?q=10.4.5.12', 'address?host=10.4.5.12', 'new-service', 'new-instance?name=ledger', 'check?name=search&cluster=DEFAULT', 'namespaces', 'namespace', 'connect', 'connect?name=search&with=go', 'nodes', 'add-node', 'remove-node?id=2', 'sites', 'switches', 'switch?entry=check', 'compare', 'sign-in',
   'map', 'map?name=search', 'traces', 'statistics', 'statistics?service=web', `trace?id=${TRACE}`, 'delete-service?name=search', 'delete-namespace?id=dev', 'leader?to=1',
   'configs', 'configs?q=timeout', 'listening', 'listening?q=127.0.0.1', 'config?id=orders.yaml', 'config?id=orders.yaml&tab=history', 'config?id=orders.yaml&tab=clients',
   'edit-config?id=orders.yaml', 'config-diff?id=orders.yaml&to=2', 'config-act?id=orders.yaml&act=rollback&version=1', 'compare-configs?with=test',

@@ -1,24 +1,19 @@
-// The comparison and the page of keys in a real browser, against one node. With $SCREENSHOTS, it saves pictures in both languages.
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
+// The comparison and the page of keys in a real browser, on the reference deployment. With $SCREENSHOTS, it saves pictures in both languages.
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import assert from 'node:assert/strict'
-import { freePort, LONG, until } from './rig.mjs'
+import { ADMIN_PASSWORD, installed, launch, logIn, PROXY, tabOf } from './deployment.mjs'
 
-const { MUSTER, CHROMIUM, SCREENSHOTS } = process.env
-const installed = createRequire(new URL('.cache/package.json', import.meta.url))
+const { SCREENSHOTS } = process.env
 const AXE = readFileSync(installed.resolve('axe-core/axe.min.js'), 'utf8')
 
 const DEV = 'db:\n  url: test\n  pool: 5\n  maxIdle: 2\n  password: hush\nnotify: http://10.0.0.7/pay\nretries: 3\nroutes:\n  - id: a\n  - id: b\n'
 const PROD = 'db:\n  url: prod\n  max-idle: 2\nroutes:\n  - id: a\nold: 1\n'
 const WITH_PLAIN_KEYS = 'db:\n  url: prod\n  pool: 5\n  max-idle: 2\nretries: 3\nroutes:\n  - id: a\nold: 1\n'
 
-let browser, node, folder, root
-const config = (tenant, dataId) => `${root}/v1/cs/configs?${new URLSearchParams({ tenant, dataId, group: 'DEFAULT_GROUP' })}`
+let browser, token
+const config = (tenant, dataId) => `${PROXY}/v1/cs/configs?${new URLSearchParams({ tenant, dataId, group: 'DEFAULT_GROUP', consistency: 'strong', accessToken: token })}`
 const stored = async (tenant, id) => (await fetch(config(tenant, id))).text()
 async function publish(tenant, files) {
   for (const [id, content] of Object.entries(files)) {
@@ -27,35 +22,26 @@ async function publish(tenant, files) {
 }
 
 before(async () => {
-  const address = `127.0.0.1:${await freePort()}`
-  root = `http://${address}/nacos`
-  folder = mkdtempSync(join(tmpdir(), 'muster-keys-'))
-  node = spawn(MUSTER, ['server', '--listen', address, '--data-dir', folder], { stdio: 'ignore' })
-  await until('the node is ready', async () => (await fetch(`http://${address}/health/ready`)).ok)
-  browser = await installed('playwright-core').chromium.launch({ executablePath: CHROMIUM, timeout: LONG })
+  token = await logIn('nacos', ADMIN_PASSWORD)
+  browser = await launch()
   await publish('test', { 'pay-dev.yml': DEV, 'common.yml': 'a: 1\nb: 2\n', 'mail-dev.yml': 'sender: shop\n' })
 })
-after(async () => {
-  await browser?.close()
-  if (node?.kill('SIGKILL')) await once(node, 'exit')
-  rmSync(folder, { recursive: true, force: true })
-})
+after(() => browser?.close())
 
 async function open(t, path, options = {}) {
-  const tab = await browser.newPage({ locale: 'en-US', ...options }), errors = []
-  tab.setDefaultTimeout(LONG)
+  const tab = await tabOf(browser, token, options), errors = []
   tab.on('pageerror', error => errors.push(error.message))
   t.after(async () => {
     await tab.close()
     assert.deepEqual(errors, [])
   })
-  await tab.goto(`${root}/ui/${path}`)
+  await tab.goto(`${PROXY}/ui/${path}`)
   return tab
 }
 const press = (tab, name) => tab.getByRole('button', { name, exact: true }).click()
 const tickNewKeys = tab => tab.locator('#all-New').check()
 const choose = (tab, name, buffer) => tab.locator('[type=file]').setInputFiles({ name, mimeType: 'application/octet-stream', buffer })
-const exported = async () => Buffer.from(await (await fetch(`${root}/ui/export-configs?ns=test`)).arrayBuffer())
+const exported = async () => Buffer.from(await (await fetch(`${PROXY}/ui/export-configs?ns=test`, { headers: { cookie: `muster_session=${token}` } })).arrayBuffer())
 
 test('two profiles of one namespace are paired, and one click ticks the harmless new keys', async t => {
   await publish('shop', { 'pay-dev.yml': DEV, 'pay-prod.yml': PROD })
@@ -63,7 +49,7 @@ test('two profiles of one namespace are paired, and one click ticks the harmless
   await tab.getByRole('link', { name: 'Pair dev with prod' }).click()
   await tab.locator('tr', { hasText: 'pay-dev.yml → pay-prod.yml' }).getByRole('link', { name: /^Keys/ }).click()
   await tickNewKeys(tab)
-  for (const link of await tab.locator('main a').evaluateAll(all => all.map(a => a.href))) assert.ok((await fetch(link)).ok, link)
+  for (const link of await tab.locator('main a').evaluateAll(all => all.map(a => a.href))) assert.ok((await tab.request.get(link)).ok(), link)
   await press(tab, 'Preview')
   await press(tab, 'Publish')
   await tab.getByText('Configurations written: 1').waitFor()
@@ -131,7 +117,7 @@ test('the page of keys and the import name the likely partner of a new file', as
   await tickNewKeys(tab)
   await press(tab, 'Preview')
   await tab.locator('#review').getByText('has pay-prod.yml, which is probably meant instead of pay-prd.yml').waitFor()
-  await tab.goto(`${root}/ui/import-configs?ns=typo`)
+  await tab.goto(`${PROXY}/ui/import-configs?ns=typo`)
   await choose(tab, 'test.zip', await exported())
   await press(tab, 'Preview')
   await tab.getByText('has pay-prod.yml, which is probably meant instead of pay-dev.yml').waitFor()
@@ -188,7 +174,7 @@ for (const [locale, colorScheme] of [['en-US', 'light'], ['zh-CN', 'dark']]) tes
   await tickNewKeys(tab)
   await tab.locator('#check').click()
   await check('preview', '.diff')
-  await tab.goto(`${root}/ui/config-keys?ns=prod&source=export`)
+  await tab.goto(`${PROXY}/ui/config-keys?ns=prod&source=export`)
   await choose(tab, 'test.zip', await exported())
   await tab.locator('[name=compare]').click()
   await check('export', '#New')

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what the tests of the console need into .cache, and runs them with the server in $MUSTER. Arguments go to node:
 # `--test-name-pattern=keyboard` runs only some tests. $CHROMIUM is the browser, if it is not on the PATH. $SCREENSHOTS is a folder for
-# pictures of all pages. With $FIGURES, pages with 10,000 services are measured.
+# pictures of all pages. With $FIGURES, pages with 10,000 services are measured. The reference deployment needs root.
 set -euo pipefail
 cd "$(dirname "$0")"
 . ../../testkit/confine.sh
@@ -24,5 +24,13 @@ if [ "$(cat .cache/stamp 2> /dev/null)" != "$now" ]; then
 fi
 # nginx and HAProxy.
 ../../integrations/infra/install.sh
-# The limit is for all tests together. Each one has its own.
-exec node --test --test-timeout=1500000 --test-reporter=spec "$@" console.test.mjs keys.test.mjs proxies.test.mjs week.test.mjs
+# The limit is for all tests of a file together. Each one has its own.
+tests=(node --test --test-timeout=1500000 --test-reporter=spec "$@")
+status=0
+"${tests[@]}" console.test.mjs proxies.test.mjs || status=1
+# Each of these gets a new reference deployment.
+./deployment.py "$MUSTER" "${tests[@]}" cluster.test.mjs || status=1
+./deployment.py "$MUSTER" "${tests[@]}" keys.test.mjs || status=1
+LOCALE=en-US ./deployment.py "$MUSTER" "${tests[@]}" week.test.mjs || status=1
+LOCALE=zh-CN NODE_DOWN=1 ./deployment.py "$MUSTER" "${tests[@]}" week.test.mjs || status=1
+exit "$status"

@@ -1,18 +1,15 @@
 // A week of releases by people who use only the console, in the namespace `prod`. Each step builds on those before it.
+// It runs on the reference deployment, in the language $LOCALE, and without the node $NODE_DOWN if that is set.
 // With $SCREENSHOTS, each inspected page is written there.
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { freePort, LONG, until } from './rig.mjs'
+import { ADMIN_PASSWORD, fault, HERE, installed, launch, logIn, PROXY } from './deployment.mjs'
+import { LONG, until } from './rig.mjs'
 
-const { MUSTER, CHROMIUM, SCREENSHOTS } = process.env
-const installed = createRequire(new URL('.cache/package.json', import.meta.url))
+const { LOCALE, NODE_DOWN, SCREENSHOTS } = process.env
 const AXE = readFileSync(installed.resolve('axe-core/axe.min.js'), 'utf8')
 const PASSWORD = 'test-password', WINDOW = { width: 1280, height: 800 }
 
@@ -21,7 +18,7 @@ const press = (tab, name) => tab.getByRole('button', { name, exact: true }).last
 const follow = (tab, name) => tab.locator('main').getByRole('link', { name }).first().click()
 const sees = (tab, text) => tab.getByText(text).filter({ visible: true }).first().waitFor()
 
-// A node, a browser, and the tabs of an administrator, of the developer ann and of the reviewer bob.
+// A browser, and the tabs of an administrator, of the developer ann and of the reviewer bob.
 class Team {
   followed = new Set()
   scriptErrors = []
@@ -30,29 +27,23 @@ class Team {
   say = (english, chinese) => this.locale === 'zh-CN' ? chinese : english
 
   async start(t, locale) {
-    const port = await freePort(), folder = mkdtempSync(join(tmpdir(), 'muster-week-'))
-    const settings = ['access.mode=enforced', 'console.name=production'].map(it => `--set=${it}`)
-    const node = spawn(MUSTER, ['server', '--listen', `127.0.0.1:${port}`, '--data-dir', folder, ...settings], { stdio: 'ignore' })
-    t.after(async () => {
-      await this.browser?.close()
-      if (node.kill('SIGKILL')) await once(node, 'exit')
-      rmSync(folder, { recursive: true, force: true })
-    })
-    Object.assign(this, { locale, base: `http://127.0.0.1:${port}/nacos` })
-    await until('there is an administrator', async () => Boolean(await this.post('/v1/auth/users/admin', { password: PASSWORD })))
-    this.token = await this.logIn('nacos')
+    t.after(() => this.browser?.close())
+    Object.assign(this, { locale, base: PROXY, token: await logIn('nacos', ADMIN_PASSWORD) })
     for (const [username, role] of [['ann', 'developers'], ['bob', 'leads'], ['sentinel', 'programs']]) {
       await this.post('/v1/auth/users', { username, password: PASSWORD })
       await this.post('/v1/auth/roles', { username, role })
       await this.post('/v1/auth/permissions', { role, resource: '*:*:*', action: 'rw' })
     }
-    this.token = await this.logIn('sentinel')
+    this.token = await logIn('sentinel', PASSWORD)
     const others = Array.from({ length: 40 }, (_, number) => `service-${number}.yaml`)
     await Promise.all(['orders.yaml', 'orders-prod.yaml', 'pay.yaml', 'records.yaml', ...others].map(id => this.publish(id, yaml(10))))
 
-    // The browser's own services must not look up hosts.
-    const args = ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1']
-    this.browser = await installed('playwright-core').chromium.launch({ executablePath: CHROMIUM, args, timeout: LONG })
+    if (NODE_DOWN) {
+      await fault(`kill/${NODE_DOWN}`)
+      await until('the others have a leader', async () => Boolean(await this.publish('pay.yaml', yaml(10))))
+    }
+
+    this.browser = await launch()
     for (const name of ['nacos', 'ann', 'bob']) this[name] = await this.signIn(name)
   }
 
@@ -64,9 +55,8 @@ class Team {
     return text
   }
 
-  logIn = async username => JSON.parse(await this.post('/v1/auth/login', { username, password: PASSWORD })).accessToken
   publish = (dataId, content, tenant = 'prod') => this.post('/v1/cs/configs', { tenant, group: 'SHOP', dataId, content, type: 'yaml' })
-  served = async id => (await fetch(`${this.base}/v1/cs/configs?tenant=prod&group=SHOP&dataId=${id}&accessToken=${this.token}`)).text()
+  served = async id => (await fetch(`${this.base}/v1/cs/configs?consistency=strong&tenant=prod&group=SHOP&dataId=${id}&accessToken=${this.token}`)).text()
   open = (tab, page) => tab.goto(`${this.base}/ui/${page}`)
   openFile = (tab, id, more = '') => this.open(tab, `config?ns=prod&group=SHOP&id=${id}${more}`)
 
@@ -76,7 +66,7 @@ class Team {
     tab.on('pageerror', error => this.scriptErrors.push(error.message))
     await this.open(tab, 'sign-in?to=configs%3Fns%3Dprod')
     await tab.locator('[name=username]').fill(name)
-    await tab.locator('[name=password]').fill(PASSWORD)
+    await tab.locator('[name=password]').fill(name === 'nacos' ? ADMIN_PASSWORD : PASSWORD)
     await tab.keyboard.press('Enter')
     await tab.waitForURL(/configs\?ns=prod/)
     return tab
@@ -155,8 +145,8 @@ const WEEK = {
     const listen = () => poll().then(changed => changed.trim() || listen(), () => {})
     listen()
     await team.openFile(ann, 'orders.yaml', '&tab=clients')
-    await sees(ann.locator('tbody'), '127.0.0.1')
-    await team.open(ann, 'configs?ns=prod&q=127.0.0.1:8080')
+    await sees(ann.locator('tbody'), HERE)
+    await team.open(ann, `configs?ns=prod&q=${HERE}:8080`)
     await follow(ann, say('listens to', '监听的配置'))
     await sees(ann, 'pay.yaml')
     assert.deepEqual(await ann.locator('tbody .name').allInnerTexts(), ['orders.yaml', 'pay.yaml'])
@@ -283,11 +273,9 @@ const WEEK = {
   },
 }
 
-for (const locale of ['en-US', 'zh-CN']) {
-  test(`a week of releases needs no terminal: ${locale}`, async t => {
-    const team = new Team()
-    await team.start(t, locale)
-    for (const [name, step] of Object.entries(WEEK)) await t.test(`week: ${name}`, { timeout: 5 * LONG }, () => step(team, team))
-    assert.deepEqual(team.scriptErrors, [])
-  })
-}
+test(`a week of releases needs no terminal: ${LOCALE}, ${NODE_DOWN ? 'with a node down' : 'with all nodes'}`, async t => {
+  const team = new Team()
+  await team.start(t, LOCALE)
+  for (const [name, step] of Object.entries(WEEK)) await t.test(`week: ${name}`, { timeout: 5 * LONG }, () => step(team, team))
+  assert.deepEqual(team.scriptErrors, [])
+})

@@ -32,6 +32,10 @@ muster config set orders --content elsewhere --server 127.0.0.1:8868
 check "another cluster does not get the namespace of MUSTER_CONTEXT" elsewhere \
   "$(MUSTER_CONTEXT=prod muster config get orders --server 127.0.0.1:8868)"
 check "a write there needs -n" 1 "$(MUSTER_CONTEXT=prod status muster config delete orders --server 127.0.0.1:8868)"
+check "with -n, it warns of the other cluster" 1 \
+  "$(MUSTER_CONTEXT=prod muster config set mail --content 1 -n public --server 127.0.0.1:8868 2>&1 | grep -c 'name only one cluster')"
+check "so does a write with MUSTER_CONTEXT and MUSTER_SERVER" 1 \
+  "$(MUSTER_CONTEXT=prod MUSTER_SERVER=127.0.0.1:8868 muster config set mail --content 2 2>&1 | grep -c 'name only one cluster')"
 check "an empty context does not stand for the current one" 1 "$(status muster config delete orders --context '')"
 
 muster config set app.yaml --content $'url: test\npool: 5\n'

@@ -52,7 +52,14 @@ check "a file with stars of its own is published" "0 mask.password=******" "$(pi
 muster config set payments --content rotated
 edit orders fourth
 check "an unedited file keeps a colleague's change" "0 fourth rotated" "$(deploy) $(served orders) $(served payments)"
-check "an import that only skips fails" "1 rotated" "$(deploy) $(served payments)"
+check "its repetition succeeds too" "0 0 rotated" "$(deploy) $(pipeline) $(served payments)"
+muster config set payments --content rotated-again
+check "a dry run says that the import would fail" "true 1" \
+  "$(muster config import repo/configs --policy overwrite --dry-run --output json 2> said | jq .would_fail) $(grep -c 'the import fails' said)"
+check "an import that only skips a new change fails" "1 1 rotated-again" "$(deploy) $(deploy) $(served payments)"
+muster config set orders --content canary --percent 100
+check "an import that has only ended a gray release can be repeated" "0 0 fourth" "$(deploy repo --end-gray) $(deploy repo --end-gray) $(served orders)"
+muster config set payments --content rotated
 edit payments mine
 check "an edited file conflicts with it" "1 rotated" "$(deploy) $(served payments)"
 edit payments merged
@@ -74,3 +81,13 @@ check "--revert goes back to an export" "0 fourth" "$(status muster config impor
 muster config set secret.properties --content password=real
 check "a mask does not replace a secret" "1 password=real" \
   "$(status muster config set secret.properties --content 'password=******') $(served secret.properties)"
+
+muster config export truth --all-namespaces
+printf edited > truth/public/DEFAULT_GROUP/orders
+muster config set orders --content hotfix
+muster config delete payments
+truth() {
+  status muster config import truth --policy overwrite --revert
+}
+check "with --revert the folder is the truth, however often it is imported" "0 0 edited after-hotfix" \
+  "$(truth) $(truth) $(served orders) $(served payments)"

@@ -44,3 +44,42 @@ check "a rollback undoes the rollback of a deletion" "0 nothing" "$(status muste
 muster config set mail --content main
 muster config set mail --content canary --percent 100
 check "a rollback ends a new rollout" "0 main" "$(status muster config rollback mail) $(served mail)"
+
+# incident STEP...: starts a bad gray release, runs the steps, and then the guide's command three times. Prints each exit code and content.
+incident() {
+  muster config set shop --content good --end-gray >&2
+  muster config set shop --content bad --percent 100 >&2
+  for step in "$@"; do
+    read -ra words <<< "$step"
+    muster config "${words[0]}" shop "${words[@]:1}" >&2
+  done
+  for _ in 1 2 3; do
+    echo "$(status muster config rollback shop --end-gray --wait) $(served shop)"
+  done | xargs
+}
+safe="0 good 0 good 0 good"
+check "--end-gray ends a new gray release for good" "$safe" "$(incident)"
+check "also after a new share" "$safe" "$(incident 'rollout 10' 'rollout 100')"
+check "also after the undo of a new share" "$safe" "$(incident 'rollout 10' rollback)"
+check "it starts no gray release that has ended" "$safe" "$(incident end)"
+check "it undoes a promotion once" "$safe" "$(incident promote)"
+check "it finishes the rollback of a promotion" "$safe" "$(incident promote rollback)"
+check "it changes nothing once that is finished" "$safe" "$(incident promote rollback end)"
+check "it undoes a main content once" "$safe" "$(incident end 'set --content worse')"
+check "it keeps the rollback of a main content" "$safe" "$(incident end 'set --content worse' rollback)"
+check "its repetition reports no change" false "$(muster config rollback shop --end-gray --output json | jq .changed)"
+newest=$(muster config history shop --output json | jq '[.. | .version? | numbers] | max')
+check "it names the version that clients get" 1 "$(muster config rollback shop --end-gray | grep -c "is unchanged.* get version $newest;")"
+
+# warnings ID: runs the guide's command, and prints the number of its warnings and the content.
+warnings() {
+  muster config rollback "$1" --end-gray > said 2>&1
+  echo "$(grep -c 'may have been a rollback' said || true) $(served "$1")"
+}
+muster config set cart --content good
+muster config delete cart
+check "--end-gray restores a deleted configuration" "0 good" "$(warnings cart)"
+muster config delete cart
+muster config set cart --content bad
+muster config rollback cart --delete
+check "it warns if a rollback may have deleted it" "1 bad" "$(warnings cart)"

@@ -11,7 +11,7 @@ use muster_http::endpoint::{Endpoint, READ, WRITE};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
-use muster_model::{ErrorKind, Instance, InstanceEdit, InstanceKey, Resource, ServiceKey};
+use muster_model::{AddressSet, ErrorKind, Instance, InstanceEdit, InstanceKey, Resource, ServiceKey, ServiceSnapshot};
 use muster_naming::{Context, InstanceSelection};
 use muster_operations::Error;
 use muster_operations::drain_times::CALLER_CACHE_MAX;
@@ -133,7 +133,9 @@ async fn verdict(
     let (addresses, terms) = params.checked(Duration::ZERO, overrides)?;
     only_writes(&admin, &caller, &service)?;
     let _turn = turn(&admin, &caller, Resource::Service(&service))?;
-    let services = Services::from([(service, addresses.into_iter().collect())]);
+    let unrestricted = Context::unrestricted(caller.received, caller.deadline);
+    let addresses = as_registered(&*admin.naming.snapshot(&unrestricted, &service)?, &addresses);
+    let services = Services::from([(service, addresses)]);
     judge(&admin, &caller, services, &terms).await.map(Json)
 }
 
@@ -182,6 +184,17 @@ async fn drain(
     ))
 }
 
+/// Returns the addresses as their instances spell them, because members and sites before 0.7.0 compare texts. An address without an
+/// instance stays as it is.
+fn as_registered(list: &ServiceSnapshot, addresses: &BTreeSet<InstanceKey>) -> Vec<InstanceKey> {
+    let wanted = AddressSet::from_iter(addresses);
+    let keys = list.instances.iter().map(|it| &it.key);
+    let mut keys: BTreeSet<_> = keys.filter(|key| wanted.contains(key)).collect();
+    let found: AddressSet = keys.iter().copied().collect();
+    keys.extend(addresses.iter().filter(|address| !found.contains(address)));
+    keys.into_iter().cloned().collect()
+}
+
 /// An instance that has just deregistered can be drained, too. An address that the service never had is a mistake.
 fn in_service(
     admin: &Admin,
@@ -190,6 +203,7 @@ fn in_service(
     addresses: BTreeSet<InstanceKey>,
 ) -> Result<Services, Failure> {
     let list = admin.naming.snapshot(caller, &service)?;
+    let addresses = as_registered(&list, &addresses);
     for address in &addresses {
         let was_listed = || {
             admin
@@ -201,24 +215,24 @@ fn in_service(
             return Err(Error::NotFound(format!("service {service} has no instance {address}")).into());
         }
     }
-    Ok(Services::from([(service, addresses.into_iter().collect())]))
+    Ok(Services::from([(service, addresses)]))
 }
 
 /// Fails if the caller sees an instance at one of the addresses that it may not change. "Safe" would not be true of that one.
 fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<InstanceKey>) -> Result<Services, Failure> {
     let (naming, unrestricted) = (&admin.naming, Context::unrestricted(caller.received, caller.deadline));
-    let found = naming.instances_at(&unrestricted, |key| addresses.contains(key), FOUND_MAX)?;
+    let wanted = AddressSet::from_iter(addresses);
+    let found = naming.instances_at(&unrestricted, |key| wanted.contains(key), FOUND_MAX)?;
     if found.len() == FOUND_MAX {
         return Err(Refusal::Rule(
             ErrorKind::TooManyInstances.with("there are too many instances at these addresses: name a service"),
         )
         .into());
     }
-    let (mut services, mut missing, writable) = (Services::new(), addresses.clone(), naming.visible(caller));
+    let (mut services, writable) = (Services::new(), naming.visible(caller));
     for (service, instance) in found {
         if writable.contains(&service) || caller.context.caller.allows(READ, Resource::Service(&service)) {
             naming.check_write(caller, Resource::Service(&service))?;
-            missing.remove(&instance.key);
             services.entry(service).or_default().push(instance.key.clone());
         }
     }
@@ -227,14 +241,14 @@ fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<Instance
     for (service, address) in naming.withdrawn_lately(addresses.iter(), is_recent) {
         // Another application can have had the address before.
         if caller.context.caller.allows(WRITE, Resource::Service(&service)) {
-            missing.remove(&address);
             let drained = services.entry(service).or_default();
-            if !drained.contains(&address) {
+            if !drained.iter().any(|key| key.is_same_address(&address)) {
                 drained.push(address);
             }
         }
     }
-    if let Some(address) = missing.first() {
+    let found: AddressSet = services.values().flatten().collect();
+    if let Some(address) = addresses.iter().find(|address| !found.contains(address)) {
         return Err(Error::NotFound(format!("there is no instance at {address}")).into());
     }
     Ok(services)

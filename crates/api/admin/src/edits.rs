@@ -77,7 +77,8 @@ async fn edit(
         (list.clone(), list.instances.to_vec())
     };
     let after = after.iter().map(|instance| list.entry(instance));
-    let rows = after.clone().filter(|entry| selection.contains(entry.instance));
+    let is_selected = selection.matcher();
+    let rows = after.clone().filter(|entry| is_selected(entry.instance));
     Ok(Json(EditedInstances {
         instances: rows.map(instance_row).collect(),
         serving: Serving {

@@ -22,6 +22,7 @@ use muster_http::endpoint::{Endpoint, READ};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
+use muster_model::instance_at;
 use muster_operations::ask_members::{answering, asked};
 use muster_operations::failed_checks;
 use muster_operations::selection::{FOUND_MAX, at_host, parse_address};
@@ -71,11 +72,11 @@ async fn explain(
     freshness.catch_up(&admin.naming, &caller).await?;
     // Fails without the permission. An unknown service has an empty list of `muster_model::Instance`.
     let snapshot = admin.naming.snapshot(&caller, &service)?;
-    let Some(instance) = snapshot.instances.iter().find(|instance| instance.key == key) else {
+    let Some(instance) = instance_at(snapshot.instances.iter(), &key) else {
         let text = format!("service {service} has no instance {key}");
         return Err(Failure::detailed(StatusCode::NOT_FOUND, Code::ResourceNotFound, text));
     };
-    let lease = admin.naming.lease(&caller, &service, &key)?;
+    let lease = admin.naming.lease(&caller, &service, &instance.key)?;
     let checks = failed_checks::last_of_instance(&admin.operations, &admin.naming, &snapshot, instance).await?;
     let why = why(&admin.naming, &snapshot, instance, lease.as_ref(), &checks);
     let mut check = failed_checks::newest(&checks);

@@ -3,6 +3,7 @@
 //! Each module contains a group of routes and their handlers. `instance.rs` is a short example, and says how to add an endpoint.
 
 mod access;
+mod all_members;
 mod changes;
 mod cluster;
 mod configs;

@@ -1,11 +1,10 @@
 //! Rotates the password of a user, and lists the running clients that still have an old one.
 
-use crate::relay::{Query, ask_member};
-use crate::running_clients::own_logins;
+use crate::relay::{Query, ask_others};
+use crate::running_clients::KnownClients;
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
-use futures_util::future::join_all;
 use hyper::StatusCode;
 use muster_admin_model::answers::AskedMember;
 use muster_admin_model::envelopes::{DONE, Done};
@@ -18,10 +17,9 @@ use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::AuditAction;
-use muster_operations::ask_members::answering;
+use muster_operations::ask_members::Absence;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -129,35 +127,25 @@ impl Admin {
     /// caller has checked the permission.
     pub async fn logins(&self, user: Option<&str>) -> Logins {
         let query = &Query::Logins(user.map(str::to_owned));
-        let ask = |(id, answers): (_, Result<(), String>)| async move {
-            let answer = match answers {
-                Ok(()) => ask_member::<Logins>(self, id, query).await,
-                Err(reason) => Err(reason),
-            };
-            (id, answer)
-        };
-        let answers = join_all(answering(&self.naming).into_iter().map(ask)).await;
-        let mut all = own_logins(self, user);
+        let answers = ask_others::<KnownClients>(self, query).await;
+        let mut known = KnownClients::of_this_member(self, user);
+        let (mut members, mut outdated_members) = (Vec::new(), Vec::new());
         for (id, answer) in answers {
             let error = match answer {
-                Ok(Some(of_member)) => {
-                    all.clients.extend(of_member.clients);
-                    all.cut |= of_member.cut;
+                Ok(of_member) => {
+                    known.add(of_member);
                     None
                 }
-                Ok(None) => {
-                    all.outdated_members.push(id.0);
+                Err(Absence::OlderVersion) => {
+                    outdated_members.push(id.0);
                     Some("it has a version before 0.6.0".to_owned())
                 }
-                Err(reason) => Some(reason),
+                Err(Absence::NoAnswer(reason)) => Some(reason),
             };
-            all.members.push(AskedMember { id: id.0, error });
+            members.push(AskedMember { id: id.0, error });
         }
-        all.clients.sort();
-        // An HTTP client can send its requests to several members.
-        let mut seen = HashSet::new();
-        all.clients
-            .retain(|it| seen.insert((it.login.as_str(), it.user.clone(), it.id.clone())));
+        let mut all = known.into_logins();
+        (all.members, all.outdated_members) = (members, outdated_members);
         all.old_until_ms = user.and_then(|user| self.auth.old_logins_end_ms(user));
         all
     }

@@ -1,10 +1,9 @@
 //! The registrations that the members have refused lately.
 
-use crate::relay::{Query, ask_member, own_refusals};
+use crate::relay::{Query, ask_others, own_refusals};
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
-use futures_util::future::join_all;
 use muster_admin_model::refusals::{RefusedRegistration, RefusedRegistrations};
 use muster_http::endpoint::{Endpoint, READ};
 use muster_http::extract::Caller;
@@ -12,7 +11,7 @@ use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::{Resource, ServiceKey};
 use muster_naming::{Context, Naming};
-use muster_operations::ask_members::{answering, asked};
+use muster_operations::ask_members::{Absence, asked};
 use muster_operations::selection::parse_address;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -31,15 +30,14 @@ pub(crate) fn routes() -> Routes<Admin> {
 async fn list(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<RefusedRegistrations>, Failure> {
     let admin = &*admin;
     admin.naming.check_read(&caller, Resource::Anything)?;
-    let ask = |(id, answers): (_, Result<(), String>)| async move {
-        let answer = match answers {
-            Ok(()) => ask_member::<Vec<RefusedRegistration>>(admin, id, &Query::Refusals).await,
-            Err(reason) => Err(reason),
-        };
-        let too_old = || "a member before version 0.6.0 remembers no refusals".to_owned();
-        (id, answer.and_then(|rows| rows.ok_or_else(too_old)))
+    let explained = |absence| match absence {
+        Absence::NoAnswer(reason) => reason,
+        Absence::OlderVersion => "a member before version 0.6.0 remembers no refusals".to_owned(),
     };
-    let answers = BTreeMap::from_iter(join_all(answering(&admin.naming).into_iter().map(ask)).await);
+    let answers = ask_others::<Vec<RefusedRegistration>>(admin, &Query::Refusals)
+        .await
+        .into_iter();
+    let answers = BTreeMap::from_iter(answers.map(|(id, rows)| (id, rows.map_err(explained))));
     let mut all = RefusedRegistrations::default();
     all.members = asked(&answers);
     let mut rows = own_refusals(admin);
@@ -63,7 +61,10 @@ fn is_shown(naming: &Naming, caller: &Context, row: &RefusedRegistration) -> boo
         return false;
     }
     match (naming.snapshot(caller, &service), parse_address(&row.address)) {
-        (Ok(list), Ok(key)) => !list.instances.iter().any(|it| it.key == key && !it.is_copy()),
+        (Ok(list), Ok(key)) => !list
+            .instances
+            .iter()
+            .any(|it| it.key.is_same_address(&key) && !it.is_copy()),
         _ => true,
     }
 }

@@ -27,7 +27,9 @@ use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::{AuditAction, ErrorKind, MemberId, ServiceKey};
 use muster_naming::{Context, json_rpc};
-use muster_operations::ask_members::answering;
+use muster_operations::activity::Activity;
+use muster_operations::ask_members::{Absence, Answers, answering};
+use muster_operations::latest_edits::LatestEdit;
 use muster_transport::grpc::BODY_BYTES_MAX;
 use muster_transport::{Error, HandlerError, Route, RpcError};
 use muster_wire::Refusal;
@@ -110,6 +112,14 @@ pub(crate) enum Query {
     Secrets,
     /// With the name of a user.
     Logins(Option<String>),
+    Activity,
+    /// The latest edit of a service that this person has made in the console.
+    LatestEdit {
+        by: String,
+        namespace: String,
+        group: String,
+        name: String,
+    },
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -202,23 +212,31 @@ async fn answer_of<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: Quer
     serde_json::from_slice(&body).map_err(|error| error.to_string())
 }
 
-/// Asks another member. `None` if its version does not know the query.
-pub(crate) async fn ask_member<T: DeserializeOwned>(
-    admin: &Admin,
-    id: MemberId,
-    query: &Query,
-) -> Result<Option<T>, String> {
+/// Asks all other members at the same time.
+pub(crate) async fn ask_others<T: DeserializeOwned>(admin: &Admin, query: &Query) -> Answers<T> {
+    let ask = |(id, answers): (MemberId, Result<(), String>)| async move {
+        let answer = match answers {
+            Ok(()) => ask_member(admin, id, query).await,
+            Err(reason) => Err(Absence::NoAnswer(reason)),
+        };
+        (id, answer)
+    };
+    join_all(answering(&admin.naming).into_iter().map(ask))
+        .await
+        .into_iter()
+        .collect()
+}
+
+async fn ask_member<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: &Query) -> Result<T, Absence> {
     let (transport, rpc) = (&*admin.operations.parts.transport, json_rpc(Route::Relay));
     match rpc.call(transport, id, query, QUICK_WAIT).await {
-        Ok(body) => serde_json::from_slice(&body)
-            .map(Some)
-            .map_err(|error| error.to_string()),
+        Ok(body) => serde_json::from_slice(&body).map_err(|error| Absence::NoAnswer(error.to_string())),
         Err(RpcError::Transport(Error::Failed { text, .. }))
             if text.starts_with(UNKNOWN_QUERY) || text.ends_with("is not known") =>
         {
-            Ok(None)
+            Err(Absence::OlderVersion)
         }
-        Err(error) => Err(error.to_string()),
+        Err(error) => Err(Absence::NoAnswer(error.to_string())),
     }
 }
 
@@ -254,16 +272,35 @@ async fn repeated_if_broken<F: Future<Output = Result<Bytes, RpcError>>>(
 /// The permission has been checked, by this node or by the member that asks.
 async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
     match query {
+        Query::Activity => to_json(&Activity::of_this_node(&admin.operations)),
         Query::Events(filter) => to_json(&own_events(admin, &filter)),
+        Query::LatestEdit {
+            by,
+            namespace,
+            group,
+            name,
+        } => {
+            let service = ServiceKey::parse(&namespace, &group, &name).map_err(|error| error.to_string())?;
+            to_json(&own_edit(admin, &by, &service))
+        }
         Query::Ldap => to_json(&own_ldap(admin, LdapCheck::All).await),
         Query::LdapNotPaused => to_json(&own_ldap(admin, LdapCheck::NotPaused).await),
-        Query::Logins(user) => to_json(&crate::running_clients::own_logins(admin, user.as_deref())),
+        Query::Logins(user) => to_json(&crate::running_clients::KnownClients::of_this_member(
+            admin,
+            user.as_deref(),
+        )),
         Query::Pods => to_json(&crate::pods::own_status(admin, |_| true)),
         Query::Refusals => to_json(&own_refusals(admin)),
         Query::Report => to_json(&own_report(admin, WRITE_WAIT).await?),
         Query::QuickReport => to_json(&own_report(admin, quick_write_wait(admin)).await?),
         Query::Secrets => to_json(&admin.settings.digests),
     }
+}
+
+pub(crate) fn own_edit(admin: &Admin, by: &str, service: &ServiceKey) -> Option<LatestEdit> {
+    let now = admin.server.clock.now();
+    let snapshot = admin.naming.snapshot(&Context::unrestricted(now, now), service).ok()?;
+    admin.operations.edits.find(by, now, &snapshot)
 }
 
 async fn own_ldap(admin: &Admin, servers: LdapCheck) -> LdapServers {
@@ -304,20 +341,16 @@ async fn compare_secrets(admin: &Admin) -> Vec<SecretComparison> {
     let Some(own) = admin.settings.digests.as_ref().filter(|own| !own.is_empty()) else {
         return Vec::new();
     };
-    let compare = |id: MemberId| async move {
-        let theirs = ask_member::<Option<BTreeMap<String, Vec<u8>>>>(admin, id, &Query::Secrets).await;
-        let theirs = theirs.ok()???;
+    let compare = |(id, theirs): (MemberId, Result<Option<BTreeMap<String, Vec<u8>>>, Absence>)| {
+        let theirs = theirs.ok()??;
         let differs = |key: &&String| theirs.get(*key).is_some_and(|digest| *digest != own[*key]);
         Some(SecretComparison::new(
             id.0,
             own.keys().filter(differs).cloned().collect(),
         ))
     };
-    let living = answering(&admin.naming)
-        .into_iter()
-        .filter(|(_, answers)| answers.is_ok());
-    let compared = join_all(living.map(|(id, _)| compare(id))).await;
-    compared.into_iter().flatten().collect()
+    let answers = ask_others(admin, &Query::Secrets).await;
+    answers.into_iter().filter_map(compare).collect()
 }
 
 /// For the console's examination of the cluster. The caller has checked the permission.

@@ -2,18 +2,62 @@
 
 use crate::state::Admin;
 use muster_admin_model::logins::{LoginState, Logins, RunningClient};
+use muster_auth::ClientKind;
+use serde::{Deserialize, Serialize};
+use std::collections::HashSet;
 
 /// The most clients that one member lists. They fit into one message between members.
 const CLIENTS_MAX: usize = 10_000;
 
-/// See [`Auth::running_clients`](muster_auth::Auth::running_clients).
-pub(crate) fn own_logins(admin: &Admin, user: Option<&str>) -> Logins {
-    let mut own = Logins::default();
-    own.clients = admin.auth.running_clients(user).into_iter().map(row).collect();
-    own.clients.sort();
-    own.cut = own.clients.len() > CLIENTS_MAX;
-    own.clients.truncate(CLIENTS_MAX);
-    own
+/// The running clients that one member or several know. A member of 0.6.0 sends and reads only `applications`.
+#[derive(Default, Deserialize, Serialize)]
+pub(crate) struct KnownClients {
+    #[serde(flatten)]
+    applications: Logins,
+    #[serde(default)]
+    tools: Vec<RunningClient>,
+    /// The ids of the tools that rotate a password. Other members can know the same tools from other requests.
+    #[serde(default)]
+    rotators: HashSet<String>,
+}
+
+impl KnownClients {
+    /// See [`Auth::running_clients`](muster_auth::Auth::running_clients).
+    pub(crate) fn of_this_member(admin: &Admin, user: Option<&str>) -> Self {
+        let all = admin.auth.running_clients(user).into_iter();
+        let mut all: Vec<_> = all.map(|client| (client.kind, row(client))).collect();
+        all.sort_by(|(_, one), (_, other)| one.cmp(other));
+        let mut known = Self::default();
+        known.applications.cut = all.len() > CLIENTS_MAX;
+        for (kind, client) in all.into_iter().take(CLIENTS_MAX) {
+            match kind {
+                ClientKind::Application => known.applications.clients.push(client),
+                ClientKind::Tool => known.tools.push(client),
+                ClientKind::Rotator => known.rotators.extend([client.id]),
+            }
+        }
+        known
+    }
+
+    pub(crate) fn add(&mut self, other: Self) {
+        self.applications.clients.extend(other.applications.clients);
+        self.applications.cut |= other.applications.cut;
+        self.tools.extend(other.tools);
+        self.rotators.extend(other.rotators);
+    }
+
+    /// Lists each client once, and leaves out the rotators: a script would wait for the end of its own login.
+    pub(crate) fn into_logins(self) -> Logins {
+        let mut all = self.applications;
+        let tools = self.tools.into_iter().filter(|it| !self.rotators.contains(&it.id));
+        all.clients.extend(tools);
+        // An HTTP client can send its requests to several members.
+        let mut seen = HashSet::new();
+        all.clients
+            .retain(|it| seen.insert((it.login.as_str(), it.user.clone(), it.id.clone())));
+        all.clients.sort();
+        all
+    }
 }
 
 fn row(client: muster_auth::RunningClient) -> RunningClient {
@@ -26,4 +70,42 @@ fn row(client: muster_auth::RunningClient) -> RunningClient {
     (row.user, row.id, row.connected) = (client.user.to_string(), info.id, info.is_connected);
     (row.app, row.address, row.agent) = (info.app, info.address, info.agent);
     row
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn clients(ids: &str) -> Vec<RunningClient> {
+        let client = |id: &str| {
+            let mut client = RunningClient::default();
+            client.id = id.to_owned();
+            client
+        };
+        ids.split_whitespace().map(client).collect()
+    }
+
+    #[test]
+    fn a_tool_is_left_out_if_any_member_knows_it_as_a_rotator_and_an_application_never_is() {
+        let mut known = KnownClients {
+            tools: clients("operator exporter"),
+            ..KnownClients::default()
+        };
+        known.applications.clients = clients("orders");
+        known.add(KnownClients {
+            tools: clients("exporter"),
+            rotators: ["operator", "orders"].map(str::to_owned).into(),
+            ..KnownClients::default()
+        });
+        assert_eq!(known.into_logins().clients, clients("exporter orders"));
+    }
+
+    #[test]
+    fn members_that_know_only_applications_exchange_them_with_this_one() {
+        let mut old = Logins::default();
+        old.clients = clients("orders");
+        let known: KnownClients = serde_json::from_value(serde_json::json!(old)).unwrap();
+        let returned: Logins = serde_json::from_value(serde_json::json!(known)).unwrap();
+        assert_eq!(returned.clients, old.clients);
+    }
 }

@@ -6,7 +6,7 @@ use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use muster_admin_model::drains::Overrides;
-use muster_admin_model::envelopes::Subscribers;
+use muster_admin_model::pushes::{Oversize, Oversized, SubscriberStates};
 use muster_http::endpoint::{Endpoint, READ};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
@@ -42,7 +42,7 @@ async fn list(
     caller: Caller,
     Service(service): Service,
     Params(filter): Params<Filter>,
-) -> Result<Json<Subscribers>, Failure> {
+) -> Result<Json<SubscriberStates>, Failure> {
     let addresses = filter.addresses.as_deref().map(parse_addresses).transpose()?;
     let since_ms = filter.waiting_since.as_deref().map(parse_since).transpose()?;
     let only_writes = only_writes(&admin, &caller, &service)?;
@@ -66,7 +66,27 @@ async fn list(
         );
     }
     released::add_sites(&mut members, &admin.sites.facts(&drain).await);
-    Ok(Json(Subscribers { members }))
+    Ok(Json(SubscriberStates::new(members, oversized(&told))))
+}
+
+fn oversized(members: &released::Members) -> Vec<Oversized> {
+    let mut found = Vec::new();
+    for (member, told) in members {
+        for (key, info) in told.iter().flat_map(|told| &told.subscribers) {
+            let reason = match (info.loses_fragments, info.is_too_large && !info.connected) {
+                (true, _) => Oversize::Fragments,
+                (false, true) => Oversize::TooLarge,
+                (false, false) => continue,
+            };
+            found.push(Oversized::new(
+                member.0,
+                info.shown.to_string(),
+                key.clusters.to_string(),
+                reason,
+            ));
+        }
+    }
+    found
 }
 
 /// Removes everything except who has confirmed which list.

@@ -59,6 +59,19 @@ impl Asset {
     pub(crate) fn link(&self) -> &'static str {
         self.path.trim_start_matches(FOLDER)
     }
+
+    /// Whether `path` is that of this file, with any hash.
+    pub(crate) fn is_version_at(&self, path: &str) -> bool {
+        without_hash(path).is_some_and(|asked| without_hash(self.path) == Some(asked))
+    }
+}
+
+/// Returns stem and extension of a path of the form `STEM-HASH.EXTENSION`.
+fn without_hash(path: &str) -> Option<(&str, &str)> {
+    let (stem, rest) = path.split_once('-')?;
+    let (hash, extension) = rest.split_once('.')?;
+    let is_hash = hash.len() == DIGITS && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
+    is_hash.then_some((stem, extension))
 }
 
 /// Makes a path with the FNV-1a hash of `content`. At compile time, so that it can stand in the table of endpoints.

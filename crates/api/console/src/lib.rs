@@ -7,6 +7,10 @@
 //! returns the HTML. A visitor is an ordinary caller with the same permissions. `maud` escapes every text, so names and metadata
 //! of hostile clients are shown as they are.
 //!
+//! No page and no action depends on the node that serves it, because a load balancer sends each request to another node. A page first
+//! waits for the writes that other nodes have acknowledged. For what each node knows alone, it asks all [`Members`], and names those
+//! whose part is missing.
+//!
 //! Every page works without JavaScript. The content security policy allows no inline script and no `style` attribute.
 
 mod access;
@@ -43,7 +47,7 @@ use std::sync::Arc;
 const LONG_PAGE_BYTES: usize = 256 << 10;
 
 pub use html::label::ClusterLabel;
-pub use request::state::{Audience, Console, Findings, LoginsOf, RegisteredBy, ServiceLists};
+pub use request::state::{Audience, Console, Examination, Findings, Members, RegisteredBy, ServiceLists};
 
 /// The pages of the console. `state` is `None` while the node starts.
 pub fn api(state: Option<&Arc<Console>>) -> Api {
@@ -67,7 +71,10 @@ pub fn api(state: Option<&Arc<Console>>) -> Api {
         .layer(|console| from_fn_with_state(console.clone(), finish));
     Api::new(routes, state, failure::DIALECT, Login::Session)
         .claims(&["/ui"])
-        .fallback(session::welcome::welcome)
+        .waits_for(|request| Box::pin(request::catch_up::catch_up(request)))
+        .fallback(|head, stage| {
+            session::welcome::welcome(head, stage).or_else(|| request::assets::of_other_version(head, stage))
+        })
 }
 
 /// Shows the failure of a handler as a page, and compresses the page.

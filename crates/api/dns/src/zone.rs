@@ -3,7 +3,7 @@
 use crate::config::Config;
 use crate::names;
 use crate::records::Records;
-use muster_model::{Action, InstanceKey, Permissions, Resource, ServiceKey, ServiceSnapshot};
+use muster_model::{Action, AddressSet, InstanceKey, Permissions, Resource, ServiceKey, ServiceSnapshot};
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -133,6 +133,7 @@ impl Zone {
 
     /// Returns when the last answer with one of these instances expires, or has expired.
     pub(crate) fn cached_until(&self, service: &ServiceKey, addresses: &[InstanceKey]) -> Option<Instant> {
+        let addresses = AddressSet::from_iter(addresses);
         let inherited = shows(&self.permissions, service).then_some(self.inherited_until);
         let told = self.services.get(service).and_then(|service| service.told.as_ref());
         let told = told.filter(|(records, _)| records.instances.iter().any(|it| addresses.contains(it)));

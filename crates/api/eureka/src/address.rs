@@ -5,7 +5,7 @@
 //! of other protocols see the address once, and Eureka clients see each id. Members of older releases show a standby as out of service.
 
 use crate::details::{Details, PORT};
-use muster_model::{Host, InstanceKey};
+use muster_model::{Host, InstanceKey, canonical_host, is_same_host};
 use std::net::IpAddr;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -18,10 +18,14 @@ pub(crate) fn spare(id: &str) -> InstanceKey {
     InstanceKey::new(Host::parse(&host).expect("digits and letters are allowed"), 0)
 }
 
+/// Returns the IP address that a text is, if it is one.
+fn ip_of(host: &str) -> Option<IpAddr> {
+    canonical_host(host).parse().ok()
+}
+
 /// Whether only the machine itself can use an address.
 fn is_local(host: &str) -> bool {
-    let ip = host.parse::<IpAddr>();
-    host == "localhost" || ip.is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
+    is_same_host(host, "localhost") || ip_of(host).is_some_and(|ip| ip.is_loopback() || ip.is_unspecified())
 }
 
 /// Whether two programs on one host name the same plain port, and differ in their secure ports. Then only those can work.
@@ -39,15 +43,24 @@ pub(crate) fn uses_secure_port<'d>(details: &Details, mut others: impl Iterator<
             || others.any(|other| differ_in_secure_port(details, other)))
 }
 
+/// Whether the host name is an IP address, and not the one in `ipAddr`.
+fn names_other_ip(details: &Details) -> bool {
+    ip_of(&details.host).is_some() && !is_same_host(&details.host, &details.ip)
+}
+
 /// Returns the address at which clients of other protocols call an instance, or the spare one if it has none that they could use.
 ///
-/// Usually it is the IP address. Containers on several hosts may all have the same one, and examples of Node's client send 127.0.0.1.
-/// Eureka clients call the host name, so that is the address then. `is_taken` says whether another host has an address.
+/// Eureka clients call the host name. Other clients may be unable to resolve it, so they get `ipAddr`, with three exceptions:
+///
+/// - The host name is another IP address, as for a container that names its machine and its published port.
+/// - `ipAddr` is 127.0.0.1, as in the examples of Node's client.
+/// - Another host has `ipAddr`, as containers on several machines can. `is_taken` says so.
 pub(crate) fn choose(details: &Details, is_secure: bool, is_taken: impl Fn(&InstanceKey) -> bool) -> InstanceKey {
     let port = if is_secure { details.secure_port } else { details.port };
     let at = |host: &str| Some(InstanceKey::new(Host::parse(host).ok()?, port.number));
     let (by_ip, by_name) = (at(&details.ip), at(&details.host));
-    let prefers_name = !is_local(&details.host) && (is_local(&details.ip) || by_ip.as_ref().is_some_and(is_taken));
+    let is_ip_useless = is_local(&details.ip) || by_ip.as_ref().is_some_and(is_taken);
+    let prefers_name = !is_local(&details.host) && (names_other_ip(details) || is_ip_useless);
     let chosen = if prefers_name {
         by_name.or(by_ip)
     } else {

@@ -203,13 +203,22 @@ impl Connection {
         id: ConnectionId,
         peer: SocketAddr,
     ) -> (Arc<Self>, tokio::sync::mpsc::UnboundedReceiver<(&'static str, Bytes)>) {
+        Self::stub_of("Nacos-Java-Client:v2.4.3", id, peer)
+    }
+
+    /// As [`Connection::stub`], for the library with this agent.
+    #[cfg(test)]
+    pub(crate) fn stub_of(
+        agent: &str,
+        id: ConnectionId,
+        peer: SocketAddr,
+    ) -> (Arc<Self>, tokio::sync::mpsc::UnboundedReceiver<(&'static str, Bytes)>) {
         let (recorder, receiver) = tokio::sync::mpsc::unbounded_channel();
         let mut connection = Self::new(id, peer, None, 1_000, Limits::alone(peer.ip()), Clock::system());
         connection.recorder = Some(recorder);
         let (stream, _) = connection.open_stream().expect("the first stream");
-        let request = muster_wire::grpc::ConnectionSetup::decode(
-            br#"{"clientVersion":"Nacos-Java-Client:v2.4.3","labels":{"module":"naming","AppName":"app"}}"#,
-        );
+        let setup = format!(r#"{{"clientVersion":"{agent}","labels":{{"module":"naming","AppName":"app"}}}}"#);
+        let request = muster_wire::grpc::ConnectionSetup::decode(setup.as_bytes());
         connection.set_up(stream, Setup::new(request.expect("a setup"), ""));
         (Arc::new(connection), receiver)
     }
@@ -401,9 +410,8 @@ impl Connection {
     /// Returns the login of a user that the client has, valid or not.
     pub(crate) fn login_of_user(&self) -> Option<Arc<muster_model::Login>> {
         let last = self.last_login.lock();
-        match last.caller.as_ref().map(|caller| &caller.principal) {
-            Some(Principal::Login(login)) => Some(Arc::clone(login)),
-            Some(_) => None,
+        match &last.caller {
+            Some(caller) => caller.principal.login(),
             None => last.ended.clone(),
         }
     }

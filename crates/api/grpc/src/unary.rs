@@ -201,7 +201,7 @@ async fn handle(
     }
     if !registry.request_rate.allows(connection.peer.ip()) {
         GRPC_LIMITED.inc();
-        return request_type.limit();
+        return request_type.limit(connection.library());
     }
     call_handler(
         registry,
@@ -241,7 +241,7 @@ async fn call_handler(
         Ok(caller) => caller,
         Err(error) => {
             span.record("error", true);
-            return request_type.refuse(error);
+            return request_type.refuse(error, connection.library());
         }
     };
     if connection.has_new_login(&caller) {

@@ -10,6 +10,7 @@ use crate::metrics::{HTTP_CONNECTIONS, HTTP_REFUSED};
 use crate::origins;
 use crate::sender::is_admin;
 use crate::stage::Stage;
+use crate::upload;
 use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt;
 use hyper::body::Body;
@@ -328,9 +329,7 @@ fn has_one_host(head: &Parts) -> bool {
 
 /// Whether the body is a form, or of no stated type.
 fn may_be_form(headers: &HeaderMap) -> bool {
-    const FORM: &[u8] = b"application/x-www-form-urlencoded";
-    headers.get(header::CONTENT_TYPE).is_none_or(|kind| {
-        let start = kind.as_bytes().get(..FORM.len());
-        start.is_some_and(|start| start.eq_ignore_ascii_case(FORM))
-    })
+    upload::has_type(headers, "application/x-www-form-urlencoded")
+        || upload::is_multipart(headers)
+        || !headers.contains_key(header::CONTENT_TYPE)
 }

@@ -1,11 +1,13 @@
 //! A group of endpoints, and the rules that hold for all of them.
 
+use crate::call::CheckedRequest;
 use crate::dialect::Dialect;
 use crate::endpoint::Endpoint;
 pub use crate::login::Login;
 use crate::reply::Reply;
 use crate::routes::{Routes, Target};
 use crate::stage::Stage;
+use futures_util::future::BoxFuture;
 use hyper::http::request::Parts;
 use serde_json::Value;
 use std::borrow::Cow;
@@ -17,6 +19,8 @@ pub type Rewrite = fn(&str) -> Cow<'_, str>;
 pub type Schemas = fn() -> Vec<(&'static str, Value)>;
 /// Gets the head of a request. Returns `None` to leave the request to others.
 pub type Fallback = fn(&Parts, &Stage) -> Option<Reply>;
+/// Waits until the node is fit to answer a request.
+pub type Wait = for<'r> fn(&'r CheckedRequest<'r>) -> BoxFuture<'r, ()>;
 
 /// Endpoints with one format of errors and one way to log in. The server makes one [`axum::Router`] of all.
 ///
@@ -35,6 +39,7 @@ pub struct Api {
     pub rewrite: Option<Rewrite>,
     pub(crate) schemas: Schemas,
     pub fallback: Option<Fallback>,
+    pub(crate) wait: Option<Wait>,
 }
 
 impl Api {
@@ -58,6 +63,7 @@ impl Api {
             rewrite: None,
             schemas: Vec::new,
             fallback: None,
+            wait: None,
         }
     }
 
@@ -106,6 +112,13 @@ impl Api {
     /// Offers the requests that reach no endpoint to `fallback`. It checks no permission.
     pub fn fallback(mut self, fallback: Fallback) -> Self {
         self.fallback = Some(fallback);
+        self
+    }
+
+    /// Runs `wait` before each handler of axum: after the permission check, and before the request takes a turn. A layer cannot wait
+    /// in its place, because it would hold the turn meanwhile, and only the first poll of a handler counts as its expensive work.
+    pub fn waits_for(mut self, wait: Wait) -> Self {
+        self.wait = Some(wait);
         self
     }
 

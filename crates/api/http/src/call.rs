@@ -177,7 +177,7 @@ impl CheckedRequest<'_> {
     }
 
     /// Whether the request shows that it has passed a proxy.
-    pub(crate) fn shows_proxy(&self) -> bool {
+    pub fn shows_proxy(&self) -> bool {
         shows_proxy(self.version, self.headers)
     }
 

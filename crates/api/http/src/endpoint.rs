@@ -77,9 +77,9 @@ pub enum Answer {
 /// What the body of a request is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BodyKind {
-    /// Parameters. A body of another content type is ignored, as Nacos does.
+    /// Parameters, URL-encoded or as `multipart/form-data`. A body of another content type is ignored, as Nacos does.
     Form,
-    /// The same, or `multipart/form-data` with a file, which becomes the body of the call.
+    /// The same, and a file in a multipart form becomes the body of the call.
     FormOrFile,
     /// Anything that the handler reads itself, as long as a form may be.
     Bytes,

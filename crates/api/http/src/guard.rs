@@ -146,14 +146,17 @@ impl Guard {
                     return self.refuse(api, &head, failure);
                 }
             };
-            let upload = match endpoint.is_some_and(|endpoint| endpoint.body == BodyKind::FormOrFile) {
-                true => Box::pin(upload::read(&head.headers, body.clone())).await,
-                false => None,
-            };
-            let (body, fields) = match upload {
-                None => (body, None),
-                Some(Ok(upload)) => (upload.file, Some(upload.fields)),
-                Some(Err(refusal)) => return self.refuse(api, &head, refusal.into()),
+            let reads_form = |endpoint: &&Endpoint| matches!(endpoint.body, BodyKind::Form | BodyKind::FormOrFile);
+            let (body, fields) = match endpoint.filter(reads_form) {
+                Some(endpoint) if !body.is_empty() && upload::is_multipart(&head.headers) => {
+                    let parameters: Vec<_> = endpoint.parameters().map(|parameter| parameter.name).collect();
+                    // Boxed, so that the other requests need no room for it.
+                    match Box::pin(upload::read(&head.headers, body, endpoint.body, parameters)).await {
+                        Ok(upload) => (upload.file, Some(upload.fields)),
+                        Err(refusal) => return self.refuse(api, &head, refusal.into()),
+                    }
+                }
+                _ => (body, None),
             };
             let request = CompleteRequest {
                 head: &head,
@@ -361,7 +364,7 @@ impl Guard {
         match (route.target(), next) {
             (Target::Borrowing(handler), _) => call_borrowing(&**handler, endpoint, &checked, span).await,
             // Boxed, so that the other calls need no room for it.
-            (_, Some(next)) => Box::pin(call_axum(next, endpoint, head, checked).instrument(span.clone())).await,
+            (_, Some(next)) => Box::pin(call_axum(next, route, head, checked).instrument(span.clone())).await,
             (_, None) => unreachable!("a handler of axum is no shortcut"),
         }
     }
@@ -417,20 +420,18 @@ async fn call_borrowing(
 }
 
 /// The same for a handler of axum. Its extractors find the caller and the parameters in the extensions.
-async fn call_axum(
-    next: Next,
-    endpoint: &Endpoint,
-    head: &Parts,
-    mut checked: CheckedRequest<'_>,
-) -> Result<Reply, Failure> {
-    let (server, source) = (checked.server, checked.peer.ip());
+async fn call_axum(next: Next, route: &Route, head: &Parts, mut checked: CheckedRequest<'_>) -> Result<Reply, Failure> {
+    let (server, source, endpoint) = (checked.server, checked.peer.ip(), route.endpoint());
+    let asked = server.clock.now();
+    if let Some(wait) = route.api.wait {
+        wait(&checked).await;
+    }
     let mut turn = None;
     if let Some(work) = endpoint.work {
-        let asked = server.clock.now();
         turn = Some(server.budget.turn(source, work).await?);
-        // Otherwise a write could begin without the time to learn its outcome.
-        checked.context.deadline += server.clock.now().saturating_duration_since(asked);
     }
+    // Otherwise a write could begin without the time to learn its outcome.
+    checked.context.deadline += server.clock.now().saturating_duration_since(asked);
     let mut request = Request::from_parts(head.clone(), checked.body.clone().into());
     request.extensions_mut().insert(Arc::new(RequestContext {
         caller: Caller {

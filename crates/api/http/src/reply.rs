@@ -4,14 +4,16 @@ use axum::body::Body;
 use bytes::Bytes;
 use futures_util::stream::StreamExt;
 use http_body_util::{Either, Full};
-use hyper::body::Body as _;
+use hyper::body::{Body as _, Frame, SizeHint};
 use hyper::header::{self, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
 use muster_net::metrics::Outcome;
 use serde::Serialize;
 use std::convert::Infallible;
 use std::fmt;
+use std::pin::Pin;
 use std::sync::{Mutex, PoisonError};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain;charset=UTF-8");
@@ -49,12 +51,35 @@ impl fmt::Debug for Events {
     }
 }
 
+/// A body of known length whose parts are sent without copying them together.
+struct TwoParts([Bytes; 2]);
+
+impl hyper::body::Body for TwoParts {
+    type Data = Bytes;
+    type Error = Infallible;
+
+    fn poll_frame(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
+        let next = self.get_mut().0.iter_mut().find(|part| !part.is_empty());
+        Poll::Ready(next.map(|part| Ok(Frame::data(std::mem::take(part)))))
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.0.iter().all(Bytes::is_empty)
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        SizeHint::with_exact(self.0.iter().map(|part| part.len() as u64).sum())
+    }
+}
+
 /// A response.
 #[derive(Debug)]
 pub struct Reply {
     pub status: StatusCode,
     content_type: Option<HeaderValue>,
     pub body: Bytes,
+    /// Sent after `body`.
+    end: Option<Bytes>,
     headers: Vec<(HeaderName, HeaderValue)>,
     /// Sent instead of `body`.
     events: Option<Events>,
@@ -74,6 +99,7 @@ impl Reply {
             status,
             content_type: None,
             body: Bytes::new(),
+            end: None,
             headers: Vec::new(),
             events: None,
         }
@@ -144,6 +170,12 @@ impl Reply {
         Self::new(StatusCode::OK, HeaderValue::from_static(content_type), body)
     }
 
+    /// Appends a few bytes to a body that other responses share.
+    pub fn with_end(mut self, end: Bytes) -> Self {
+        self.end = Some(end);
+        self
+    }
+
     pub fn with_status(mut self, status: StatusCode) -> Self {
         self.status = status;
         self
@@ -205,9 +237,10 @@ impl Reply {
     }
 
     pub fn into_http(self) -> Response<ReplyBody> {
-        let body = match self.events {
-            None => Either::Left(Full::new(self.body)),
-            Some(Events(events)) => Either::Right(events.into_inner().unwrap_or_else(PoisonError::into_inner)),
+        let body = match (self.events, self.end) {
+            (None, None) => Either::Left(Full::new(self.body)),
+            (None, Some(end)) => Either::Right(Body::new(TwoParts([self.body, end]))),
+            (Some(Events(events)), _) => Either::Right(events.into_inner().unwrap_or_else(PoisonError::into_inner)),
         };
         let mut response = Response::new(body);
         *response.status_mut() = self.status;
@@ -234,6 +267,18 @@ pub(crate) fn outcome_of(status: StatusCode) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_shared_body_with_an_own_end_has_a_known_length_and_is_not_copied() {
+        use http_body_util::BodyExt;
+        let shared = Bytes::from_static(b"[1,");
+        let reply = Reply::rendered_json(shared.clone()).with_end(Bytes::from_static(b"2]"));
+        let mut body = reply.into_http().into_body();
+        assert_eq!(body.size_hint().exact(), Some(5));
+        let start = body.frame().await.unwrap().unwrap().into_data().unwrap();
+        assert_eq!(start.as_ptr(), shared.as_ptr());
+        assert_eq!(body.collect().await.unwrap().to_bytes(), "2]");
+    }
 
     #[test]
     fn long_values_in_errors_are_truncated_between_characters() {

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use cookie::Cookie;
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
-use muster_auth::{Auth, ClientInfo, Credentials, HttpRequest, LastToken, LoginError, Mode};
+use muster_auth::{Auth, ClientInfo, ClientKind, Credentials, HttpRequest, LastToken, LoginError, Mode};
 use muster_model::{Access, Action, Caller, HasKind};
 use muster_naming::Context;
 use muster_wire::Form;
@@ -38,6 +38,12 @@ const CLIENT_PATHS: [&str; 14] = [
     "/v3/client/cs/config",
     "/v3/client/ns/instance",
     "/v3/client/ns/instance/list",
+];
+
+/// What the rotation of a password calls, with the parameter `username`.
+const ROTATION_PATHS: [&str; 2] = [
+    "/v3/admin/muster/access/logins",
+    "/v3/admin/muster/access/rotate-password",
 ];
 
 /// The parameters that select a function for operators at the paths of configurations.
@@ -147,8 +153,11 @@ async fn caller(
         None => Box::pin(auth.caller(credentials, sender.peer.ip(), deadline)).await,
     };
     let has_login = !matches!(credentials, Credentials::None);
-    if has_login && (basic.is_some() || CLIENT_PATHS.contains(&endpoint.path)) {
-        note_client(auth, sender, credentials, identified.as_deref().ok());
+    // A person at the console signs in again.
+    if has_login && login != Login::Session {
+        let caller = identified.as_deref().ok();
+        let kind = client_kind(endpoint.path, basic.is_some(), sender.form, caller);
+        note_client(auth, sender, kind, credentials, caller);
     }
     identified.map_err(|error| match error {
         LoginError::Refused
@@ -160,8 +169,28 @@ async fn caller(
     })
 }
 
+fn client_kind(path: &str, has_basic_login: bool, form: &Form<'_>, caller: Option<&Caller>) -> ClientKind {
+    let names_own_user = || {
+        let login = caller.and_then(|caller| caller.principal.login_parts());
+        login.is_some_and(|(user, ..)| form.optional("username") == Some(user))
+    };
+    if has_basic_login || CLIENT_PATHS.contains(&path) {
+        ClientKind::Application
+    } else if ROTATION_PATHS.contains(&path) && names_own_user() {
+        ClientKind::Rotator
+    } else {
+        ClientKind::Tool
+    }
+}
+
 /// Lets operators see that a running client uses these credentials. `caller` is `None` if they were refused.
-fn note_client(auth: &Auth, sender: &Sender<'_>, credentials: Credentials<'_>, caller: Option<&Caller>) {
+fn note_client(
+    auth: &Auth,
+    sender: &Sender<'_>,
+    kind: ClientKind,
+    credentials: Credentials<'_>,
+    caller: Option<&Caller>,
+) {
     let describe = || {
         let (form, source) = (sender.form, sender.peer.ip().to_string());
         let header = |name| text(sender.headers.get(name));
@@ -172,6 +201,7 @@ fn note_client(auth: &Auth, sender: &Sender<'_>, credentials: Credentials<'_>, c
         ClientInfo::new(address.unwrap_or(&source), app.unwrap_or_default(), agent)
     };
     let request = HttpRequest {
+        kind,
         source: sender.peer.ip(),
         received: sender.received,
         describe: &describe,

@@ -1,44 +1,61 @@
-//! Reads a form with a file, as browsers and `curl -F` send it.
+//! Reads a multipart form, as browsers, PHP and `curl -F` send it.
 
+use crate::endpoint::BodyKind;
 use bytes::Bytes;
 use futures_util::stream;
 use hyper::header::{self, HeaderMap};
 use muster_wire::{Form, Refusal};
 use std::convert::Infallible;
+use std::fmt::Display;
 
 /// A body of the type `multipart/form-data`.
 pub(crate) struct Upload {
-    /// The other parts, encoded as a usual form. For the file, it has its name.
+    /// The parts, encoded as a usual form. For the file, it has its name.
     pub(crate) fields: Bytes,
-    /// The first part that has a file name, or is called `file`.
+    /// For [`BodyKind::FormOrFile`]: the first part that is called `file`, or that has a file name and is no parameter.
     pub(crate) file: Bytes,
 }
 
-/// Returns `None` if the body has another type.
-pub(crate) async fn read(headers: &HeaderMap, body: Bytes) -> Option<Result<Upload, Refusal>> {
-    let boundary = multer::parse_boundary(headers.get(header::CONTENT_TYPE)?.to_str().ok()?).ok()?;
-    let parts = multer::Multipart::new(stream::iter([Ok::<_, Infallible>(body)]), boundary);
-    let refusal = |error: multer::Error| Refusal::Text(format!("the multipart body is not valid: {error}"));
-    Some(split(parts).await.map_err(refusal))
+/// Whether the body has this media type, whatever its parameters are.
+pub(crate) fn has_type(headers: &HeaderMap, media_type: &str) -> bool {
+    let sent = headers.get(header::CONTENT_TYPE);
+    let start = sent.and_then(|sent| sent.as_bytes().get(..media_type.len()));
+    start.is_some_and(|start| start.eq_ignore_ascii_case(media_type.as_bytes()))
 }
 
-async fn split(mut parts: multer::Multipart<'_>) -> multer::Result<Upload> {
+pub(crate) fn is_multipart(headers: &HeaderMap) -> bool {
+    has_type(headers, "multipart/form-data")
+}
+
+/// Splits a body for which [`is_multipart`] holds. A file that is sent for one of the endpoint's `parameters` is its value, as in
+/// `curl -F content=@app.yaml`.
+pub(crate) async fn read(
+    headers: &HeaderMap,
+    body: Bytes,
+    kind: BodyKind,
+    parameters: Vec<&'static str>,
+) -> Result<Upload, Refusal> {
+    let content_type = headers.get(header::CONTENT_TYPE).and_then(|sent| sent.to_str().ok());
+    let boundary = multer::parse_boundary(content_type.unwrap_or("")).map_err(invalid)?;
+    let mut parts = multer::Multipart::new(stream::iter([Ok::<_, Infallible>(body)]), boundary);
     let (mut fields, mut file) = (Vec::new(), None);
     while fields.len() < Form::PAIRS_MAX
-        && let Some(part) = parts.next_field().await?
+        && let Some(part) = parts.next_field().await.map_err(invalid)?
     {
         let name = part.name().unwrap_or_default().to_owned();
-        let file_name = part
-            .file_name()
-            .map(str::to_owned)
-            .or((name == "file").then(String::new));
-        let content = part.bytes().await?;
+        let is_other_file = part.file_name().is_some() && parameters.iter().all(|known| *known != name);
+        let is_file = kind == BodyKind::FormOrFile && (name == "file" || is_other_file);
+        let file_name = is_file.then(|| part.file_name().unwrap_or_default().to_owned());
+        let content = part.bytes().await.map_err(invalid)?;
         let value = match file_name {
             Some(file_name) => {
                 file.get_or_insert(content);
                 file_name
             }
-            None => String::from_utf8_lossy(&content).into_owned(),
+            // A file in another encoding would be stored with replacement characters.
+            None => {
+                String::from_utf8(content.into()).map_err(|_| invalid(format!("the part {name:?} is not UTF-8")))?
+            }
         };
         fields.push((name, value));
     }
@@ -51,6 +68,10 @@ async fn split(mut parts: multer::Multipart<'_>) -> multer::Result<Upload> {
     })
 }
 
+fn invalid(reason: impl Display) -> Refusal {
+    Refusal::Text(format!("the multipart body is not valid: {reason}"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -60,7 +81,10 @@ mod tests {
 
     async fn of(content_type: &str, body: &'static str) -> Option<Result<Upload, Refusal>> {
         let headers = HeaderMap::from_iter([(header::CONTENT_TYPE, content_type.parse().unwrap())]);
-        read(&headers, body.into()).await
+        match is_multipart(&headers) {
+            true => Some(read(&headers, body.into(), BodyKind::FormOrFile, Vec::new()).await),
+            false => None,
+        }
     }
 
     #[tokio::test]

@@ -8,7 +8,7 @@ use crate::state::Call;
 use hyper::StatusCode;
 use muster_http::code::Code;
 use muster_http::failure::Failure;
-use muster_model::{ConnectionId, Instance, InstanceKey, Kind, Resource, ServiceKey, ServiceSnapshot};
+use muster_model::{ConnectionId, Instance, InstanceKey, Kind, Resource, ServiceKey, ServiceSnapshot, is_same_host};
 use muster_naming::{Error, ServiceFilter};
 use muster_net::connections::ConnectionInfo;
 use muster_operations::selection;
@@ -60,7 +60,8 @@ pub(crate) struct AddressFilter<'a> {
 
 impl AddressFilter<'_> {
     fn matches(&self, ip: &str, port: u16) -> bool {
-        self.ip.is_none_or(|filter| filter == ip) && self.port.is_none_or(|filter| filter == i32::from(port))
+        self.ip.is_none_or(|filter| is_same_host(filter, ip))
+            && self.port.is_none_or(|filter| filter == i32::from(port))
     }
 }
 
@@ -104,7 +105,7 @@ pub(crate) fn ids(call: &Call<'_>) -> Result<BTreeSet<String>, Error> {
         ids.extend(others.map(|one| Address::id(&one.key, one.kind)));
     }
     for listed in call.naming.push().subscriptions(&|_| true) {
-        if let Target::Udp(to) = listed.key.target {
+        if let Target::Udp(to) | Target::UdpById { named: to, .. } = listed.key.target {
             ids.insert(Address::id(&to, Kind::Ephemeral));
         }
     }
@@ -139,7 +140,7 @@ fn published_at(call: &Call<'_>, address: &Address) -> Result<Vec<ListedInstance
     let published = all_services(call)?.into_iter().filter_map(|snapshot| {
         let named = on_connections.get(&snapshot.key);
         let of_it = |instance: &&Arc<Instance>| {
-            instance.key == address.key
+            instance.key.is_same_address(&address.key)
                 && instance.kind == address.kind
                 && named.is_none_or(|named| !named.contains_key(&instance.key))
         };
@@ -175,9 +176,8 @@ pub(crate) fn subscribed(call: &Call<'_>, client: &Client) -> Vec<SubscriptionSt
 
 /// The subscriptions whose pushes go to an address. Subscribers count as ephemeral.
 fn subscribed_at(call: &Call<'_>, address: &Address) -> Vec<SubscriptionStatus> {
-    let wanted = address.key.to_string();
     let mut all = call.naming.push().subscriptions(&|_| address.kind == Kind::Ephemeral);
-    all.retain(|listed| matches!(listed.key.target, Target::Udp(to) if to.to_string() == wanted));
+    all.retain(|listed| matches!(listed.key.target, Target::Udp(to) | Target::UdpById { named: to, .. } if address.key.is_at(&to.to_string())));
     all
 }
 
@@ -227,7 +227,7 @@ pub(crate) fn subscribers(
         })
         .filter_map(|listed| {
             let name = match listed.key.target {
-                Target::Udp(to) => Address::id(&to, Kind::Ephemeral),
+                Target::Udp(to) | Target::UdpById { named: to, .. } => Address::id(&to, Kind::Ephemeral),
                 // The connection has just ended.
                 Target::Connection { id, .. } => names.get(&id)?.clone(),
             };

@@ -7,6 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
 use hyper::{HeaderMap, StatusCode};
+use muster_auth::AccessClaims;
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -52,6 +53,13 @@ pub(crate) struct ActiveToken {
     jti: String,
 }
 
+/// Returns the claims of a valid token. Whoever asks for them shows that a running client has the token.
+async fn claims_in_use(oauth: &OAuth, caller: &Caller, token: &str) -> Option<AccessClaims> {
+    let claims = oauth.auth.active_token(token, caller.deadline).await?;
+    oauth.auth.note_token_use(&claims, caller.source);
+    Some(claims)
+}
+
 /// Answers as RFC 7662 says.
 pub(crate) async fn introspect(
     State(oauth): State<Arc<OAuth>>,
@@ -59,7 +67,7 @@ pub(crate) async fn introspect(
     _: Confidential,
     Params(Token { token }): Params<Token>,
 ) -> Result<Json<Introspection>, Failure> {
-    let Some(claims) = oauth.auth.active_token(&token, caller.deadline).await else {
+    let Some(claims) = claims_in_use(&oauth, &caller, &token).await else {
         return Ok(Json(Introspection::Inactive { active: false }));
     };
     Ok(Json(Introspection::Active(Box::new(ActiveToken {
@@ -104,7 +112,7 @@ pub(crate) async fn check(
     Params(Token { token }): Params<Token>,
 ) -> Result<Json<CheckedToken>, Failure> {
     let auth = &oauth.auth;
-    let Some(claims) = auth.active_token(&token, caller.deadline).await else {
+    let Some(claims) = claims_in_use(&oauth, &caller, &token).await else {
         let text = "Token was not recognised";
         return Err(refused(StatusCode::BAD_REQUEST, "invalid_token", text));
     };
@@ -148,7 +156,7 @@ pub(crate) async fn user_info(
 ) -> Result<Json<TokenHolder>, Failure> {
     let auth = &oauth.auth;
     let token = bearer(&headers).or(sent.access_token.as_deref());
-    let claims = auth.active_token(token.ok_or_else(no_token)?, caller.deadline);
+    let claims = claims_in_use(&oauth, &caller, token.ok_or_else(no_token)?);
     let claims = claims.await.ok_or_else(no_token)?;
     Ok(Json(TokenHolder {
         authorities: auth.authorities_of_token(&claims),

@@ -1,14 +1,15 @@
-//! UDP push for Nacos 1.x clients: encodes snapshots as datagrams, sends them and receives the acks.
+//! UDP pushes: encodes snapshots as datagrams, sends them, and receives acks and hellos.
 //!
 //! All datagrams are sent from one socket with a fixed address, so that a firewall can allow them and their acks.
 
 mod packet;
 
-use muster_model::Networks;
-use muster_push::{Delivery, Push, SendOutcome, Sink, Target};
-use muster_runtime::system::{MESSAGE_TOO_LONG, NO_BUFFER_SPACE};
+use muster_model::{Networks, ServiceSnapshot};
+use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriberId, SubscriptionInfo, SubscriptionKey};
+use muster_runtime::system::{DatagramReader, MESSAGE_TOO_LONG, NO_BUFFER_SPACE};
 use muster_runtime::{TaskKind, Tasks};
-use muster_wire::{ACK_BYTES_MAX, parse_ack};
+use muster_wire::{ACK_BYTES_MAX, parse_ack, parse_hello};
+use packet::Packet;
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -18,10 +19,8 @@ use std::time::Duration;
 /// Size of the socket buffers: ten thousand small datagrams. The kernel limits it to `net.core.[rw]mem_max`.
 const BUFFER_BYTES: usize = 8 * 1024 * 1024;
 
-/// Acks read before other tasks get their turn.
-const ACKS_PER_TURN: usize = 256;
-
-/// Pause after an error of the socket, so that the loop does not use the whole CPU.
+/// After this many errors of the socket in a row, receiving pauses, so that the loop does not use the whole CPU.
+const RECEIVE_ERRORS_MAX: usize = 256;
 const RECEIVE_ERROR_WAIT: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Debug)]
@@ -68,11 +67,11 @@ impl UdpPush {
         self.0.local
     }
 
-    /// Receives acks and passes them to `push` until shutdown.
+    /// Receives acks and hellos, and passes them to `push` until shutdown.
     pub fn receive_acks(&self, push: Push, tasks: &Tasks) {
         let inner = self.0.clone();
         tasks.spawn_until_shutdown("udp acks", TaskKind::Critical, async move {
-            match inner.socket.try_clone().and_then(tokio::net::UdpSocket::from_std) {
+            match inner.socket.try_clone().and_then(DatagramReader::new) {
                 Ok(socket) => receive(&socket, &push).await,
                 Err(error) => tracing::error!(%error, "cannot receive acks of pushes; every push will be repeated"),
             }
@@ -80,31 +79,31 @@ impl UdpPush {
     }
 }
 
-async fn receive(socket: &tokio::net::UdpSocket, push: &Push) {
+async fn receive(socket: &DatagramReader, push: &Push) {
     // One byte longer than the longest ack, so that a longer datagram is not truncated to a valid one.
     let mut buffer = [0; ACK_BYTES_MAX + 1];
+    let mut errors_in_a_row = 0;
     loop {
-        if let Err(error) = socket.readable().await {
-            tracing::warn!(%error, "cannot wait for acks of pushes");
-            tokio::time::sleep(RECEIVE_ERROR_WAIT).await;
-            continue;
-        }
-        for _ in 0..ACKS_PER_TURN {
-            match socket.try_recv_from(&mut buffer) {
-                Ok((length, from)) => {
-                    if let Some(token) = parse_ack(&buffer[..length]) {
-                        push.acked(token, from);
-                    }
+        tokio::task::coop::consume_budget().await;
+        match socket.recv_from(&mut buffer).await {
+            Ok((length, from)) => {
+                errors_in_a_row = 0;
+                if let Some(secret) = parse_hello(&buffer[..length]) {
+                    push.hello(SubscriberId(secret), from);
+                } else if let Some(token) = parse_ack(&buffer[..length]) {
+                    push.acked(token, from);
                 }
-                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
-                // An ICMP error caused by an earlier datagram. Its missing ack has the same effect.
-                Err(error) => {
-                    tracing::debug!(%error, "cannot receive an ack");
-                    break;
+            }
+            // Usually an ICMP error caused by an earlier datagram. Its missing ack has the same effect.
+            Err(error) => {
+                tracing::debug!(%error, "cannot receive an ack");
+                errors_in_a_row += 1;
+                if errors_in_a_row == RECEIVE_ERRORS_MAX {
+                    errors_in_a_row = 0;
+                    tokio::time::sleep(RECEIVE_ERROR_WAIT).await;
                 }
             }
         }
-        tokio::task::yield_now().await;
     }
 }
 
@@ -137,27 +136,28 @@ impl Inner {
 
 impl Sink for UdpPush {
     fn deliver(&self, delivery: &Delivery) -> SendOutcome {
-        let Target::Udp(target) = delivery.key.target else {
+        let Some(route) = delivery.route.and_then(|route| self.0.reachable(route)) else {
             return SendOutcome::Unreachable;
         };
-        let Some(target) = self.0.reachable(target) else {
-            return SendOutcome::Unreachable;
-        };
-        let Some(packet) = packet::packet(delivery).filter(|packet| packet.len() <= delivery.info.datagram_bytes_max)
-        else {
+        let Some(packet) = Packet::of(&delivery.key, &delivery.info, &delivery.snapshot) else {
             return SendOutcome::TooLarge;
         };
-        match self.0.send(&packet.with_token(delivery.token), target) {
-            Ok(bytes) => SendOutcome::Sent {
-                bytes,
-                text_bytes: packet.text_len(),
-            },
+        match self.0.send(&packet.datagram.with_token(delivery.token), route) {
+            Ok(_) => packet.outcome_when_sent(),
             Err(error) => outcome_of(&error),
         }
     }
 
     fn allows(&self, address: SocketAddr) -> bool {
         self.0.reachable(address).is_some()
+    }
+
+    fn fits(&self, key: &SubscriptionKey, info: &SubscriptionInfo, list: &ServiceSnapshot) -> bool {
+        Packet::of(key, info, list).is_some()
+    }
+
+    fn udp_port(&self) -> Option<u16> {
+        Some(self.0.local.port())
     }
 
     fn probe(&self, address: SocketAddr, token: u64) {

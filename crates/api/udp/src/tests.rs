@@ -51,6 +51,7 @@ fn delivery(target: SocketAddr, snapshot: &Arc<ServiceSnapshot>, agent: &str) ->
             datagram_bytes_max: muster_wire::Library::of(agent).datagram_bytes_max,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,
@@ -59,6 +60,7 @@ fn delivery(target: SocketAddr, snapshot: &Arc<ServiceSnapshot>, agent: &str) ->
         snapshot: snapshot.clone(),
         base: None,
         token: 1_700_000_000_000_001,
+        route: Some(target),
     }
 }
 
@@ -135,13 +137,48 @@ fn datagrams_are_sent_only_to_allowed_networks() {
 fn a_datagram_is_encoded_once_for_all_subscribers_of_one_kind() {
     let snapshot = snapshot(1, 3);
     let to = |port: u16, agent| {
-        let packet = packet::packet(&delivery(SocketAddr::from(([127, 0, 0, 1], port)), &snapshot, agent));
-        packet.unwrap().into_bytes()
+        let delivery = delivery(SocketAddr::from(([127, 0, 0, 1], port)), &snapshot, agent);
+        let packet = Packet::of(&delivery.key, &delivery.info, &snapshot);
+        packet.unwrap().datagram.into_bytes()
     };
     let (one, other) = (to(1, JAVA), to(2, JAVA));
     assert_eq!(one.as_ptr(), other.as_ptr());
     let bare = to(3, "Nacos-Go-Client:v1.1.4");
     assert_ne!(one, bare);
+}
+
+#[test]
+fn a_subscriber_with_an_id_gets_a_notice_of_each_list_that_does_not_fit() {
+    let named = "127.0.0.1:9".parse().unwrap();
+    for (instances, is_notice) in [(0, false), (10, false), (100, true), (20_000, true)] {
+        let delivery = delivery(named, &snapshot(1, instances), "curl/8.5.0");
+        let (mut key, mut info) = ((*delivery.key).clone(), (*delivery.info).clone());
+        let id = SubscriberId(1);
+        (key.target, info.datagram_bytes_max) = (Target::UdpById { id, named }, 1_200);
+        let packet = Packet::of(&key, &info, &delivery.snapshot).unwrap();
+        assert!(packet.datagram.len() <= 1_200, "{instances}");
+        match packet.outcome_when_sent() {
+            SendOutcome::Announced { list_bytes, .. } => assert!(is_notice && list_bytes > 200 * instances),
+            _ => assert!(!is_notice, "{instances}"),
+        }
+    }
+}
+
+#[test]
+fn a_notice_is_charged_as_the_compressed_list_if_the_subscriber_fetches_that() {
+    let named = "127.0.0.1:9".parse().unwrap();
+    let delivery = delivery(named, &snapshot(1, 3_000), "curl/8.5.0");
+    let [plain, compressed] = [false, true].map(|fetches_gzip| {
+        let (mut key, mut info) = ((*delivery.key).clone(), (*delivery.info).clone());
+        let id = SubscriberId(1);
+        key.target = Target::UdpById { id, named };
+        (info.datagram_bytes_max, info.fetches_gzip) = (1_200, fetches_gzip);
+        match Packet::of(&key, &info, &delivery.snapshot).unwrap().outcome_when_sent() {
+            SendOutcome::Announced { list_bytes, .. } => list_bytes,
+            other => panic!("{other:?}"),
+        }
+    });
+    assert!((plain / 50..plain / 4).contains(&compressed), "{compressed} of {plain}");
 }
 
 /// Lists set by the test.
@@ -182,6 +219,7 @@ async fn a_change_is_pushed_over_real_sockets_and_acks_in_every_format_end_the_d
         datagram_bytes_max: 65_507,
         reads_answer_first: false,
         delays_beat_after_change: false,
+        fetches_gzip: false,
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,

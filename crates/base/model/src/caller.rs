@@ -86,6 +86,28 @@ impl Principal {
         }
     }
 
+    /// The login of a user that the principal depends on: the user's own, or that behind an OAuth2 token.
+    pub fn login(&self) -> Option<Arc<Login>> {
+        match self {
+            Principal::Login(login) => Some(Arc::clone(login)),
+            Principal::Bearer(bearer) => Some(Arc::new(Login {
+                user: bearer.subject.user()?.into(),
+                password_set_ms: bearer.password_set_ms,
+                token_id: Arc::clone(&bearer.token_id),
+            })),
+            Principal::Anonymous | Principal::User(_) | Principal::Client(_) | Principal::External(_) => None,
+        }
+    }
+
+    /// The user, `password_set_ms` and `token_id` of [`Principal::login`]. Allocates nothing.
+    pub fn login_parts(&self) -> Option<(&str, u64, &str)> {
+        match self {
+            Principal::Login(login) => Some((&login.user, login.password_set_ms, &login.token_id)),
+            Principal::Bearer(bearer) => Some((bearer.subject.user()?, bearer.password_set_ms, &bearer.token_id)),
+            Principal::Anonymous | Principal::User(_) | Principal::Client(_) | Principal::External(_) => None,
+        }
+    }
+
     /// Returns the principal without the data of a single login or token, to compare who sent two requests. The scope of a token
     /// stays.
     #[must_use]

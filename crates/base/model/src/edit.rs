@@ -1,11 +1,13 @@
 //! Changes to some fields of an instance, and how long they last.
 //!
 //! A change by an operator belongs to one life of a registration. It stays when the client registers the same instance
-//! again, for example after a reconnect. It ends when the client registers another weight, state, cluster or metadata, and
-//! when the instance leaves.
+//! again, for example after a reconnect. It ends when the instance leaves, and when the client registers another weight, state,
+//! cluster or metadata, because that may be a new process. A connection shows that the process is the same. Then
+//! [only the changed fields](Instance::with_untouched_edits_of) lose their edits.
 
 use crate::{Edited, Editor, Instance, Kind, Metadata, Registered, Weight};
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// New values for the fields of an instance. `None` keeps the current value.
@@ -38,6 +40,14 @@ impl Registered {
             weight: instance.weight,
             enabled: instance.enabled,
             metadata: instance.metadata.clone(),
+        }
+    }
+
+    /// Returns what the client of `instance` has sent, without the changes of operators.
+    fn by_client(instance: &Instance) -> Self {
+        match &instance.edited {
+            Some(mark) => mark.registered.clone(),
+            None => Self::of(instance),
         }
     }
 
@@ -85,12 +95,22 @@ impl InstanceEdit {
         edited
     }
 
+    /// Returns the edit that merges its metadata over what the client of `known` has registered, and not over earlier edits.
+    #[must_use]
+    pub fn replacing_edited_metadata(self, known: &Instance) -> Self {
+        let Some(MetadataEdit::Merge(sent)) = &self.metadata else {
+            return self;
+        };
+        let metadata = Registered::by_client(known).metadata.merged(sent);
+        Self {
+            metadata: Some(MetadataEdit::Replace(metadata)),
+            ..self
+        }
+    }
+
     /// Returns the mark for `edited`, the result of this edit of `instance`.
     fn mark(&self, instance: &Instance, edited: &Instance) -> Option<Arc<Edited>> {
-        let registered = match &instance.edited {
-            Some(mark) => mark.registered.clone(),
-            None => Registered::of(instance),
-        };
+        let registered = Registered::by_client(instance);
         if registered.is_shown_by(edited) {
             return None;
         }
@@ -102,6 +122,11 @@ impl InstanceEdit {
             _ => instance.edited.clone(),
         }
     }
+}
+
+/// A search in [`Metadata`] is linear, and an ephemeral instance can have thousands of keys.
+fn by_key(metadata: &Metadata) -> BTreeMap<&str, &str> {
+    metadata.iter().collect()
 }
 
 impl Instance {
@@ -123,6 +148,48 @@ impl Instance {
             attachment: self.attachment.clone(),
             ..Instance::clone(&known)
         })
+    }
+
+    /// Returns `self` with the changes that operators have made to `known`, for a client that has registered `before` until now.
+    /// `None` if there are no such changes.
+    ///
+    /// Invariant: a field has the operator's value if an operator has changed it and the client has not, and otherwise the client's
+    /// value. The fields are the weight, the enabled state and each key of the metadata. `known` can be from another replica.
+    pub fn with_untouched_edits_of(&self, known: &Instance, before: &Instance) -> Option<Instance> {
+        let (old, new) = (Registered::by_client(before), Registered::by_client(self));
+        let keeps_state = old.enabled == new.enabled;
+        // The mark of a drain ends together with the state that it explains.
+        let known = match keeps_state {
+            true => Cow::Borrowed(known),
+            false => known.as_restarted(),
+        };
+        let Edited { by, registered } = &**known.edited.as_ref()?;
+
+        let (old_pairs, new_pairs) = (by_key(&old.metadata), by_key(&new.metadata));
+        let (unedited, edited) = (by_key(&registered.metadata), by_key(&known.metadata));
+        let mut pairs = new_pairs.clone();
+        for key in unedited.keys().chain(edited.keys()) {
+            let is_edited = unedited.get(key) != edited.get(key);
+            if is_edited && old_pairs.get(key) == new_pairs.get(key) {
+                match edited.get(key) {
+                    Some(value) => pairs.insert(*key, *value),
+                    None => pairs.remove(key),
+                };
+            }
+        }
+        let metadata = pairs.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned()));
+
+        let keeps_weight = known.weight != registered.weight && old.weight == new.weight;
+        let keeps_enabled = known.enabled != registered.enabled && keeps_state;
+        let edit = InstanceEdit {
+            reset: true,
+            weight: keeps_weight.then_some(known.weight),
+            enabled: keeps_enabled.then_some(known.enabled),
+            metadata: Some(MetadataEdit::Replace(metadata.collect())),
+            by: Some(by.clone()),
+            ..InstanceEdit::default()
+        };
+        Some(edit.apply(self))
     }
 }
 

@@ -12,6 +12,7 @@
 //! crate `wire` encodes them for clients, and the crates that store or replicate them have formats of their own.
 
 mod access;
+mod address;
 mod attempt;
 mod audit_action;
 mod caller;
@@ -47,6 +48,7 @@ mod translation;
 mod until_restart;
 
 pub use access::{Access, Action};
+pub use address::{AddressSet, canonical_host, instance_at, is_same_host};
 pub use attempt::RegistrationAttempt;
 pub use audit_action::AuditAction;
 pub use caller::{

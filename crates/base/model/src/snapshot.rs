@@ -58,28 +58,37 @@ impl Renders {
     /// As [`Renders::get_or_render`], for a key that consists of a dialect, the token of a push and a filter. The result is kept
     /// only if there are fewer than `kept_max` renderings.
     pub fn get_or_render_push(&self, key: (u16, u64, &str), kept_max: usize, render: impl FnOnce() -> Bytes) -> Bytes {
+        self.keep(key, kept_max, render).unwrap_or_else(|render| render())
+    }
+
+    /// As [`Renders::get_or_render`], for bytes that are only worth rendering if they are kept. `None` if there is no room.
+    pub fn get_or_render_if_room(&self, key: &RenderKey, render: impl FnOnce() -> Bytes) -> Option<Bytes> {
+        self.keep((key.dialect, 0, &key.filter), Self::KEPT_MAX, render).ok()
+    }
+
+    /// Gives `render` back if there is no room for its result.
+    fn keep<R: FnOnce() -> Bytes>(&self, key: (u16, u64, &str), kept_max: usize, render: R) -> Result<Bytes, R> {
         let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
         let found = kept.iter().find(|it| (it.dialect, it.token, &*it.filter) == key);
         let place = match found.map(|it| &it.bytes) {
             Some(place) => match place.get() {
-                Some(bytes) => return bytes.clone(),
+                Some(bytes) => return Ok(bytes.clone()),
                 None => place.clone(),
             },
+            None if kept.len() >= kept_max.min(Self::KEPT_MAX) => return Err(render),
             None => {
                 let (place, (dialect, token, filter)) = (Arc::<OnceLock<Bytes>>::default(), key);
-                if kept.len() < kept_max.min(Self::KEPT_MAX) {
-                    kept.push(Render {
-                        dialect,
-                        token,
-                        filter: filter.into(),
-                        bytes: place.clone(),
-                    });
-                }
+                kept.push(Render {
+                    dialect,
+                    token,
+                    filter: filter.into(),
+                    bytes: place.clone(),
+                });
                 place
             }
         };
         drop(kept);
-        place.get_or_init(render).clone()
+        Ok(place.get_or_init(render).clone())
     }
 }
 
@@ -262,6 +271,10 @@ mod tests {
         for n in 0..Renders::KEPT_MAX {
             renders.get_or_render(&key(&n.to_string()), || Bytes::from_static(b"kept"));
         }
+        assert_eq!(
+            renders.get_or_render_if_room(&key("more"), || panic!("it has no room")),
+            None
+        );
         for bytes in ["once", "again"] {
             assert_eq!(renders.get_or_render(&key("more"), || Bytes::from(bytes)), bytes);
         }

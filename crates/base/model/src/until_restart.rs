@@ -5,7 +5,8 @@
 //!
 //! | what happens to a marked instance | it is then |
 //! | --- | --- |
-//! | a client registers it | enabled, with the other edits of operators |
+//! | the connection that publishes it registers it again | still disabled and marked, unless the client changes `enabled` |
+//! | any other registration | enabled, with the other edits of operators |
 //! | an operator disables, enables or resets it | as the operator says, without the mark |
 //! | an operator changes something else | still disabled and marked |
 //!

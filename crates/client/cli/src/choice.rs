@@ -235,6 +235,17 @@ fn cluster<'c>(
     })
 }
 
+/// The option `source` leads to `endpoints`, and the context leads elsewhere.
+fn two_clusters(source: Source, endpoints: &[Endpoint], context: NamedContext<'_>) -> UnclearTarget {
+    UnclearTarget::Surprising(format!(
+        "{} ({}) replaces the servers and the login of the context {} ({}); name only one cluster",
+        source.name,
+        listed(endpoints),
+        context.name,
+        listed(&context.settings.endpoints()),
+    ))
+}
+
 impl<'c> Cluster<'c> {
     fn of_context(context: NamedContext<'c>, addresses: Addresses, source: Source) -> Self {
         Self {
@@ -253,16 +264,10 @@ impl<'c> Cluster<'c> {
 
     /// The option `source` leads away from the cluster of the context. Its settings count, but not its login.
     fn redirected(context: NamedContext<'c>, addresses: Addresses, source: Source, options: &Options) -> Self {
-        let doubt = format!(
-            "{} ({}) replaces the servers and the login of the context {} ({}); name only one cluster",
-            source.name,
-            listed(&endpoints_in(context, &addresses, options)),
-            context.name,
-            listed(&context.settings.endpoints()),
-        );
+        let doubt = two_clusters(source, &endpoints_in(context, &addresses, options), context);
         Self {
             context: Some(context),
-            doubt: (source.rank == context.source.rank).then_some(UnclearTarget::Surprising(doubt)),
+            doubt: (source.rank == context.source.rank).then_some(doubt),
             ..Self::alone(addresses, Origin::Named, source)
         }
     }
@@ -271,13 +276,18 @@ impl<'c> Cluster<'c> {
     fn instead_of(context: NamedContext<'c>, addresses: Addresses, source: Source, options: &Options) -> Self {
         let with_context = prefix(options, &addresses, Some(context));
         let loses_prefix = with_context != prefix(options, &addresses, None);
-        let doubt = format!(
-            "--server is not in the context {}, whose prefix is {with_context}; choose one with --server-prefix",
-            context.name
-        );
+        let doubt = if loses_prefix {
+            UnclearTarget::Ambiguous(format!(
+                "--server is not in the context {}, whose prefix is {with_context}; choose one with --server-prefix",
+                context.name
+            ))
+        } else {
+            let endpoints = Endpoint::all(&addresses.servers, with_context);
+            two_clusters(source, &endpoints, context)
+        };
         Self {
             beaten_context: Some(context),
-            doubt: loses_prefix.then_some(UnclearTarget::Ambiguous(doubt)),
+            doubt: Some(doubt),
             ..Self::alone(addresses, Origin::Named, source)
         }
     }
@@ -397,7 +407,7 @@ mod tests {
     /// Returns cluster, token and namespace, and `!` or `?` for a doubt that warns or refuses.
     fn chosen(line: &str) -> String {
         let choice = choice(line);
-        let doubt = match choice.cluster_doubt.or(choice.namespace_doubt) {
+        let doubt = match choice.namespace_doubt.or(choice.cluster_doubt) {
             None => "",
             Some(UnclearTarget::Surprising(_)) => " !",
             Some(UnclearTarget::Ambiguous(_)) => " ?",
@@ -415,7 +425,7 @@ mod tests {
             ("CONTEXT=prod NS=a TOKEN=b", "https://p:1/prod b a"),
             ("SERVER=x:1", "x:1 of-x -"),
             ("server=x:1 NS=a TOKEN=b", "x:1 b a"),
-            ("server=x:1 CONTEXT=test", "x:1 of-x -"),
+            ("server=x:1 CONTEXT=test", "x:1 of-x - !"),
             ("context=test SERVER=x:1", "t:1 - -"),
             ("context=test SERVER=", "t:1 - -"),
             ("context=test NS=a TOKEN=b", "t:1 b a"),
@@ -456,9 +466,9 @@ mod tests {
             ("context=test CONTEXT=prod NS=a", "t:1 - - ?"),
             ("context=test CONTEXT=dev TOKEN=b", "t:1 b -"),
             ("server=x:1 CONTEXT=dev", "x:1 of-x - ?"),
-            ("server=x:1 CONTEXT=dev ns=a", "x:1 of-x a"),
+            ("server=x:1 CONTEXT=dev ns=a", "x:1 of-x a !"),
             ("server=x:1 CONTEXT=prod ns=a", "x:1 of-x a ?"),
-            ("server=x:1/nacos CONTEXT=prod ns=a", "x:1 of-x a"),
+            ("server=x:1/nacos CONTEXT=prod ns=a", "x:1 of-x a !"),
             ("context=prod NS=shop", "https://p:1/prod of-prod shop"),
             ("server=x:1?namespace=b NS=a", "x:1 of-x b ?"),
         ] {

@@ -7,7 +7,7 @@ use crate::context_file::Contexts;
 use crate::namespace_ids;
 use crate::options::Options;
 use crate::output::{self, ask_or_warn, note};
-use crate::same_cluster::first_in_cluster;
+use crate::same_cluster::{Evidence, first_in_cluster};
 use crate::tokens::Logins;
 use std::process::ExitCode;
 
@@ -70,9 +70,9 @@ pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Co
     };
     let logins = Logins::load();
     let choice = choose_with_servers(options, &contexts, &logins).await?;
-    // A login sends a password to its cluster, but uses no namespace.
-    tell_doubt(choice.cluster_doubt, !matches!(usage, Usage::Reads | Usage::Examines))?;
+    // The namespace comes first, so that no question is followed by a refusal. A login uses none, but sends a password to its cluster.
     tell_doubt(choice.namespace_doubt, usage == Usage::Writes)?;
+    tell_doubt(choice.cluster_doubt, !matches!(usage, Usage::Reads | Usage::Examines))?;
     let mut connection = choice.connection;
     if usage != Usage::Examines {
         connection.find_responsive_server().await;
@@ -115,9 +115,16 @@ async fn choose_with_servers(mut options: Options, contexts: &Contexts, logins: 
     let variables = &options.variables;
     let is_for_context = variables.context && variables.token && !variables.server;
     let spare_token = options.token.filter(|_| is_for_context);
-    Ok(first_in_cluster(together, of_context, spare_token)
-        .await
-        .unwrap_or(apart))
+    let has_equal_ranks = variables.context == variables.server;
+    Ok(match first_in_cluster(together, of_context, spare_token).await {
+        None => apart,
+        // Two clusters can have the same member names, and neither option overrides the other.
+        Some((choice, Evidence::MemberNames)) if has_equal_ranks => Choice {
+            cluster_doubt: apart.cluster_doubt,
+            ..choice
+        },
+        Some((choice, _)) => choice,
+    })
 }
 
 /// Leaves out the other options, because a token in them is meant for the named servers.

@@ -21,19 +21,27 @@ struct Side {
     has_wrong_prefix: bool,
 }
 
+/// What shows that two sides are one cluster.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Evidence {
+    ClusterId,
+    /// A side has not told its id.
+    MemberNames,
+}
+
 /// Returns the first choice that leads to the cluster of the context. Asks each side with its own login, and the context only once.
 /// The context gets `spare_token` if it needs a login and has none.
 pub(crate) async fn first_in_cluster(
     choices: Vec<Choice>,
     of_context: Connection,
     spare_token: Option<String>,
-) -> Option<Choice> {
+) -> Option<(Choice, Evidence)> {
     let silent = Side::silent(&of_context);
     let context = ask_context(of_context, spare_token).shared();
     for choice in choices {
         let (named, context) = hear(ask(&choice.connection), context.clone()).await;
-        if decide(&named, context.as_ref().unwrap_or(&silent)) {
-            return Some(choice);
+        if let Some(evidence) = decide(&named, context.as_ref().unwrap_or(&silent)) {
+            return Some((choice, evidence));
         }
     }
     None
@@ -82,16 +90,17 @@ async fn ask(connection: &Connection) -> Side {
     side
 }
 
-fn decide(named: &Side, context: &Side) -> bool {
-    let ids = named.cluster_id.as_ref().zip(context.cluster_id.as_ref());
-    let has_same_id = ids.map(|(one, other)| one == other);
-    if named.has_wrong_prefix || has_same_id == Some(false) {
-        return false;
+fn decide(named: &Side, context: &Side) -> Option<Evidence> {
+    if named.has_wrong_prefix {
+        return None;
+    }
+    if let (Some(one), Some(other)) = (&named.cluster_id, &context.cluster_id) {
+        return (one == other).then_some(Evidence::ClusterId);
     }
     let are_members = named.servers.iter().all(|server| context.has_member(server));
     // The servers of the context can be down, which is a good reason to name another member.
     let knows_context = context.servers.iter().any(|server| named.has_member(server));
-    are_members || knows_context || has_same_id == Some(true)
+    (are_members || knows_context).then_some(Evidence::MemberNames)
 }
 
 impl Side {
@@ -149,16 +158,16 @@ mod tests {
     #[test]
     fn a_cluster_is_recognized_by_its_id_or_else_by_its_members() {
         for (named, context, expected) in [
-            ("b:1", "a:1 x a:1 b:1", true),
-            ("https://b:1", "https://a:1 - a:1 b:1", true),
-            ("127.0.0.1:2", "127.0.0.1:1 x 127.0.0.1:2", true),
-            ("b:1", "https://a:1 x a:1 b:1", true),
-            ("b:1 x", "a:1 x a:1", true),
-            ("b:1 x a:1 b:1", "a:1", true),
-            ("b:1 y", "a:1 x a:1 b:1", false),
-            ("127.0.0.1:1", "a:1 x 127.0.0.1:1", false),
-            ("b:1 y b:1", "a:1", false),
-            ("b:1", "a:1", false),
+            ("b:1", "a:1 x a:1 b:1", Some(Evidence::MemberNames)),
+            ("https://b:1", "https://a:1 - a:1 b:1", Some(Evidence::MemberNames)),
+            ("127.0.0.1:2", "127.0.0.1:1 x 127.0.0.1:2", Some(Evidence::MemberNames)),
+            ("b:1", "https://a:1 x a:1 b:1", Some(Evidence::MemberNames)),
+            ("b:1 x", "a:1 x a:1", Some(Evidence::ClusterId)),
+            ("b:1 x a:1 b:1", "a:1", Some(Evidence::MemberNames)),
+            ("b:1 y", "a:1 x a:1 b:1", None),
+            ("127.0.0.1:1", "a:1 x 127.0.0.1:1", None),
+            ("b:1 y b:1", "a:1", None),
+            ("b:1", "a:1", None),
         ] {
             assert_eq!(decide(&side(named), &side(context)), expected, "{named} and {context}");
         }

@@ -11,6 +11,7 @@ use muster_admin_model::answers::LdapServers;
 use muster_admin_model::pods::PodsStatus;
 use muster_cli::Connection;
 use muster_model::{NamespaceId, ServiceKey};
+use muster_sdk::pushes::Oversize;
 use muster_sdk::{Client, Error};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -115,8 +116,15 @@ impl Asker {
             self.data.borrow_mut().logins = logins.and_then(Result::ok);
         }
         if survey.unanswered_pushes() > 0 {
-            let example = self.time.run(polling::example(&route.client)).await;
+            let example = self.time.run(polling::example(&route.client, None)).await;
             self.data.borrow_mut().polling_example = example.and_then(Result::ok).flatten();
+        }
+        for oversize in [Oversize::TooLarge, Oversize::Fragments] {
+            if survey.oversized_pushes(oversize) > 0
+                && let Some(Ok(Some(example))) = self.time.run(polling::example(&route.client, Some(oversize))).await
+            {
+                self.data.borrow_mut().oversize_examples.push((oversize, example));
+            }
         }
     }
 

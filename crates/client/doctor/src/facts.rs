@@ -10,6 +10,7 @@ use muster_admin_model::refusals::RefusedRegistration;
 use muster_admin_model::sentences::{mentions, mentions_unusable_member};
 use muster_admin_model::sites::{SiteReader, SiteStatus};
 use muster_model::ErrorKind;
+use muster_sdk::pushes::Oversize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -119,6 +120,8 @@ pub struct Data {
     pub refusals: Vec<RefusedRegistration>,
     /// A subscription whose client answers no UDP pushes.
     pub polling_example: Option<String>,
+    /// Subscriptions whose lists are too large for UDP pushes, one for each reason.
+    pub oversize_examples: Vec<(Oversize, String)>,
     /// For each address of a proxy with TLS: when its certificate ends, in seconds since the epoch.
     pub proxy_certificates: Vec<(String, u64)>,
     pub entrances: Vec<Entrance>,
@@ -212,6 +215,15 @@ impl Survey {
     pub fn has_logins(&self, state: &str) -> bool {
         let series = format!("muster_auth_clients{{login=\"{state}\"}}");
         self.reports().iter().any(|told| told.metric(&series) > 0.0)
+    }
+
+    /// Returns the number of subscriptions that get no UDP pushes for this reason.
+    pub(crate) fn oversized_pushes(&self, oversize: Oversize) -> u64 {
+        let name = match oversize {
+            Oversize::Fragments => "muster_push_subscriptions_losing_fragments",
+            _ => "muster_push_subscriptions_too_large",
+        };
+        self.reports().into_iter().map(|told| told.metric(name) as u64).sum()
     }
 
     /// Returns the number of subscriptions whose clients answer no UDP pushes.

@@ -418,6 +418,14 @@ impl Client {
         self.list_subscribers(service, addresses, Some(times.join(","))).await
     }
 
+    /// As [`Client::subscribers`], and tells which UDP subscribers only poll because of the size of their list.
+    ///
+    /// # Errors
+    /// [`Error`].
+    pub async fn subscriber_states(&self, service: &ServiceKey) -> Result<crate::pushes::SubscriberStates, Error> {
+        self.get(SUBSCRIBERS, &of_service(service)).await?.json()
+    }
+
     async fn list_subscribers(
         &self,
         service: &ServiceKey,

@@ -78,6 +78,8 @@ mod connect;
 mod discovery;
 mod error;
 mod error_codes;
+mod gzip;
+mod hellos;
 #[cfg(feature = "reqwest")]
 mod middleware;
 mod naming;
@@ -138,7 +140,7 @@ pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuild
 #[doc(hidden)]
 pub use muster_admin_model::sentences;
 pub use muster_admin_model::{
-    Confirmations, answers, approval, configs, details, drains, logins, migration, pods, refusals, sites,
+    Confirmations, answers, approval, configs, details, drains, logins, migration, pods, pushes, refusals, sites,
 };
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};

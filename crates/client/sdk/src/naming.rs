@@ -2,9 +2,10 @@
 
 use crate::client::Client;
 use crate::error::Error;
-use crate::servers::{Answer, Repeat};
-use crate::service_info::{HostInfo, ServiceInfo};
+use crate::servers::{Answer, Call, Repeat};
+use crate::service_info::{Hello, HostInfo, ServiceInfo};
 use hyper::Method;
+use hyper::header::HeaderValue;
 use muster_model::{ClusterName, Host, Instance, InstanceKey, Kind, Metadata, ServiceKey, Weight};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,6 +13,9 @@ use std::time::Duration;
 pub(crate) const INSTANCE: &str = "/v1/ns/instance";
 const INSTANCE_LIST: &str = "/v1/ns/instance/list";
 const SERVICE: &str = "/v1/ns/service";
+
+/// The longest list that is decompressed: about half a million instances.
+const UNPACKED_BYTES_MAX: u64 = 256 << 20;
 
 /// The enabled instances of a service, healthy or not.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,6 +36,8 @@ pub(crate) struct Subscribed {
     pub(crate) server: String,
     /// Why the server sends no pushes.
     pub(crate) poll_only: Option<String>,
+    pub(crate) checksum: Option<String>,
+    pub(crate) hello: Option<Hello>,
 }
 
 /// The settings of a service.
@@ -176,31 +182,49 @@ impl Client {
         listed.into_listed().map_err(|reason| answer.bad(reason))
     }
 
-    /// Returns the list and the server that answered. That server then pushes changes to `push_to`. Lists of subscribers show the
+    /// Returns the list and the server that answered. That server then pushes changes to `push_to`, which is the address
+    /// and the id of a socket. Lists of subscribers show the
     /// name `application`, if it is not empty.
     pub(crate) async fn subscribe(
         &self,
         service: &ServiceKey,
         clusters: &str,
         application: &str,
-        push_to: Option<std::net::SocketAddr>,
+        push_to: Option<(std::net::SocketAddr, &str)>,
     ) -> Result<Subscribed, Error> {
         let mut parameters = service_parameters(service);
         parameters.push(("clusters", clusters.to_owned()));
         parameters.push(("healthyOnly", "false".to_owned()));
         parameters.push(("app", application.to_owned()));
-        if let Some(address) = push_to {
+        if let Some((address, id)) = push_to {
             parameters.push(("clientIP", address.ip().to_string()));
             parameters.push(("udpPort", address.port().to_string()));
+            parameters.push(("udpId", id.to_owned()));
         }
-        let answer = self.get(INSTANCE_LIST, &parameters).await?;
+        let call = Call {
+            method: Method::GET,
+            path: INSTANCE_LIST,
+            parameters: &parameters,
+            secrets: &[],
+            content: bytes::Bytes::new(),
+            repeat: Repeat::Harmless,
+            timeout: self.timeout,
+        };
+        let headers = [("accept-encoding", HeaderValue::from_static("gzip"))];
+        let mut answer = self.servers.call_with(call, &headers).await?;
+        if let Some(unpacked) = crate::gzip::unpack(&answer.body, UNPACKED_BYTES_MAX) {
+            answer.body = unpacked.map_err(|error| answer.bad(error.to_string()))?.into();
+        }
         let mut info: ServiceInfo = answer.json()?;
         let poll_only = info.poll_only.take().map(|it| it.message);
+        let (checksum, hello) = (info.checksum.take(), info.udp.take());
         let listed = info.into_listed().map_err(|reason| answer.bad(reason))?;
         Ok(Subscribed {
             listed,
             server: answer.server,
             poll_only,
+            checksum,
+            hello,
         })
     }
 

@@ -2,13 +2,10 @@
 
 use crate::naming::Listed;
 use crate::service_info::ServiceInfo;
-use flate2::read::GzDecoder;
 use serde::Deserialize;
-use std::io::Read;
 
 /// The largest list that is decompressed. Real lists that fit into a datagram have a tenth of this size.
 const UNPACKED_BYTES_MAX: u64 = 16 << 20;
-const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -24,8 +21,17 @@ struct Datagram {
 pub(crate) struct Notice {
     /// The ack that the server expects.
     pub(crate) ack: Vec<u8>,
-    /// `None` for a probe. A server pushes nothing before one is acknowledged.
+    /// `None` for a probe and an announcement. A server pushes nothing before a probe is acknowledged.
     pub(crate) push: Option<Push>,
+    pub(crate) announcement: Option<Announcement>,
+}
+
+/// The content of a datagram of the type `notice`: the server has a list that is too large for a datagram.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Announcement {
+    pub(crate) last_ref_time: u64,
+    pub(crate) checksum: String,
 }
 
 /// A pushed list.
@@ -38,26 +44,19 @@ pub(crate) struct Push {
     pub(crate) listed: Listed,
 }
 
-/// Decodes a datagram. `None` if it is neither a pushed list nor a probe.
+/// Decodes a datagram. `None` if it is no list, notice or probe.
 pub(crate) fn decode(bytes: &[u8]) -> Option<Notice> {
-    let mut unpacked = Vec::new();
-    let json = if bytes.starts_with(&GZIP_MAGIC) {
-        let read = GzDecoder::new(bytes)
-            .take(UNPACKED_BYTES_MAX)
-            .read_to_end(&mut unpacked);
-        read.ok()?;
-        unpacked.as_slice()
-    } else {
-        bytes
-    };
-    let datagram: Datagram = serde_json::from_slice(json).ok()?;
-    let push = match datagram.kind.as_str() {
-        "dom" | "service" => Some(push(&datagram.data)?),
-        "probe" => None,
+    let unpacked = crate::gzip::unpack(bytes, UNPACKED_BYTES_MAX).transpose().ok()?;
+    let datagram: Datagram = serde_json::from_slice(unpacked.as_deref().unwrap_or(bytes)).ok()?;
+    let (push, announcement) = match datagram.kind.as_str() {
+        "dom" | "service" => (Some(push(&datagram.data)?), None),
+        "notice" => (None, Some(serde_json::from_str(&datagram.data).ok()?)),
+        "probe" => (None, None),
         _ => return None,
     };
     Some(Notice {
         push,
+        announcement,
         ack: format!(
             r#"{{"type":"push-ack","lastRefTime":"{}","data":""}}"#,
             datagram.last_ref_time

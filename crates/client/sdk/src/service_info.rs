@@ -21,6 +21,18 @@ pub(crate) struct ServiceInfo {
     pub(crate) reach_protection_threshold: bool,
     pub(crate) hosts: Vec<HostInfo>,
     pub(crate) poll_only: Option<PollOnly>,
+    /// A hash of the list that all nodes share, in the answer to a subscription with `udpId`.
+    #[serde(default)]
+    pub(crate) checksum: Option<String>,
+    pub(crate) udp: Option<Hello>,
+}
+
+/// The datagram that a subscriber sends to a node, so that its pushes pass NAT. Nacos, and muster before 0.7.0, name none.
+#[derive(Deserialize, Debug)]
+pub(crate) struct Hello {
+    pub(crate) host: String,
+    pub(crate) port: u16,
+    pub(crate) hello: String,
 }
 
 /// Why a subscriber gets no UDP pushes. Nacos, and muster before 0.6.0, do not say it.

@@ -2,10 +2,12 @@
 
 use crate::client::Client;
 use crate::error::Error;
+use crate::hellos::Hellos;
 use crate::naming::{Listed, Subscribed, comma_separated, grouped_name};
-use crate::notice::{self, Notice};
+use crate::notice::{self, Announcement, Notice};
 use muster_model::{ClusterName, ServiceKey};
 use muster_resolver::{Resolver, split_port};
+use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use tokio::net::UdpSocket;
@@ -17,18 +19,30 @@ const POLL_MAX: Duration = Duration::from_secs(60);
 /// The pause after a failed poll.
 const POLL_AFTER_FAILURE: Duration = Duration::from_secs(2);
 
+/// The most notices that wait for their list.
+const AWAITED_MAX: usize = 16;
+
 /// A subscription to a service. It only works while the caller waits for [`Watch::next`].
 ///
 /// Each poll renews the subscription at a server, which then pushes changes to this process. If pushes are lost, the
-/// next poll reports the change.
+/// next poll reports the change. From version 0.7.0 on, servers also reach a watch behind NAT, and announce a list that is too
+/// large for a datagram, which the watch then fetches.
 pub struct Watch {
     client: Client,
     service: ServiceKey,
     clusters: String,
     application: String,
     socket: Option<UdpSocket>,
-    /// The addresses of the server that was polled last. Datagrams from others are ignored.
+    /// Names the socket for the servers, whatever its address.
+    id: String,
+    /// The addresses of the server that was polled last.
     pushers: Vec<IpAddr>,
+    /// The nodes that have answered at these addresses. Datagrams from anywhere else are ignored.
+    hellos: Hellos,
+    /// The last notice of each node whose list this watch lacks, with its ack. An ack tells the node that the list is here.
+    awaited: HashMap<SocketAddr, Awaited>,
+    /// The checksum of `last`, if a poll has told it.
+    checksum: Option<String>,
     /// The last list that [`Watch::next`] returned.
     last: Option<Listed>,
     /// The last poll has returned an older list than `last`.
@@ -40,6 +54,12 @@ pub struct Watch {
     /// Why the server sends no pushes, as last reported.
     poll_only: Option<String>,
     report_poll_only: PollOnlyReport,
+}
+
+struct Awaited {
+    list: Announcement,
+    ack: Vec<u8>,
+    node: SocketAddr,
 }
 
 type PollOnlyReport = Box<dyn Fn(Option<&str>) + Send + Sync>;
@@ -59,7 +79,11 @@ impl Client {
             clusters: comma_separated(clusters),
             application: String::new(),
             socket: None,
+            id: format!("{:032x}", rand::random::<u128>()),
             pushers: Vec::new(),
+            hellos: Hellos::default(),
+            awaited: HashMap::new(),
+            checksum: None,
             last: None,
             was_older: false,
             poll_at: Instant::now(),
@@ -93,15 +117,42 @@ impl Watch {
     /// A poll failed. The next call pauses and tries again.
     pub async fn next(&mut self) -> Result<Listed, Error> {
         loop {
-            let listed = match self.event().await? {
-                Event::PollIsDue => Some(self.poll().await?),
-                Event::Datagram(bytes, from) => self.pushed(bytes, from).await,
+            let (listed, checksum) = match self.event().await? {
+                Event::PollIsDue => self.poll().await?,
+                Event::Datagram(bytes, from) => match self.pushed(bytes, from).await {
+                    Some(listed) => (listed, None),
+                    None => continue,
+                },
             };
-            if let Some(listed) = listed.filter(|listed| is_new(self.last.as_ref(), listed)) {
+            let is_new = is_new(self.last.as_ref(), &listed);
+            if is_new {
                 (self.last, self.was_older) = (Some(listed.clone()), false);
+            }
+            if is_new || !self.differs(&listed) {
+                self.checksum = checksum;
+                self.acknowledge_notices(listed.stamp_ms);
+            }
+            if is_new {
                 return Ok(listed);
             }
         }
+    }
+
+    fn differs(&self, listed: &Listed) -> bool {
+        self.last.as_ref().is_none_or(|last| differ(last, listed))
+    }
+
+    /// Acknowledges the notices of the list that this watch has, and of older ones. `stamp_ms` is a time of that list.
+    fn acknowledge_notices(&mut self, stamp_ms: u64) {
+        let Some(socket) = &self.socket else { return };
+        self.awaited.retain(|_, Awaited { list, ack, node }| {
+            let has_list = list.last_ref_time <= stamp_ms || self.checksum.as_ref() == Some(&list.checksum);
+            if has_list {
+                // If the ack is lost, the node repeats the notice.
+                let _ = socket.try_send_to(ack, *node);
+            }
+            !has_list
+        });
     }
 
     async fn event(&mut self) -> Result<Event, Error> {
@@ -118,13 +169,32 @@ impl Watch {
         }
     }
 
-    async fn poll(&mut self) -> Result<Listed, Error> {
+    /// Returns the list and its checksum.
+    async fn poll(&mut self) -> Result<(Listed, Option<String>), Error> {
         self.poll_at = Instant::now() + POLL_AFTER_FAILURE;
         let mut subscribed = self.subscribe().await?;
         if self.open_socket(&subscribed.server).await {
             subscribed = self.subscribe().await?;
         }
-        let Subscribed { listed, poll_only, .. } = subscribed;
+        let Subscribed {
+            mut listed,
+            poll_only,
+            checksum,
+            hello,
+            ..
+        } = subscribed;
+        if let Some(socket) = &self.socket {
+            if let Some(hello) = hello {
+                self.hellos.learn(hello, socket.local_addr()?.ip()).await;
+            }
+            self.hellos.send(socket).await;
+        }
+        // Behind a proxy, another node than the one with the notice may have answered, and can have an earlier time for the same list.
+        for Awaited { list, .. } in self.awaited.values() {
+            if checksum.as_ref() == Some(&list.checksum) {
+                listed.stamp_ms = listed.stamp_ms.max(list.last_ref_time);
+            }
+        }
         // An answer without a reason is not enough: it can come from a server that has not tried a datagram yet.
         if poll_only.is_some() || self.has_received {
             self.set_poll_only(poll_only);
@@ -133,9 +203,9 @@ impl Watch {
         self.client.learn_members().await;
         self.poll_at = Instant::now() + listed.cache.clamp(POLL_MIN, POLL_MAX);
         if let Some(last) = &mut self.last {
-            self.was_older = follow_time(last, &listed, self.was_older);
+            self.was_older = follow_time(last, &listed, self.was_older) && differ(last, &listed);
         }
-        Ok(listed)
+        Ok((listed, checksum))
     }
 
     fn set_poll_only(&mut self, reason: Option<String>) {
@@ -147,6 +217,7 @@ impl Watch {
 
     async fn subscribe(&self) -> Result<Subscribed, Error> {
         let push_to = self.socket.as_ref().and_then(|socket| socket.local_addr().ok());
+        let push_to = push_to.map(|address| (address, self.id.as_str()));
         let subscribed = self
             .client
             .subscribe(&self.service, &self.clusters, &self.application, push_to);
@@ -163,7 +234,7 @@ impl Watch {
             return false;
         };
         let found: Vec<IpAddr> = resolver.working_address(host).into_iter().chain(answer).collect();
-        self.pushers.clone_from(&found);
+        self.set_pushers(&found);
         for address in found.into_iter().map(|ip| SocketAddr::new(ip, port)) {
             let Some(own) = local_address_to(address).await else {
                 continue;
@@ -180,18 +251,48 @@ impl Watch {
         false
     }
 
+    /// After a move to another server, the nodes behind the previous one do not count any more: they may be cut off.
+    fn set_pushers(&mut self, addresses: &[IpAddr]) {
+        if !addresses.iter().any(|ip| self.pushers.contains(ip)) {
+            self.hellos = Hellos::default();
+        }
+        self.pushers = addresses.to_vec();
+    }
+
     async fn pushed(&mut self, bytes: usize, from: SocketAddr) -> Option<Listed> {
-        if !self.pushers.contains(&from.ip()) {
+        if !self.pushers.contains(&from.ip()) && !self.hellos.is_node(from.ip()) {
             return None;
         }
-        let Notice { ack, push } = notice::decode(&self.buffer[..bytes])?;
+        let Notice {
+            ack,
+            push,
+            announcement,
+        } = notice::decode(&self.buffer[..bytes])?;
         self.has_received = true;
+        if let Some(list) = announcement {
+            self.announced(Awaited { list, ack, node: from });
+            return None;
+        }
         if let Some(socket) = &self.socket {
             // If the ack is lost, the server pushes again.
             let _ = socket.send_to(&ack, from).await;
         }
         let push = push.filter(|push| push.name == grouped_name(&self.service) && push.clusters == self.clusters);
         push.map(|push| push.listed)
+    }
+
+    /// Handles a notice: polls at once, unless the list is here already.
+    fn announced(&mut self, notice: Awaited) {
+        let node = notice.node;
+        // A notice that is dropped here is repeated by its node.
+        if self.awaited.len() >= AWAITED_MAX {
+            self.awaited.clear();
+        }
+        self.awaited.insert(node, notice);
+        self.acknowledge_notices(self.last.as_ref().map_or(0, |last| last.stamp_ms));
+        if self.awaited.contains_key(&node) {
+            self.poll_at = Instant::now();
+        }
     }
 }
 
@@ -220,8 +321,12 @@ fn follow_time(last: &mut Listed, polled: &Listed, was_older: bool) -> bool {
 fn is_new(last: Option<&Listed>, listed: &Listed) -> bool {
     last.is_none_or(|last| {
         let older = listed.stamp_ms != 0 && listed.stamp_ms < last.stamp_ms;
-        !older && (&listed.instances, listed.protected) != (&last.instances, last.protected)
+        !older && differ(last, listed)
     })
+}
+
+fn differ(one: &Listed, other: &Listed) -> bool {
+    (&one.instances, one.protected) != (&other.instances, other.protected)
 }
 
 #[cfg(test)]

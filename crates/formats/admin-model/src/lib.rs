@@ -14,6 +14,7 @@ pub mod envelopes;
 pub mod logins;
 pub mod migration;
 pub mod pods;
+pub mod pushes;
 pub mod refusals;
 #[doc(hidden)]
 pub mod sentences;

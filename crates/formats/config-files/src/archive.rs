@@ -230,7 +230,7 @@ mod tests {
             (NEW_FILE, list),
         ];
         let bundle = read(&zip(&entries)).unwrap();
-        assert_eq!(bundle.items, [item("007", "yaml", Some("shop"), None)]);
+        assert_eq!(bundle.items, [item("007", "yaml", Some("shop"), Some(""))]);
         let skipped: Vec<_> = bundle.skipped.iter().map(|it| &*it.name).collect();
         assert_eq!(skipped, ["G/other", "loose", "G/gone"]);
     }
@@ -249,6 +249,7 @@ mod tests {
         let new = [
             item("a", "json", Some("null"), Some("\"x\": \n- ü")),
             item("b", "text", None, None),
+            item("c", "text", Some(""), Some("")),
         ];
         assert_eq!(read(&write_zip(&new, ZipFormat::New).unwrap()).unwrap().items, new);
         let old = [item("a.yml", "yaml", Some("a=b"), None), item("b", "text", None, None)];

@@ -72,7 +72,7 @@ fn read_metadata(folder: &Path, limits: Limits) -> Result<Metadata, Error> {
         Some(bytes.and_then(|bytes| text_of(bytes).map_err(|error| Error::Metadata(error.text))))
     };
     match (text(NEW_FILE), text(OLD_FILE)) {
-        (Some(text), _) => Metadata::parse_new(&text?, limits),
+        (Some(text), _) => Metadata::parse_of_folder(&text?, limits),
         (None, Some(text)) => Metadata::parse_old(&text?, limits),
         (None, None) => Ok(Metadata::default()),
     }

@@ -31,6 +31,9 @@ const FIELDS: [&str; 10] = [
     "name",
 ];
 
+/// In a zip, an empty text in these fields clears the stored value, as in Nacos. An absent field keeps it.
+const CLEARABLE: [&str; 2] = ["appName", "desc"];
+
 /// The fields of one element of a list.
 pub(crate) type Fields = BTreeMap<&'static str, String>;
 
@@ -45,6 +48,15 @@ pub(crate) struct Metadata {
 }
 
 impl Metadata {
+    /// Reads [`NEW_FILE`] of a folder, where an empty field counts as absent.
+    pub(crate) fn parse_of_folder(text: &str, limits: Limits) -> Result<Self, Error> {
+        let mut metadata = Self::parse_new(text, limits)?;
+        for fields in metadata.listed.values_mut().chain(&mut metadata.namespaces) {
+            fields.retain(|_, value| !value.is_empty());
+        }
+        Ok(metadata)
+    }
+
     pub(crate) fn parse_new(text: &str, limits: Limits) -> Result<Self, Error> {
         let (mut metadata, mut count) = (Self::default(), 0);
         for_each_element(text.trim_start_matches('\u{feff}'), |list, fields| {
@@ -124,7 +136,8 @@ fn for_each_element(text: &str, mut visit: impl FnMut(&str, Fields) -> Result<()
             (Event::Scalar(name, _, NO_ANCHOR, None), 1) => list = name,
             (Event::Scalar(text, style, NO_ANCHOR, tag), 3) if is_usual(tag.as_ref()) => match key.take() {
                 None => key = Some(FIELDS.into_iter().find(|name| *name == text)),
-                Some(_) if text.is_empty() || style == TScalarStyle::Plain && ["null", "~"].contains(&&*text) => {}
+                Some(_) if style == TScalarStyle::Plain && ["", "null", "~"].contains(&&*text) => {}
+                Some(Some(name)) if text.is_empty() && !CLEARABLE.contains(&name) => {}
                 // A copy, because the parser reserves more room than a short text needs.
                 Some(known) => fields.extend(known.map(|name| (name, text.as_str().to_owned()))),
             },
@@ -161,7 +174,8 @@ pub(crate) fn old_line(item: &Item) -> String {
 
 /// Returns the element of the list `metadata`, with only the fields that Nacos knows, because it refuses others.
 pub(crate) fn new_element(item: &Item) -> String {
-    element(nacos_fields(item))
+    let is_said = |(key, value): &(&str, Option<&str>)| CLEARABLE.contains(key) || *value != Some("");
+    element(nacos_fields(item).into_iter().filter(is_said).collect())
 }
 
 /// Also writes tags, keys of encrypted contents and namespaces.
@@ -198,10 +212,8 @@ fn nacos_fields(item: &Item) -> Element<'_> {
 }
 
 fn element(fields: Element<'_>) -> String {
-    let present = fields
-        .into_iter()
-        .filter(|(_, value)| value.is_some_and(|it| !it.is_empty()));
-    let lines = present.map(|(key, value)| format!("{key}: {}\n", scalar(value.unwrap_or_default())));
+    let line = |(key, value): (&str, Option<&str>)| Some(format!("{key}: {}\n", scalar(value?)));
+    let lines = fields.into_iter().filter_map(line);
     format!("- {}", lines.collect::<Vec<_>>().join("  "))
 }
 
@@ -220,7 +232,11 @@ fn scalar(text: &str) -> String {
 }
 
 fn list<'a>(name: &str, elements: impl Iterator<Item = Element<'a>>) -> String {
-    match elements.map(element).collect::<String>() {
+    let without_empty = |mut fields: Element<'a>| {
+        fields.retain(|(_, value)| *value != Some(""));
+        fields
+    };
+    match elements.map(without_empty).map(element).collect::<String>() {
         text if text.is_empty() => text,
         text => format!("{name}:\n{text}"),
     }

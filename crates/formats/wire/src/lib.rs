@@ -18,10 +18,12 @@ mod checker;
 mod config;
 mod form;
 pub mod grpc;
+mod gzip;
 mod hosts;
 mod json;
 mod library;
 mod list;
+mod list_end;
 mod login;
 mod metadata;
 mod names;
@@ -40,12 +42,14 @@ pub mod v3;
 pub use checker::{Checker, parse_checker};
 pub use config::{ListenedConfig, changed_configs, config_draft, config_key, listening_configs};
 pub use form::{Form, parse_fraction};
+pub use gzip::{GZIP_FROM_BYTES, begin_gzip, finish_gzip};
 pub use json::DecodeError;
 pub use library::{AfterMisdirected, DATAGRAM_BYTES_MAX, EUREKA_AGENT, Library, Moves, agent_text};
 pub use list::{
     ListFilter, ProtectionRule, grouped_name, host, service_hosts, service_list, service_list_by,
     service_list_for_datagram,
 };
+pub use list_end::{ListSummary, append_field, list_end, split_list};
 pub use login::AccessToken;
 pub use metadata::{Pairs, parse_batch_targets, parse_metadata};
 pub use names::{check_cluster_filter, parse_cluster, parse_grouped, parse_host, service_key};
@@ -53,7 +57,7 @@ pub use parameter::{Parameter, ParameterKind, ParameterPlace};
 pub use protection::Protection;
 pub use refusal::Refusal;
 pub use selector::{MetadataSelector, parse_selector};
-pub use udp::{ACK_BYTES_MAX, Datagram, parse_ack, probe};
+pub use udp::{ACK_BYTES_MAX, COMPRESSION_MAX, Datagram, hello, parse_ack, parse_hello, probe};
 
 /// The header of a request that another node has refused for lack of a leader. A node without a majority then refuses it at once.
 pub const WAITED_FOR_LEADER: &str = "muster-waited-for-leader";

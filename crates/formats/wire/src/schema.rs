@@ -81,6 +81,7 @@ pub struct ServiceList {
     hosts: Vec<crate::v3::Host>,
     /// Never decreases.
     last_ref_time: u64,
+    /// With `udpId`, a hash of the list that is the same on all nodes. Else empty.
     checksum: String,
     #[schemars(rename = "allIPs")]
     all_ips: bool,
@@ -94,12 +95,22 @@ pub struct ServiceList {
     metadata: crate::Pairs,
     #[schemars(skip_serializing_if = "Option::is_none", with = "PollOnly")]
     poll_only: Option<PollOnly>,
+    #[schemars(skip_serializing_if = "Option::is_none", with = "UdpHello")]
+    udp: Option<UdpHello>,
+}
+
+/// The datagram that a subscriber with `udpId` sends to the node, so that pushes pass its NAT.
+#[derive(JsonSchema)]
+struct UdpHello {
+    host: String,
+    port: u16,
+    hello: String,
 }
 
 /// Why a subscriber gets no UDP pushes.
 #[derive(JsonSchema)]
 struct PollOnly {
-    /// One of `unanswered`, `too_large`, `not_allowed`, `browser`, `limit` and `disabled`.
+    /// One of `unanswered`, `too_large`, `fragments`, `not_allowed`, `browser`, `limit` and `disabled`.
     reason: String,
     message: String,
 }

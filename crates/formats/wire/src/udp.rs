@@ -1,8 +1,12 @@
-//! Push over UDP: the datagram to the subscriber and its ack.
+//! Push over UDP: the datagrams to the subscriber, its ack and its hello.
 
+use crate::gzip;
 use crate::library::DATAGRAM_BYTES_MAX;
+use crate::list::grouped_name;
+use crate::list_end::ListSummary;
 use bytes::Bytes;
-use flate2::{Compress, Compression, FlushCompress};
+use flate2::Compression;
+use muster_model::ServiceSnapshot;
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 use std::fmt;
 use std::io::Write;
@@ -14,9 +18,16 @@ const GZIP_FROM_BYTES: usize = 1_024;
 /// Up to this size the best compression takes about a millisecond. For larger packets a fast one is tried first.
 const GZIP_BEST_UP_TO_BYTES: usize = 64 * 1_024;
 
-/// Packets above this size are not compressed at all, which would take seconds. Lists shrink to about 1/30 (measured:
-/// 3,275 instances fit into a datagram), so larger packets cannot fit.
-const PACKET_BYTES_MAX: usize = 64 * DATAGRAM_BYTES_MAX;
+/// A list that is this many times as long as a datagram cannot fit. Lists shrink to about 1/30 (measured: 3,275 instances fit into
+/// the largest datagram).
+pub const COMPRESSION_MAX: usize = 64;
+
+/// Packets above this size are not compressed at all, which would take seconds.
+const PACKET_BYTES_MAX: usize = COMPRESSION_MAX * DATAGRAM_BYTES_MAX;
+
+/// A hello is longer than the probe that answers it, so a forged one gains no bytes.
+const HELLO_BYTES: usize = 64;
+const HELLO_START: &str = "hello-";
 
 /// The size of the largest ack that is parsed. Acks have less than 100 bytes. A `dump-ack` contains the whole cache of
 /// a client, but we never request one.
@@ -37,21 +48,34 @@ const DATAGRAM_HEAD_BYTES: usize = 8;
 
 /// What follows the shared part: `,"lastRefTime":1700000000000001}`, in gzip with a block header and the trailer.
 const END_BYTES: usize = 32;
-const GZIP_END_BYTES: usize = 5 + END_BYTES + 8;
-/// Deflate, without a name, a time or an operating system (RFC 1952).
-const GZIP_HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff];
+const GZIP_END_BYTES: usize = END_BYTES + gzip::FINISH_BYTES;
 
 impl Datagram {
     /// Encodes the push of `list`, which is the result of [`crate::service_list_for_datagram`]. `None` if it does not fit
     /// into a datagram.
     pub fn encode(list: &[u8]) -> Option<Self> {
-        let text = beginning(list)?;
+        Self::of_type("dom", list)
+    }
+
+    /// Encodes the notice of a list that the subscriber has to fetch.
+    pub fn notice(snapshot: &ServiceSnapshot, clusters: &str, summary: ListSummary) -> Option<Self> {
+        let notice = serde_json::json!({
+            "name": grouped_name(&snapshot.key).to_string(),
+            "clusters": clusters,
+            "lastRefTime": snapshot.stamp_ms,
+            "checksum": summary.checksum(),
+        });
+        Self::of_type("notice", notice.to_string().as_bytes())
+    }
+
+    fn of_type(kind: &str, data: &[u8]) -> Option<Self> {
+        let text = beginning(kind, data)?;
         let begun = if text.len() + END_BYTES < GZIP_FROM_BYTES {
             text.clone()
         } else if text.len() <= GZIP_BEST_UP_TO_BYTES {
-            gzip(&text, Compression::default())?
+            compress(&text, Compression::default())?
         } else if text.len() <= PACKET_BYTES_MAX {
-            gzip(&text, Compression::fast()).or_else(|| gzip(&text, Compression::default()))?
+            compress(&text, Compression::fast()).or_else(|| compress(&text, Compression::default()))?
         } else {
             return None;
         };
@@ -97,46 +121,28 @@ impl Datagram {
         write!(&mut end[..], r#","lastRefTime":{token:016}}}"#).expect("the end has a fixed length");
         let mut datagram = Vec::with_capacity(self.len());
         datagram.extend_from_slice(&self.0[DATAGRAM_HEAD_BYTES..]);
-        if !self.is_gzip() {
+        if self.is_gzip() {
+            gzip::finish(&mut datagram, self.number_at(0), self.number_at(4), &end);
+        } else {
             datagram.extend_from_slice(&end);
-            return datagram;
         }
-        let mut checksum = crc32fast::Hasher::new_with_initial(self.number_at(0));
-        checksum.update(&end);
-        // The last block is stored without compression (RFC 1951, section 3.2.4).
-        let length = END_BYTES as u16;
-        datagram.push(1);
-        datagram.extend_from_slice(&length.to_le_bytes());
-        datagram.extend_from_slice(&(!length).to_le_bytes());
-        datagram.extend_from_slice(&end);
-        datagram.extend_from_slice(&checksum.finalize().to_le_bytes());
-        datagram.extend_from_slice(&(self.number_at(4) + u32::from(length)).to_le_bytes());
         datagram
     }
 }
 
-/// `{"type":"dom","data":"<the list as a string>"`.
-fn beginning(list: &[u8]) -> Option<Vec<u8>> {
-    let list = std::str::from_utf8(list).ok()?;
+/// `{"type":"<kind>","data":"<the data as a string>"`.
+fn beginning(kind: &str, data: &[u8]) -> Option<Vec<u8>> {
+    let data = std::str::from_utf8(data).ok()?;
     // About one byte in eight of a list is a quote, which is escaped.
-    let mut text = Vec::with_capacity(64 + list.len() + list.len() / 4);
-    text.extend_from_slice(br#"{"type":"dom","data":"#);
-    serde_json::to_writer(&mut text, list).expect("writing to a Vec never fails");
+    let mut text = Vec::with_capacity(64 + data.len() + data.len() / 4);
+    write!(text, r#"{{"type":"{kind}","data":"#).expect("writing to a Vec never fails");
+    serde_json::to_writer(&mut text, data).expect("writing to a Vec never fails");
     Some(text)
 }
 
-/// Compresses the beginning of a text. More blocks can follow. `None` if a datagram has no room for the result and its end.
-///
-/// A flush is complete only if it leaves room in the output. So the output has room for a whole datagram, and one call compresses
-/// and flushes. `GzEncoder::flush` loses the end of the text when its own buffer is full.
-fn gzip(text: &[u8], level: Compression) -> Option<Vec<u8>> {
-    let mut begun = Vec::with_capacity(DATAGRAM_BYTES_MAX);
-    begun.extend_from_slice(&GZIP_HEADER);
-    let mut deflate = Compress::new(level, false);
-    deflate
-        .compress_vec(text, &mut begun, FlushCompress::Sync)
-        .expect("a new stream takes any input");
-    (begun.len() + GZIP_END_BYTES <= DATAGRAM_BYTES_MAX).then_some(begun)
+/// Compresses the beginning of a text. `None` if a datagram has no room for the result and its end.
+fn compress(text: &[u8], level: Compression) -> Option<Vec<u8>> {
+    gzip::begin(text, level, DATAGRAM_BYTES_MAX).filter(|begun| begun.len() + GZIP_END_BYTES <= DATAGRAM_BYTES_MAX)
 }
 
 /// Encodes a datagram that has no effect on the client, except that it is acknowledged: the clients for Java, Go and Node
@@ -145,9 +151,24 @@ pub fn probe(token: u64) -> String {
     format!(r#"{{"type":"probe","data":"","lastRefTime":{token}}}"#)
 }
 
+/// Returns the datagram that a subscriber sends to open its NAT. It gets the text in the answer to a poll.
+pub fn hello(secret: u64) -> String {
+    format!(
+        "{HELLO_START}{secret:0digits$}",
+        digits = HELLO_BYTES - HELLO_START.len()
+    )
+}
+
+/// Returns the secret of a [`hello`]. `None` for other datagrams.
+pub fn parse_hello(datagram: &[u8]) -> Option<u64> {
+    let digits = datagram.strip_prefix(HELLO_START.as_bytes())?;
+    let secret = std::str::from_utf8(digits).ok()?.parse().ok()?;
+    (datagram.len() == HELLO_BYTES).then_some(secret)
+}
+
 /// Parses an ack and returns its token. `None` if the datagram is not an ack.
 ///
-/// As in Nacos, the `type` does not matter, except for `dom` and `probe`. Those are our own datagrams, which a host that
+/// As in Nacos, the `type` does not matter, except for `dom`, `notice` and `probe`. Those are our own datagrams, which a host that
 /// echoes packets sends back.
 pub fn parse_ack(datagram: &[u8]) -> Option<u64> {
     #[derive(serde::Deserialize)]
@@ -166,7 +187,7 @@ pub fn parse_ack(datagram: &[u8]) -> Option<u64> {
 
 fn lenient_type<'de, D: Deserializer<'de>>(deserializer: D) -> Result<bool, D::Error> {
     let kind = serde_json::Value::deserialize(deserializer)?;
-    Ok(kind == "dom" || kind == "probe")
+    Ok(kind == "dom" || kind == "notice" || kind == "probe")
 }
 
 /// A token, which Java and Go send as text and Node as a number.
@@ -315,6 +336,7 @@ mod tests {
             r#"{"lastRefTime":"99999999999999999999999"}"#,
             r#"{"lastRefTime":1,"lastRefTime":2}"#,
             r#"{"type":"dom","data":"{}","lastRefTime":1}"#,
+            r#"{"type":"notice","data":"{}","lastRefTime":1}"#,
             probe(1).as_str(),
         ] {
             assert_eq!(parse_ack(text.as_bytes()), None, "{text}");
@@ -326,10 +348,19 @@ mod tests {
         assert_eq!(parse_ack(format!(r#"{{"type":{deep}"#).as_bytes()), None);
     }
 
+    #[test]
+    fn a_hello_counts_only_if_it_is_longer_than_the_probe_that_answers_it() {
+        for secret in [0, 7, u64::MAX] {
+            assert_eq!(parse_hello(hello(secret).as_bytes()), Some(secret));
+            assert!(hello(secret).len() > probe(TOKEN_END - 1).len());
+        }
+        assert_eq!(parse_hello(b"hello-7"), None);
+    }
+
     proptest! {
         #[test]
         fn no_bytes_make_the_parser_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
-            let _ = parse_ack(&bytes);
+            let _ = (parse_ack(&bytes), parse_hello(&bytes));
         }
 
         #[test]

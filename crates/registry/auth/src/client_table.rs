@@ -1,10 +1,10 @@
 //! The clients that this member has seen lately. `running_clients.rs` judges their logins.
 
 use foldhash::quality::RandomState;
-use muster_model::Login;
+use muster_model::{Login, Principal};
 use std::hash::BuildHasher;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
@@ -41,6 +41,17 @@ impl ClientInfo {
     }
 }
 
+/// What a client uses its login for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum ClientKind {
+    /// It registers, discovers, uses configurations or sends its password.
+    Application,
+    /// Any other program, such as one that uses the admin API. It can be a command that has ended.
+    Tool,
+    /// A tool that rotates the password of its own user, or looks who uses the old one. The end of its own old login is no surprise to it.
+    Rotator,
+}
+
 /// The clients that have a connection to this member.
 pub trait ConnectedClients: Send + Sync {
     /// Returns those whose last login is wanted.
@@ -62,6 +73,20 @@ pub(crate) struct HttpClient {
     /// The time of its last request, in seconds after `began`.
     seen: AtomicU64,
     pub(crate) refusals: AtomicU64,
+    is_application: AtomicBool,
+    is_rotator: AtomicBool,
+}
+
+impl HttpClient {
+    pub(crate) fn kind(&self) -> ClientKind {
+        if self.is_application.load(Ordering::Relaxed) {
+            ClientKind::Application
+        } else if self.is_rotator.load(Ordering::Relaxed) {
+            ClientKind::Rotator
+        } else {
+            ClientKind::Tool
+        }
+    }
 }
 
 impl RunningClients {
@@ -82,43 +107,55 @@ impl RunningClients {
         self.second_of(now) <= client.seen.load(Ordering::Relaxed) + RUNS_FOR.as_secs()
     }
 
-    /// Each request of an application takes this path, so it allocates only for a new client.
-    pub(crate) fn note(&self, login: &Arc<Login>, request: HttpRequest<'_>, is_refused: bool) {
+    /// Each request with a login takes this path, so it allocates only for a new client.
+    pub(crate) fn note(&self, sender: &Principal, request: HttpRequest<'_>, is_refused: bool) {
+        let Some((user, password_set_ms, token_id)) = sender.login_parts() else {
+            return;
+        };
         // Each client has a token of its own. Those that send their password can only be told apart by their addresses.
-        let token = &login.token_id[login.token_id.len().saturating_sub(ID_DIGITS)..];
+        let token = &token_id[token_id.len().saturating_sub(ID_DIGITS)..];
         let has_own_token = token.len() == ID_DIGITS;
         let source = (!has_own_token).then_some(request.source);
         let key = match source {
-            None => self.hasher.hash_one((token, login.password_set_ms)),
-            Some(source) => self
-                .hasher
-                .hash_one((&login.user, login.password_set_ms, token, source)),
+            None => self.hasher.hash_one((token, password_set_ms)),
+            Some(source) => self.hasher.hash_one((user, password_set_ms, token, source)),
         };
         let clients = self.of_http.pin();
-        let new = || HttpClient {
-            login: Arc::clone(login),
+        let new = |login| HttpClient {
+            login,
             info: ClientInfo {
                 id: source.map_or_else(|| token.to_owned(), |source| source.to_string()),
                 ..(request.describe)()
             },
             seen: AtomicU64::new(0),
             refusals: AtomicU64::new(0),
+            is_application: AtomicBool::new(false),
+            is_rotator: AtomicBool::new(false),
         };
         let client = match clients.get(&key) {
             Some(known) => known,
             None if clients.len() >= HTTP_CLIENTS_MAX => return,
-            None => clients.get_or_insert_with(key, new),
+            None => match sender.login() {
+                Some(login) => clients.get_or_insert_with(key, || new(login)),
+                None => return,
+            },
         };
         client.seen.store(self.second_of(request.received), Ordering::Relaxed);
+        match request.kind {
+            ClientKind::Application => client.is_application.store(true, Ordering::Relaxed),
+            ClientKind::Rotator => client.is_rotator.store(true, Ordering::Relaxed),
+            ClientKind::Tool => {}
+        }
         if is_refused {
             client.refusals.fetch_add(1, Ordering::Relaxed);
         }
     }
 }
 
-/// An HTTP request of an application.
+/// An HTTP request that uses a login.
 #[derive(Clone, Copy)]
 pub struct HttpRequest<'r> {
+    pub kind: ClientKind,
     pub source: IpAddr,
     pub received: Instant,
     pub describe: &'r dyn Fn() -> ClientInfo,

@@ -276,7 +276,7 @@ impl Auth {
         self.recorded(request, AuditAction::AddRole, format!("{role} to {user}"), added.await)
     }
 
-    /// Takes a role from a user. Without a user, deletes the role with its permissions.
+    /// Takes a role from a user. Does nothing if the user lacks it or does not exist. Without a user, deletes the role with its permissions.
     pub async fn remove_role(&self, request: &Request, role: &str, user: Option<&str>) -> Result<(), AccountError> {
         let removed = async {
             request.by_admin()?;

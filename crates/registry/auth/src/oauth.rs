@@ -391,7 +391,7 @@ impl Auth {
 }
 
 /// What all access tokens of an authorization say.
-fn claims_of(id: &str, held: &AuthorizationRecord, scope: String) -> AccessClaims {
+pub(crate) fn claims_of(id: &str, held: &AuthorizationRecord, scope: String) -> AccessClaims {
     let of_user = !held.user.is_empty();
     AccessClaims {
         iss: held.issuer.clone(),
@@ -408,7 +408,7 @@ fn claims_of(id: &str, held: &AuthorizationRecord, scope: String) -> AccessClaim
     }
 }
 
-fn bearer(claims: &AccessClaims) -> Bearer {
+pub(crate) fn bearer(claims: &AccessClaims) -> Bearer {
     let subject = claims.sub.as_str().into();
     Bearer {
         subject: match claims.user() {

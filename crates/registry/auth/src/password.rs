@@ -54,7 +54,7 @@ pub(crate) fn check(password: &str) -> Result<(), AccountError> {
     if fits { Ok(()) } else { Err(AccountError::BadPassword) }
 }
 
-/// Whether `muster user create --generate` has made the password.
+/// Whether the console or `muster user create --generate` has made the password.
 fn is_generated(password: &str) -> bool {
     let digits = password.strip_prefix(GENERATED).unwrap_or_default().as_bytes();
     let different: HashSet<_> = digits.iter().collect();
@@ -63,9 +63,14 @@ fn is_generated(password: &str) -> bool {
         && different.len() >= DIFFERENT_DIGITS_MIN
 }
 
+/// Returns a random password, which nodes check much faster than one that a person has chosen.
+pub fn generate_password() -> String {
+    format!("{GENERATED}{}", hex(&random::<16>()))
+}
+
 /// Returns a random secret with its quick hash.
 pub(crate) fn generate() -> (String, String) {
-    let secret = format!("{GENERATED}{}", hex(&random::<16>()));
+    let secret = generate_password();
     let hash = quick_hash(&secret);
     (secret, hash)
 }

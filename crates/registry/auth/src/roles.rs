@@ -46,7 +46,10 @@ impl Accounts {
     /// Takes a role from a user. Does nothing if the user does not have it.
     pub(crate) async fn remove_role(&self, role: &str, user: &str, deadline: Instant) -> Result<(), AccountError> {
         table::change(&self.persistent, deadline, |draft| {
-            let held = read_user(draft, user)?;
+            // As in Nacos. Scripts delete a user and then its roles, and a repeated removal must be harmless.
+            let Some(held) = draft.read(&user_key(user)) else {
+                return Ok(());
+            };
             self.take_role(draft, role, user, held)
         })
         .await

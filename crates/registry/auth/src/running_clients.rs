@@ -1,12 +1,15 @@
 //! The running clients of this member, and whether their logins are current, old or ended.
 //!
 //! A client with a connection can be silent for hours, so the gRPC server is asked for those. HTTP clients are known by their requests.
+//! Each use of a login counts, at any API and through any token, because the end of the login would refuse it.
 
 use crate::auth::Auth;
-use crate::client_table::{ClientInfo, ConnectedClients, HttpRequest};
-use crate::{Credentials, Mode, logouts, metrics};
+use crate::client_table::{ClientInfo, ClientKind, ConnectedClients, HttpRequest};
+use crate::oauth::bearer;
+use crate::{AccessClaims, Credentials, Mode, logouts, metrics};
 use muster_model::{Login, Principal};
 use muster_runtime::TaskKind;
+use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -32,6 +35,7 @@ pub enum LoginState {
 pub struct RunningClient {
     pub user: Arc<str>,
     pub state: LoginState,
+    pub kind: ClientKind,
     pub info: ClientInfo,
 }
 
@@ -44,15 +48,27 @@ impl Auth {
 
     /// Notes that the sender of an HTTP request is a running client.
     pub fn note_client(&self, sender: &Principal, request: HttpRequest<'_>) {
-        if let Principal::Login(login) = sender {
-            self.inner.running.note(login, request, false);
-        }
+        self.inner.running.note(sender, request, false);
+    }
+
+    /// Notes that an OAuth2 token is refreshed, or checked for another server.
+    pub fn note_token_use(&self, claims: &AccessClaims, source: IpAddr) {
+        let request = HttpRequest {
+            kind: ClientKind::Tool,
+            source,
+            received: self.inner.clock.now(),
+            describe: &|| ClientInfo::new(&source.to_string(), &claims.client_id, "OAuth2"),
+        };
+        self.note_client(&Principal::Bearer(Arc::new(bearer(claims))), request);
     }
 
     /// As [`Auth::note_client`], for a request whose credentials were refused.
     pub fn note_refused_client(&self, credentials: Credentials<'_>, request: HttpRequest<'_>) {
-        if let Some(login) = self.ended_login(credentials) {
-            self.inner.running.note(&login, request, true);
+        // A person who types two commands with an ended login is no reason for an alert.
+        if request.kind == ClientKind::Application
+            && let Some(login) = self.ended_login(credentials)
+        {
+            self.inner.running.note(&Principal::Login(login), request, true);
         }
     }
 
@@ -101,20 +117,21 @@ impl Auth {
             Some(user) => *login.user == *user,
             None => self.state_of(login) != LoginState::Current,
         };
-        let listed = |login: &Login, info| RunningClient {
+        let listed = |login: &Login, kind, info| RunningClient {
             user: Arc::clone(&login.user),
             state: self.state_of(login),
+            kind,
             info,
         };
         let connected = running.connected.get().and_then(Weak::upgrade);
         let connected = connected.map(|all| all.with_login(&is_wanted)).unwrap_or_default();
         let mut clients: Vec<_> = connected
             .into_iter()
-            .map(|(login, info)| listed(&login, info))
+            .map(|(login, info)| listed(&login, ClientKind::Application, info))
             .collect();
         for client in running.of_http.pin().values() {
             if running.runs(client, now) && is_wanted(&client.login) {
-                let found = listed(&client.login, client.info.clone());
+                let found = listed(&client.login, client.kind(), client.info.clone());
                 let goes_on = client.refusals.load(Ordering::Relaxed) >= REFUSALS_MIN;
                 if found.state != LoginState::Ended || goes_on {
                     clients.push(found);
@@ -152,6 +169,7 @@ impl Auth {
         let (mut ends_ms, mut ended) = (Vec::new(), 0);
         for client in self.running_clients(None) {
             match client.state {
+                _ if client.kind == ClientKind::Rotator => {}
                 LoginState::Old { until_ms } => ends_ms.push(until_ms),
                 LoginState::Ended => ended += 1,
                 LoginState::Current => {}

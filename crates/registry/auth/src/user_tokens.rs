@@ -4,7 +4,7 @@
 use crate::auth::Auth;
 use crate::authorizations::{Lifetimes, SentRefresh, Sharing, UsedCode, new_code_id};
 use crate::grant_types::{AUTHORIZATION_CODE, PASSWORD, REFRESH_TOKEN};
-use crate::oauth::sorted;
+use crate::oauth::{claims_of, sorted};
 use crate::records::{AuthorizationRecord, ClientRecord, UserRecord};
 use crate::{
     AccessToken, AuditEvent, AuthenticatedClient, LoginError, OAuthError, Outcome, TokenRequest, redirects, sealed,
@@ -283,6 +283,8 @@ impl Auth {
                 .refresh(sent, (&client.id, &client.record), scope.as_deref(), now, deadline);
         let (authorized, scope) = refreshed.await?;
         let scope = scope.ok_or_else(|| self.refuse_copy(client, &authorized.user))?;
+        let claims = claims_of(&name.authorization, &authorized, scope.clone());
+        self.note_token_use(&claims, client.source);
         self.tokens_of(client, &name.authorization, &authorized, scope)
     }
 }

@@ -172,6 +172,11 @@ mod tests {
     }
 
     #[test]
+    fn a_wildcard_selects_the_definitions_of_dubbo_in_a_group_of_the_team() {
+        assert!(pattern("*:*:config/*").matches("a/DUBBO_GROUP/a.Orders:::provider:shop"));
+    }
+
+    #[test]
     fn patterns_overlap_exactly_if_some_text_matches_both() {
         fn words(letters: &str, longest: usize) -> Vec<String> {
             let shorter = if longest == 0 {

@@ -15,7 +15,7 @@ use crate::{Error, stored};
 use futures_util::future::join_all;
 use hyper::Method;
 use muster_admin_model::migration::{MigrationClient, MovedClients};
-use muster_model::{Instance, InstanceKey, ServiceKey};
+use muster_model::{Instance, InstanceKey, ServiceKey, canonical_host, is_same_host};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -101,7 +101,7 @@ pub(crate) async fn published_by(
 ) -> Result<Vec<Publication>, Error> {
     match nacos.lists_clients() {
         true => nacos.published_by(&client.id).await,
-        false => Ok(of_connections(reader, |host| host == client.host)),
+        false => Ok(of_connections(reader, |host| is_same_host(host, &client.host))),
     }
 }
 
@@ -130,8 +130,8 @@ pub(crate) async fn to_muster(reader: &Reader, ids: &[String]) -> Result<MovedCl
     }
     if chosen.iter().any(|(nacos, _)| !nacos.lists_clients()) {
         // A client can register another address than its own, for example that of its container's host.
-        let hosts: HashSet<_> = before.iter().map(|(_, client)| &*client.host).collect();
-        published.extend(of_connections(reader, |host| !hosts.contains(host)));
+        let hosts: HashSet<_> = before.iter().map(|(_, client)| canonical_host(&client.host)).collect();
+        published.extend(of_connections(reader, |host| !hosts.contains(&*canonical_host(host))));
     }
     let is_copied = |(service, key): &Address| reader.with_service(service, |state| state.copied.contains(key));
     let mut addresses = hold_listed(reader, &published);

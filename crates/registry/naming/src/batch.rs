@@ -2,6 +2,7 @@
 
 use crate::{Context, Error, Naming};
 use muster_model::{Instance, InstanceEdit, InstanceKey, Kind, ServiceKey};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Selects instances of a service. An instance must meet every condition that is set.
@@ -14,14 +15,18 @@ pub struct InstanceSelection {
 }
 
 impl InstanceSelection {
-    pub fn contains(&self, instance: &Instance) -> bool {
-        let is_named = |named: &Vec<(Kind, InstanceKey)>| {
-            named
-                .iter()
-                .any(|(kind, key)| *kind == instance.kind && *key == instance.key)
-        };
-        self.kind.is_none_or(|kind| kind == instance.kind)
-            && self.named.as_ref().map_or(instance.site().is_none(), is_named)
+    /// Returns the test for a selected instance. A name selects all spellings of its address.
+    pub fn matcher(&self) -> impl Fn(&Instance) -> bool + Send + Sync + use<> {
+        let canonical = |(kind, key): &(Kind, InstanceKey)| (*kind, key.canonical());
+        let named: Option<BTreeSet<_>> = self.named.as_ref().map(|named| named.iter().map(canonical).collect());
+        let wanted_kind = self.kind;
+        move |instance: &Instance| {
+            let is_named = match &named {
+                Some(named) => named.contains(&(instance.kind, instance.key.canonical())),
+                None => instance.site().is_none(),
+            };
+            is_named && wanted_kind.is_none_or(|kind| kind == instance.kind)
+        }
     }
 }
 
@@ -41,12 +46,11 @@ impl Naming {
         for (_, key) in selection.named.iter().flatten() {
             self.refuse_copy(service, key)?;
         }
-        let mut edited = Vec::new();
-        for instance in snapshot
-            .instances
-            .iter()
-            .filter(|instance| selection.contains(instance))
-        {
+        let (mut edited, is_selected) = (Vec::new(), selection.matcher());
+        for instance in &snapshot.instances {
+            if !is_selected(instance) {
+                continue;
+            }
             let kind = Some(instance.kind);
             match self.edit(context, service, &instance.key, kind, edit.clone()).await {
                 Ok(_) => edited.push(instance.clone()),

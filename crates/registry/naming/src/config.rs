@@ -29,6 +29,8 @@ pub struct Config {
     pub metadata_chars_max: usize,
     /// Whether registrations, new services and new namespaces may have relaxed names.
     pub relaxed_names: bool,
+    /// Whether the metadata of an [update](crate::Naming::update_at) takes the place of all earlier edits of the metadata.
+    pub update_replaces_metadata: bool,
     /// The addresses that health probes may connect to.
     pub probe_targets: ProbeTargets,
 }
@@ -47,6 +49,7 @@ impl Default for Config {
             // Nacos's default (`nacos.naming.service.metadata.length`).
             metadata_chars_max: 1_024,
             relaxed_names: false,
+            update_replaces_metadata: false,
             probe_targets: ProbeTargets::default(),
         }
     }

@@ -49,7 +49,7 @@ impl Naming {
         Ok(registered)
     }
 
-    /// Deregisters an instance. Returns `None` if it did not exist.
+    /// Deregisters the instance with exactly this key. Returns `None` if there was none.
     ///
     /// # Errors
     /// [`Error::Denied`], and for persistent instances [`Error::Consensus`].
@@ -62,6 +62,24 @@ impl Naming {
     ) -> Result<Option<ChangeId>, Error> {
         let answer = match self.check_write(context, Resource::Service(service)) {
             Ok(()) => self.remove(context, service, key, kind).await,
+            Err(denied) => Err(denied),
+        };
+        REQUESTS.deregister.count(answer)
+    }
+
+    /// As [`Naming::deregister`], for a caller who may spell the address differently than its client did.
+    ///
+    /// # Errors
+    /// Those of [`Naming::deregister`].
+    pub async fn deregister_at(
+        &self,
+        context: &Context,
+        service: &ServiceKey,
+        address: &InstanceKey,
+        kind: Kind,
+    ) -> Result<Option<ChangeId>, Error> {
+        let answer = match self.check_write(context, Resource::Service(service)) {
+            Ok(()) => self.remove_at(context, service, address, kind).await,
             Err(denied) => Err(denied),
         };
         REQUESTS.deregister.count(answer)
@@ -104,13 +122,14 @@ impl Naming {
         self.check_write(context, Resource::Service(service))?;
         self.refuse_copy(service, key)?;
         let mut change = self.audit(context, AuditAction::DeregisterInstance, described(service, key));
-        let answer = self.remove(context, service, key, kind).await;
+        let answer = self.remove_at(context, service, key, kind).await;
         let removed = REQUESTS.deregister.count(answer)?;
         change.done();
         Ok(removed)
     }
 
-    /// Changes some fields of an instance. Without `kind`, the instance may be of either kind.
+    /// Changes some fields of the instance with exactly this key. Without `kind`, the instance may be of either kind. For an address
+    /// from a request, use [`Naming::edit_at`].
     ///
     /// The changes stay until the instance leaves or its client registers something else, except that of the health. See
     /// [`Edited`](muster_model::Edited).
@@ -153,41 +172,6 @@ impl Naming {
             Err(denied) => Err(denied),
         };
         REQUESTS.edit.count(answer)
-    }
-
-    /// Changes some fields of an instance. If the service has no instance with the key of `instance`, registers `instance`.
-    ///
-    /// # Errors
-    /// Those of [`Naming::register`].
-    pub async fn edit_or_register(
-        &self,
-        context: &Context,
-        service: &ServiceKey,
-        instance: Instance,
-        edit: InstanceEdit,
-    ) -> Result<Option<ChangeId>, Error> {
-        let answer = self.patch_or_register(context, service, instance, edit).await;
-        REQUESTS.edit.count(answer)
-    }
-
-    /// Sets the health of a persistent instance. This is only allowed if the health checker of its cluster is `None`.
-    ///
-    /// # Errors
-    /// [`Error::CheckerWorks`], [`Error::InstanceNotFound`], [`Error::Consensus`].
-    pub async fn set_health(
-        &self,
-        context: &Context,
-        service: &ServiceKey,
-        key: &InstanceKey,
-        healthy: bool,
-    ) -> Result<(), Error> {
-        let edit = InstanceEdit {
-            healthy: Some(healthy),
-            ..InstanceEdit::default()
-        };
-        let answer = self.patch(context, service, key, Some(Kind::Persistent), edit).await;
-        let answer = answer.map(|_change| ());
-        REQUESTS.set_health.count(answer)
     }
 
     /// Returns what keeps an ephemeral instance listed.
@@ -249,8 +233,22 @@ impl Naming {
         Ok(removed)
     }
 
+    async fn remove_at(
+        &self,
+        context: &Context,
+        service: &ServiceKey,
+        address: &InstanceKey,
+        kind: Kind,
+    ) -> Result<Option<ChangeId>, Error> {
+        let mut last = None;
+        for key in self.keys_to_remove(service, address, kind) {
+            last = self.remove(context, service, &key, kind).await?.or(last);
+        }
+        Ok(last)
+    }
+
     /// Registers an instance of either kind for a caller whose permission was checked.
-    async fn register_either(
+    pub(crate) async fn register_either(
         &self,
         context: &Context,
         service: &ServiceKey,
@@ -344,26 +342,6 @@ impl Naming {
         record.is_some_and(|record| !record.instances.is_empty())
     }
 
-    async fn patch_or_register(
-        &self,
-        context: &Context,
-        service: &ServiceKey,
-        instance: Instance,
-        edit: InstanceEdit,
-    ) -> Result<Option<ChangeId>, Error> {
-        self.check_write(context, Resource::Service(service))?;
-        self.refuse_copy(service, &instance.key)?;
-        let found = match instance.kind {
-            // Registering it needs no leader, so looking for it must not either.
-            Kind::Ephemeral => self.find(service, &instance.key, None),
-            Kind::Persistent => self.find_committed(context, service, &instance.key, None).await?,
-        };
-        match found {
-            Some(found) => self.patch_found(context, service, found, edit).await,
-            None => self.register_either(context, service, instance).await,
-        }
-    }
-
     async fn patch(
         &self,
         context: &Context,
@@ -376,15 +354,21 @@ impl Naming {
         self.refuse_copy(service, key)?;
         match self.find_committed(context, service, key, kind).await? {
             Some(found) => self.patch_found(context, service, found, edit).await,
-            None if !self.model().snapshot(service).exists => Err(Error::ServiceNotFound(service.clone())),
-            None => Err(Error::InstanceNotFound {
-                service: service.clone(),
-                key: key.clone(),
-            }),
+            None => Err(self.not_found(service, key)),
         }
     }
 
-    async fn patch_found(
+    pub(crate) fn not_found(&self, service: &ServiceKey, key: &InstanceKey) -> Error {
+        if !self.model().snapshot(service).exists {
+            return Error::ServiceNotFound(service.clone());
+        }
+        Error::InstanceNotFound {
+            service: service.clone(),
+            key: key.clone(),
+        }
+    }
+
+    pub(crate) async fn patch_found(
         &self,
         context: &Context,
         service: &ServiceKey,
@@ -466,7 +450,12 @@ impl Naming {
     }
 
     /// Finds an instance of the given kind, or of either kind.
-    fn find(&self, service: &ServiceKey, key: &InstanceKey, kind: Option<Kind>) -> Option<(Kind, Arc<Instance>)> {
+    pub(crate) fn find(
+        &self,
+        service: &ServiceKey,
+        key: &InstanceKey,
+        kind: Option<Kind>,
+    ) -> Option<(Kind, Arc<Instance>)> {
         let ephemeral = || {
             let found = self.ephemeral().instance(service, key)?;
             Some((Kind::Ephemeral, found))

@@ -22,6 +22,7 @@
 //! The crates for the protocols are tested with `testing::Testbed`, which needs the feature `testing`.
 
 mod access;
+mod address_edits;
 mod answers;
 mod batch;
 mod beats;
@@ -68,6 +69,7 @@ mod service_search;
 mod services;
 mod sites;
 mod slot;
+mod spellings;
 mod standing;
 mod steering;
 mod summaries;

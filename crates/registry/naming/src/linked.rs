@@ -106,13 +106,15 @@ impl Naming {
     /// Refuses a change of a copy. Most callers of the instance may still use the other registry, and would not learn of it.
     pub(crate) fn refuse_copy(&self, service: &ServiceKey, key: &InstanceKey) -> Result<(), Error> {
         let (model, has) = (self.model(), |copies: &Copies| {
-            copies.of(service).is_some_and(|all| find(&all, key).is_some())
+            copies
+                .of(service)
+                .is_some_and(|all| all.iter().any(|copy| copy.key.is_same_address(key)))
         });
         if !has(&model.remote.copies) && !model.remote.failover.sites.load().iter().any(|site| has(&site.copies)) {
             return Ok(());
         }
         let snapshot = model.snapshot(service);
-        let listed = snapshot.instances.iter().filter(|instance| instance.key == *key);
+        let listed = snapshot.instances.iter().filter(|it| it.key.is_same_address(key));
         let home = listed
             .min_by_key(|instance| instance.is_copy())
             .filter(|instance| instance.is_copy());

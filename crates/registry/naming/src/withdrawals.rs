@@ -30,7 +30,7 @@ pub(crate) struct Withdrawals {
 
 #[derive(Default)]
 struct State {
-    /// By the hashes of service and address. The oldest comes first. Equal hashes only make a withdrawal look later.
+    /// By the hashes of service and canonical address. The oldest comes first. Equal hashes only make a withdrawal look later.
     latest: VecDeque<((u64, u64), Withdrawal)>,
     /// Not earlier than any withdrawal that is forgotten.
     forgotten: Option<Withdrawal>,
@@ -61,7 +61,7 @@ impl Withdrawals {
     }
 
     fn hashes(&self, service: &ServiceKey, address: &InstanceKey) -> (u64, u64) {
-        (self.hasher.hash_one(service), self.hasher.hash_one(address))
+        (self.hasher.hash_one(service), self.hasher.hash_one(address.canonical()))
     }
 
     fn add(&self, hash: (u64, u64), withdrawal: Withdrawal) {
@@ -97,7 +97,7 @@ impl Withdrawals {
         addresses: impl Iterator<Item = &'a InstanceKey>,
         is_recent: impl Fn(Instant) -> bool,
     ) -> Vec<(ServiceKey, InstanceKey)> {
-        let addresses: HashMap<_, _> = addresses.map(|it| (self.hasher.hash_one(it), it)).collect();
+        let addresses: HashMap<_, _> = addresses.map(|it| (self.hasher.hash_one(it.canonical()), it)).collect();
         let mut by_service = HashMap::<u64, BTreeSet<&InstanceKey>>::new();
         let state = self.state.lock();
         for ((service, address), _) in state.latest.iter().rev().take_while(|(_, it)| is_recent(it.at)) {

@@ -7,10 +7,37 @@ use muster_model::MemberId;
 use muster_naming::Naming;
 use muster_transport::{Rpc, RpcError};
 use std::collections::BTreeMap;
+use std::fmt;
 use std::time::Duration;
 
 /// How long a member may take to answer. A person waits for it.
 const PEER_WAIT: Duration = Duration::from_secs(1);
+
+/// What each member has answered to a query.
+pub type Answers<T> = BTreeMap<MemberId, Result<T, Absence>>;
+
+/// Why the answer of a member is missing.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Absence {
+    NoAnswer(String),
+    /// Its version does not know the query.
+    OlderVersion,
+}
+
+impl fmt::Display for Absence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NoAnswer(reason) => f.write_str(reason),
+            Self::OlderVersion => f.write_str("it runs an older version"),
+        }
+    }
+}
+
+/// The members whose answers are missing.
+pub fn absences<T>(answers: &Answers<T>) -> Vec<(MemberId, Absence)> {
+    let absence = |(id, answer): (&MemberId, &Result<T, Absence>)| Some((*id, answer.as_ref().err()?.clone()));
+    answers.iter().filter_map(absence).collect()
+}
 
 /// The other members, and why some of them do not answer this node.
 pub fn answering(naming: &Naming) -> BTreeMap<MemberId, Result<(), String>> {

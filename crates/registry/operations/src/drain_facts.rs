@@ -6,7 +6,7 @@ use crate::drain_times::{OUTAGE, POLL, RECONNECT};
 use crate::operations::Operations;
 use crate::proto::{DrainCaches, DrainClient, DrainClientKind as Kind, DrainFacts};
 use crate::withdrawn_list::{WithdrawnList, ms_between};
-use muster_model::{InstanceKey, ServiceKey};
+use muster_model::{AddressSet, InstanceKey, ServiceKey};
 use muster_naming::{Context, Error};
 use prost::Message;
 use std::time::{Duration, Instant};
@@ -37,8 +37,9 @@ impl Observation {
             .filter(|_| !addresses.is_empty())
             .and_then(|dns| dns.cached_until(service, addresses));
         let switches = naming.switches();
+        let drained = AddressSet::from_iter(addresses);
         let facts = DrainFacts {
-            is_listed: list.offered().any(|it| addresses.contains(&it.key)),
+            is_listed: list.offered().any(|it| drained.contains(&it.key)),
             withdrawn_ms_ago: withdrawal.map(|it| ms_between(it.at, now)),
             lost_ms_ago: operations.lost_clients.look(naming, now).map(|at| ms_between(at, now)),
             cached_for_ms: cached_until.map_or(0, |until| ms_between(now, until)),

@@ -4,11 +4,12 @@
 //!   replicated, by asking every member. [`ask_members`] sends their requests, and [`peers`] answers them.
 //! - [`why`] says whether clients use an instance. [`selection`] finds the instances that an operator names.
 //! - [`drains`] says when disabled instances can be stopped, and [`latest_edits`] takes an edit back.
-//! - [`members`] changes the members of the cluster, and [`member_status`] shows them.
+//! - [`members`] changes the members of the cluster, and [`member_status`] and [`activity`] show them.
 //! - [`balance`] spreads the gRPC connections evenly over the members, and [`moves`] moves clients at once when an operator asks for it.
 //! - [`config_listeners`] says which clients have which version of a configuration.
 //! - [`webhook`] posts the changes of instances.
 
+pub mod activity;
 pub mod ask_members;
 pub mod balance;
 mod cache_facts;

@@ -63,6 +63,27 @@ impl From<MemberStatus> for answers::MemberStatus {
     }
 }
 
+/// The leader, and which members answer and are ready. What was found out about one outline of the cluster may be false of another.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Outline {
+    leader: Option<MemberId>,
+    members: Vec<(MemberId, bool, bool)>,
+}
+
+impl Outline {
+    pub fn of(status: &Status, view: &View) -> Self {
+        let members = view.members.iter().map(|seen| (seen.member.id, seen.alive, seen.ready));
+        Self {
+            leader: status.leader,
+            members: members.collect(),
+        }
+    }
+
+    pub fn current(naming: &Naming) -> Self {
+        Self::of(&naming.raft_status(), &naming.membership().view())
+    }
+}
+
 pub fn role_name(role: Role) -> &'static str {
     match role {
         Role::Leader => "leader",

@@ -173,6 +173,8 @@ pub struct SubscriberRecord {
     /// With the address that the client reports, if that is not the target.
     #[prost(string, optional, tag = "12")]
     pub shown: ::core::option::Option<::prost::alloc::string::String>,
+    #[prost(bool, tag = "13")]
+    pub loses_fragments: bool,
 }
 /// The newest list that was pushed to a subscriber.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

@@ -1,7 +1,7 @@
 //! Finds the instances that an operator names.
 
 use crate::error::Error;
-use muster_model::{Instance, InstanceEdit, InstanceKey, ServiceKey, ServiceSnapshot};
+use muster_model::{AddressSet, Instance, InstanceEdit, InstanceKey, ServiceKey, ServiceSnapshot};
 use muster_naming::{Context, InstanceSelection, Naming};
 use muster_wire::{Refusal, parse_host};
 use std::collections::BTreeSet;
@@ -33,15 +33,17 @@ pub fn select(
     if !snapshot.exists {
         return Err(Error::NotFound(format!("service {} not found", snapshot.key)));
     }
-    let Some(mut missing) = addresses else {
+    let Some(addresses) = addresses else {
         return Ok(InstanceSelection::default());
     };
+    let wanted = AddressSet::from_iter(&addresses);
     let instances = snapshot.instances.iter();
-    let named = instances
-        .filter(|instance| missing.remove(&instance.key))
+    let named: Vec<_> = instances
+        .filter(|instance| wanted.contains(&instance.key))
         .map(|instance| (instance.kind, instance.key.clone()))
         .collect();
-    match missing.first() {
+    let found: AddressSet = named.iter().map(|(_, key)| key).collect();
+    match addresses.iter().find(|address| !found.contains(address)) {
         None => Ok(InstanceSelection {
             kind: None,
             named: Some(named),
@@ -60,7 +62,8 @@ pub fn preview(
     selection: &InstanceSelection,
     edit: &InstanceEdit,
 ) -> Result<Vec<Arc<Instance>>, muster_naming::Error> {
-    let edited = |instance: &Arc<Instance>| match selection.contains(instance) {
+    let is_selected = selection.matcher();
+    let edited = |instance: &Arc<Instance>| match is_selected(instance) {
         true => naming.edited(instance, edit).map(Arc::new),
         false => Ok(instance.clone()),
     };
@@ -69,8 +72,7 @@ pub fn preview(
 
 /// Returns the instances at `host` or `host:port` in all namespaces, [`FOUND_MAX`] at most. Reads many services.
 pub fn at_host(naming: &Naming, context: &Context, text: &str) -> Result<Vec<(ServiceKey, Arc<Instance>)>, Error> {
-    // `2001:db8::10` can be read as a host, and as a host with the port 10.
-    let (host, address) = (parse_host(text)?, parse_address(text).ok());
-    let is_wanted = |key: &InstanceKey| key.host == host || address.as_ref() == Some(key);
+    let host = parse_host(text)?;
+    let is_wanted = |key: &InstanceKey| key.is_named_by(host.as_str());
     Ok(naming.instances_at(context, is_wanted, FOUND_MAX)?)
 }

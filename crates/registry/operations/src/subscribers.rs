@@ -12,7 +12,7 @@ use crate::proto::{PushRecord, SubscriberRecord as Record};
 pub use crate::proto::{SubscribersHead as Head, SubscribersQuery as Query};
 use crate::selection::address;
 use bytes::{Bytes, BytesMut};
-use muster_model::{GroupName, MemberId, NamespaceId, ServiceKey, ServiceName};
+use muster_model::{GroupName, MemberId, NamespaceId, ServiceKey, ServiceName, is_same_host};
 use muster_naming::{Error, Naming};
 use muster_push::{LastPush, Push, SubscriptionStatus, Target};
 use muster_transport::{Route, Rpc};
@@ -61,6 +61,8 @@ pub struct SubscriberInfo {
     pub failures: u32,
     /// The newest list is too large to push it to this subscriber. Members of older versions do not tell it.
     pub is_too_large: bool,
+    /// It acknowledges small datagrams, but no large ones. Members of older versions do not tell it.
+    pub loses_fragments: bool,
     pub last_push: Option<LastPush>,
 }
 
@@ -175,7 +177,7 @@ impl Query {
     }
 
     fn is_about(&self, subscriber: SocketAddr) -> bool {
-        self.ip.is_empty() || self.ip == subscriber.ip().to_canonical().to_string()
+        self.ip.is_empty() || is_same_host(&self.ip, &subscriber.ip().to_string())
     }
 
     fn matches(&self, service: &ServiceKey) -> bool {
@@ -205,6 +207,7 @@ pub fn local(push: &Push, query: &Query) -> Subscribers {
             acked_ms: listed.acked_ms,
             failures: listed.failures_in_a_row,
             is_too_large: listed.is_too_large,
+            loses_fragments: listed.loses_fragments,
             last_push: listed.last_push,
         };
         (key, info)
@@ -337,6 +340,7 @@ fn encode(MemberSubscriptions { subscribers, head }: &MemberSubscriptions) -> By
             failures: info.failures,
             last_push: info.last_push.map(PushRecord::from),
             is_too_large: info.is_too_large,
+            loses_fragments: info.loses_fragments,
             shown: (info.shown != key.target).then(|| info.shown.to_string()),
         }
         .encode_length_delimited_to_vec();
@@ -401,6 +405,7 @@ impl Record {
             acked_ms: self.acked_ms,
             failures: self.failures,
             is_too_large: self.is_too_large,
+            loses_fragments: self.loses_fragments,
             last_push: self.last_push.map(LastPush::from),
         };
         Ok((key, info))
@@ -457,6 +462,7 @@ mod tests {
                 acked_ms: (place > 0).then_some(place as u64),
                 failures: place as u32,
                 is_too_large: place == 1,
+                loses_fragments: place == 2,
                 last_push: (place > 0).then_some(LastPush {
                     list_ms: 7,
                     attempts: 2,
@@ -530,6 +536,7 @@ mod tests {
                 datagram_bytes_max: 0,
                 reads_answer_first: false,
                 delays_beat_after_change: false,
+                fetches_gzip: false,
                 takes_deltas: false,
                 earliest_ms: 0,
                 reported_ip: None,

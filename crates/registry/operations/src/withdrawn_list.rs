@@ -34,7 +34,7 @@ impl WithdrawnList {
     pub(crate) fn client(&self, status: &SubscriptionStatus) -> DrainClient {
         let kind = match status.key.target {
             Target::Connection { .. } => Kind::Connected,
-            Target::Udp(_) => Kind::Datagrams,
+            Target::Udp(_) | Target::UdpById { .. } => Kind::Datagrams,
         };
         DrainClient {
             kind: kind.into(),

@@ -3,6 +3,7 @@
 use crate::delivery::SnapshotId;
 use crate::subscription::SubscriptionId;
 use std::collections::{BTreeSet, VecDeque};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 /// After this many unacknowledged datagrams in a row, pushes count as not arriving.
@@ -27,9 +28,9 @@ const BACK_OFF_MAX: Duration = Duration::from_secs(10);
 #[derive(Debug, Default)]
 pub(crate) struct Address {
     pub(crate) subscriptions: BTreeSet<SubscriptionId>,
-    /// The client has answered a probe. Until then it gets no lists: the address comes from an unauthenticated parameter, so
+    /// Where the client has last answered a probe. Lists go only there: a parameter or the source of a hello can name any address, so
     /// anyone could direct large datagrams at a third party.
-    verified: bool,
+    route: Option<SocketAddr>,
     pub(crate) probe: Probe,
     /// Datagrams, or probes before the first ack.
     unacked_in_a_row: u32,
@@ -39,10 +40,11 @@ pub(crate) struct Address {
     finished: VecDeque<FinishedToken>,
 }
 
-/// The probes of an address that is not verified.
+/// The question whether small datagrams arrive at an address.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Probe {
-    /// Issued with the first probe. Repeated ones have the same.
+    pub(crate) to: Option<SocketAddr>,
+    /// Issued with the first probe to `to`. Repeated ones have the same.
     pub(crate) token: Option<u64>,
     /// When the next one is due.
     pub(crate) due: Option<Instant>,
@@ -63,11 +65,19 @@ pub(crate) struct FinishedToken {
 
 impl Address {
     /// Allows more probes if the address is not verified. Returns when the next one is due, if none was waiting.
-    pub(crate) fn polled(&mut self, now: Instant) -> Option<Instant> {
-        if self.verified {
+    pub(crate) fn polled(&mut self, named: SocketAddr, now: Instant) -> Option<Instant> {
+        if self.is_verified() {
             return None;
         }
+        self.probe.to.get_or_insert(named);
         self.probe.left = PROBES_PER_POLL;
+        self.next_probe(now)
+    }
+
+    /// Allows one probe to `to`. Returns when it is due, if none was waiting. Probes to another address must have ended.
+    pub(crate) fn allow_probe(&mut self, to: SocketAddr, now: Instant) -> Option<Instant> {
+        self.probe.to = Some(to);
+        self.probe.left = self.probe.left.max(1);
         self.next_probe(now)
     }
 
@@ -76,7 +86,9 @@ impl Address {
         self.probe.due = None;
         self.probe.sent = Some(now);
         self.probe.left = self.probe.left.saturating_sub(1);
-        self.unacked();
+        if !self.is_verified() {
+            self.unacked();
+        }
         self.next_probe(now)
     }
 
@@ -89,12 +101,21 @@ impl Address {
     }
 
     pub(crate) fn is_verified(&self) -> bool {
-        self.verified
+        self.route.is_some()
+    }
+
+    pub(crate) fn route(&self) -> Option<SocketAddr> {
+        self.route
+    }
+
+    /// Records that the probe to `route` was answered. Returns whether lists went to another address until now.
+    pub(crate) fn verify(&mut self, route: SocketAddr) -> bool {
+        self.route.replace(route).is_some_and(|before| before != route)
     }
 
     /// Whether a list may be sent now.
     pub(crate) fn may_send(&self, now: Instant) -> bool {
-        self.verified && self.back_off.is_none_or(|(until, _)| until <= now)
+        self.is_verified() && self.back_off.is_none_or(|(until, _)| until <= now)
     }
 
     pub(crate) fn sent(&mut self, now: Instant) {
@@ -117,8 +138,7 @@ impl Address {
 
     /// Records an ack. Returns whether lists were not sent until now.
     pub(crate) fn acked(&mut self) -> bool {
-        let was_silent = self.is_failing() || !self.verified;
-        self.verified = true;
+        let was_silent = self.is_failing();
         self.unacked_in_a_row = 0;
         self.back_off = None;
         was_silent
@@ -126,7 +146,11 @@ impl Address {
 
     pub(crate) fn is_failing(&self) -> bool {
         // A client behind a firewall is told to poll more often at its second poll already.
-        let failures_max = if self.verified { FAILURES_MAX } else { PROBES_PER_POLL };
+        let failures_max = if self.is_verified() {
+            FAILURES_MAX
+        } else {
+            PROBES_PER_POLL
+        };
         self.unacked_in_a_row >= failures_max
     }
 

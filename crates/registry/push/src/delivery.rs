@@ -22,6 +22,8 @@ pub struct Delivery {
     /// and kept with the snapshot (`snapshot.renders`, with the token in the key). Exceptions with a token for each delivery: a
     /// service's seventeenth and further filters, and a list that three newer ones have replaced before it was sent.
     pub token: u64,
+    /// The address for the datagram, at which the subscriber has answered a probe. `None` on a connection.
+    pub route: Option<SocketAddr>,
 }
 
 /// Outcome of giving a delivery to the network.
@@ -33,6 +35,9 @@ pub enum SendOutcome {
         /// The size that the client has to parse. It counts against the budget of the client.
         text_bytes: usize,
     },
+    /// A notice was sent instead of the list. `list_bytes` is the size on the network of the list that the subscriber fetches. It
+    /// counts against both budgets.
+    Announced { bytes: usize, list_bytes: usize },
     /// Larger than this subscriber can receive. It is not sent this list, but can get a later one that is shorter.
     TooLarge,
     /// Nothing can be sent to the address, or the connection has ended, which ends the subscription.
@@ -52,7 +57,16 @@ impl SendOutcome {
     }
 
     pub fn is_sent(self) -> bool {
-        matches!(self, Self::Sent { .. })
+        self.charged_bytes().is_some()
+    }
+
+    /// Returns what the budgets of the node and of the client are charged. `None` if nothing was sent.
+    pub(crate) fn charged_bytes(self) -> Option<(usize, usize)> {
+        match self {
+            Self::Sent { bytes, text_bytes } => Some((bytes, text_bytes)),
+            Self::Announced { list_bytes, .. } => Some((list_bytes, list_bytes)),
+            Self::TooLarge | Self::Unreachable | Self::Busy => None,
+        }
     }
 }
 
@@ -66,6 +80,16 @@ pub trait Sink: Send + Sync + 'static {
     /// Whether datagrams may be sent to `address`.
     fn allows(&self, _address: SocketAddr) -> bool {
         true
+    }
+
+    /// Whether a UDP subscriber can be sent this list, or a notice of it.
+    fn fits(&self, _key: &SubscriptionKey, _info: &SubscriptionInfo, _list: &ServiceSnapshot) -> bool {
+        true
+    }
+
+    /// The port that datagrams come from, and that receives hellos.
+    fn udp_port(&self) -> Option<u16> {
+        None
     }
 }
 

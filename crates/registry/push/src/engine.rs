@@ -15,6 +15,7 @@ mod acks;
 mod attempts;
 mod departures;
 mod overtaking;
+mod probes;
 mod rights;
 mod subscribers;
 mod subscription;
@@ -26,9 +27,10 @@ use crate::address::Address;
 use crate::budget::Budget;
 use crate::pace::Pace;
 use crate::subscription::SubscriptionId;
-use crate::target::Recipient;
+use crate::target::{AddressKey, Recipient};
 use crate::token::SecretTokens;
 use crate::{Config, SubscriptionKey, SubscriptionStatus};
+use foldhash::fast::RandomState as FastHash;
 use muster_model::{ConnectionId, ServiceKey};
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
@@ -70,21 +72,22 @@ pub(crate) struct Engine {
     /// The node is open and pushing is switched on.
     allowed: bool,
     next_id: u64,
-    subscriptions: HashMap<SubscriptionId, Subscription>,
+    /// Each attempt and ack looks its subscription up about ten times. The node chooses the ids, so a cheap hash is safe.
+    subscriptions: HashMap<SubscriptionId, Subscription, FastHash>,
     /// Subscriptions of addresses.
     by_key: HashMap<Arc<SubscriptionKey>, SubscriptionId>,
     /// Subscriptions of connections: one per service, whatever its clusters.
     connections: HashMap<ConnectionId, HashMap<ServiceKey, SubscriptionId>>,
     services: HashMap<ServiceKey, Service>,
-    addresses: HashMap<SocketAddr, Address>,
+    addresses: HashMap<AddressKey, Address>,
     /// The budget of each client that was pushed a change.
     budgets: HashMap<Recipient, Budget>,
     /// Shared by all shards.
     node_budget: Arc<Mutex<Budget>>,
-    /// When each address that is not verified gets its next probe.
-    probes: BTreeSet<(Instant, SocketAddr)>,
+    /// When each address gets its next probe.
+    probes: BTreeSet<(Instant, AddressKey)>,
     /// Addresses that were sent a probe and have not answered, by its token.
-    probed: HashMap<u64, SocketAddr>,
+    probed: HashMap<u64, AddressKey>,
     datagram_tokens: SecretTokens,
     /// Every token in a subscription's `sent`, with the expected sender of its ack.
     tokens: BTreeSet<(u64, Recipient, SubscriptionId)>,
@@ -214,7 +217,7 @@ impl Engine {
         while due.probes.len() < attempts_max
             && let Some((_, address)) = take_first_due(&mut self.probes, now)
         {
-            due.probes.push((address, self.probe(address, now)));
+            due.probes.push(self.probe(address, now));
         }
         due
     }
@@ -225,7 +228,7 @@ impl Engine {
             self.expire(id, now);
         }
         while let Some((_, id)) = take_first_due(&mut self.ack_waits, now) {
-            self.ack_timed_out(id);
+            self.ack_timed_out(id, now);
         }
         while let Some((_, id)) = take_first_due(&mut self.delayed, now) {
             self.release(id);
@@ -254,21 +257,6 @@ impl Engine {
             return None;
         }
         Some(subscription.key.service.clone())
-    }
-
-    /// Records a probe of an address, and returns its token.
-    fn probe(&mut self, address: SocketAddr, now: Instant) -> u64 {
-        let token = match self.address_mut(address).probe.token {
-            Some(token) => token,
-            None => self.datagram_tokens.issue(),
-        };
-        self.probed.insert(token, address);
-        let state = self.address_mut(address);
-        state.probe.token = Some(token);
-        if let Some(due) = state.probed(now) {
-            self.probes.insert((due, address));
-        }
-        token
     }
 
     fn fire(&mut self, service: &ServiceKey, now: Instant) {
@@ -323,7 +311,7 @@ impl Engine {
         }
     }
 
-    fn address_mut(&mut self, address: SocketAddr) -> &mut Address {
+    fn address_mut(&mut self, address: AddressKey) -> &mut Address {
         self.addresses
             .get_mut(&address)
             .expect("the address of a subscription exists")

@@ -90,6 +90,7 @@ fn info() -> SubscriptionInfo {
         datagram_bytes_max: 65_507,
         reads_answer_first: false,
         delays_beat_after_change: false,
+        fetches_gzip: false,
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,
@@ -227,7 +228,7 @@ impl World {
         let arriving = self.in_transit.swap_remove(nth % self.in_transit.len());
         let (key, revision, token) = (arriving.key.clone(), arriving.revision, arriving.token);
         match (arriving.is_ack, key.target) {
-            (true, Target::Udp(address)) => {
+            (true, Target::Udp(address) | Target::UdpById { named: address, .. }) => {
                 self.engine.acked(token, address, self.now);
             }
             (true, Target::Connection { id, .. }) => {

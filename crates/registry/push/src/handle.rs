@@ -2,22 +2,25 @@
 
 use crate::delivery::SnapshotId;
 use crate::shard::{Shard, Shared};
-use crate::target::Recipient;
+use crate::target::{AddressKey, Recipient};
 use crate::token::{SHARDS, SecretTokens, TokenIssuer, Topics};
 use crate::{
-    Config, Counts, Departures, Obstacle, Reach, Right, Sink, Snapshots, SubscribeOutcome, SubscriptionInfo,
-    SubscriptionKey, SubscriptionStatus, Target, metrics,
+    Config, Counts, Departures, Obstacle, Reach, Right, Sink, Snapshots, SubscribeOutcome, SubscriberId,
+    SubscriptionInfo, SubscriptionKey, SubscriptionStatus, Target, metrics,
 };
 use muster_model::{ConnectionId, Principal, ServiceKey, ServiceSnapshot};
-use muster_runtime::{Clock, Full, Quota, TaskKind, Tasks};
+use muster_runtime::{Clock, Full, Quota, TaskKind, Tasks, long_work};
 use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::collections::hash_map::DefaultHasher;
-use std::hash::{Hash, Hasher};
+use std::hash::{BuildHasher, Hash, Hasher, RandomState};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+
+/// To encode and compress a list of this many instances takes too long for a thread that other requests wait for.
+const LONG_LIST_INSTANCES: usize = 100;
 
 /// Handle to the push service. Cheap to clone.
 #[derive(Clone)]
@@ -31,6 +34,8 @@ struct Inner {
     /// Limits the subscriptions of addresses in all shards.
     of_addresses: Arc<Quota>,
     gate: Mutex<Gate>,
+    /// The secret key of the SipHash that makes the ids of subscribers.
+    id_key: RandomState,
     /// Only the first ack from another address is logged; the others are only counted.
     other_address_logged: AtomicBool,
 }
@@ -75,6 +80,7 @@ impl Push {
                 enabled: true,
                 is_behind: false,
             }),
+            id_key: RandomState::new(),
             other_address_logged: AtomicBool::new(false),
         }));
         for index in 0..SHARDS {
@@ -115,16 +121,24 @@ impl Push {
         };
         let index = shard_of(key.target.recipient());
         let shard = &inner.shards[index];
-        let (seen, now) = (SnapshotId::of(seen), inner.shared.clock.now());
+        let list = seen;
+        let (seen, now) = (SnapshotId::of(list), inner.shared.clock.now());
         let (quota, via) = match key.target {
-            Target::Udp(_) => (&inner.of_addresses, metrics::UDP),
+            Target::Udp(_) | Target::UdpById { .. } => (&inner.of_addresses, metrics::UDP),
             Target::Connection { .. } => (&inner.on_connections, metrics::STREAM),
         };
-        let is_forbidden = matches!(key.target, Target::Udp(address) if !inner.shared.sink.allows(address));
+        let is_forbidden = match key.target {
+            Target::Udp(address) => !inner.shared.sink.allows(address),
+            // Its hello can come from an address that is allowed.
+            Target::UdpById { named, .. } => !inner.shared.sink.allows(named) && !self.has_answered(key.target),
+            Target::Connection { .. } => false,
+        };
+        let mut new_by_udp = None;
         let answer = shard.with_engine(|engine| {
             if let Some(answer) = engine.renew(&key, &info, seen, now) {
                 return Ok(answer);
             }
+            new_by_udp = (via == metrics::UDP).then(|| (key.clone(), info.clone()));
             let permit = quota.take(info.source, 1).map_err(Full::label)?;
             let service = key.service.clone();
             let added = engine.add(key, info, permit, seen, now).ok_or("subscriber")?;
@@ -136,9 +150,12 @@ impl Push {
                 shard.wake();
                 // The subscription stays, so that listings and drains know the client.
                 if is_forbidden {
-                    SubscribeOutcome::PollOnly(Obstacle::NotAllowed)
-                } else {
-                    answer
+                    return SubscribeOutcome::PollOnly(Obstacle::NotAllowed);
+                }
+                // A new subscriber must not wait for a change to learn that its list is too large.
+                match new_by_udp.filter(|(key, info)| !inner.fits(key, info, list)) {
+                    Some((key, _)) => shard.with_engine(|engine| engine.starts_too_large(&key, list.instances.len())),
+                    None => answer,
                 }
             }
             Err(limit) => {
@@ -148,9 +165,36 @@ impl Push {
         }
     }
 
-    /// Whether a subscriber at this address has ever acknowledged a datagram.
-    pub fn has_answered(&self, address: SocketAddr) -> bool {
-        let recipient = Target::Udp(address).canonical().recipient();
+    /// Returns the id of the subscriber that calls itself `name` and names the address `named`.
+    ///
+    /// Whoever has the id can have the subscriber's pushes sent to himself. So nobody can compute it, and another caller gets another
+    /// id for the same name.
+    pub fn subscriber_id(&self, caller: &Principal, name: &str, named: SocketAddr) -> SubscriberId {
+        SubscriberId(self.0.id_key.hash_one((caller.clone().with_any_token(), name, named)))
+    }
+
+    /// Handles the datagram with which a subscriber opens its NAT, or keeps it open.
+    pub fn hello(&self, id: SubscriberId, from: SocketAddr) {
+        let from = SocketAddr::new(from.ip().to_canonical(), from.port());
+        // Its probe could not be sent, and would replace the probe of the address that the subscriber has named.
+        if !self.0.shared.sink.allows(from) {
+            return;
+        }
+        let now = self.0.shared.clock.now();
+        let shard = &self.0.shards[shard_of(Recipient::Address(AddressKey::Id(id)))];
+        if shard.with_engine(|engine| engine.hello(id, from, now)) {
+            shard.wake();
+        }
+    }
+
+    /// The port that receives hellos. `None` if this node sends no datagrams.
+    pub fn udp_port(&self) -> Option<u16> {
+        self.0.shared.sink.udp_port()
+    }
+
+    /// Whether a UDP subscriber has ever acknowledged a datagram.
+    pub fn has_answered(&self, target: Target) -> bool {
+        let recipient = target.canonical().recipient();
         self.0.shards[shard_of(recipient)].with_engine(|engine| engine.has_answered(recipient))
     }
 
@@ -173,10 +217,10 @@ impl Push {
             shard.wake();
         }
         if let Some(address) = sent_to {
-            log_ack(Recipient::Address(address), token);
+            log_ack(Recipient::Address(AddressKey::Named(address)), token);
         }
         let outcome = match sent_to {
-            Some(address) if address == from => "matched",
+            Some(address) if address == from => return metrics::BY_UDP.matched.inc(),
             Some(address) => {
                 if !self.0.other_address_logged.swap(true, Ordering::Relaxed) {
                     tracing::info!(%from, %address, "push acknowledged from another address (NAT); further ones are only counted");
@@ -351,6 +395,14 @@ impl Push {
 }
 
 impl Inner {
+    fn fits(&self, key: &SubscriptionKey, info: &SubscriptionInfo, list: &ServiceSnapshot) -> bool {
+        let fits = || self.shared.sink.fits(key, info, list);
+        match list.instances.len() >= LONG_LIST_INSTANCES {
+            true => long_work(fits),
+            false => fits(),
+        }
+    }
+
     fn set_gate(&self, set: impl FnOnce(&mut Gate)) {
         let mut gate = self.gate.lock();
         set(&mut gate);
@@ -374,7 +426,8 @@ fn log_ack(recipient: Recipient, token: u64) {
 /// consecutive numbers, so they are spread evenly.
 fn shard_of(recipient: Recipient) -> usize {
     match recipient {
-        Recipient::Address(address) => {
+        Recipient::Address(AddressKey::Id(SubscriberId(random))) => (random % SHARDS as u64) as usize,
+        Recipient::Address(AddressKey::Named(address)) => {
             let mut hasher = DefaultHasher::new();
             address.ip().hash(&mut hasher);
             hasher.finish() as usize % SHARDS

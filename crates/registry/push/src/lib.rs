@@ -15,6 +15,10 @@
 //!   more often. Each poll then allows one more attempt, until an ack arrives.
 //! - An address gets no list before it has answered a small probe, because anyone can send a poll with somebody else's
 //!   address. Tokens cannot be guessed, so only the receiver of a datagram can acknowledge it.
+//! - A subscriber that opts in is known by an id. It sends a *hello* with that id, and the source of the hello is probed like any address.
+//!   So pushes pass its NAT. If a list is too large for it, it gets a *notice*, fetches the list, and only then acknowledges. The
+//!   engine treats a notice like a push of the list, also in the budgets.
+//! - If a datagram that may travel in IP fragments gets no ack, a probe follows. Its ack tells lost fragments from a blocked port.
 //! - Java 1.x clients apply every datagram, also an old one that arrives late. So the newest list is sent again when
 //!   the ack of an already finished datagram arrives.
 //! - A push within 500 ms of a poll can reach the client before the older response to that poll. So the push is repeated after the 500 ms,
@@ -53,4 +57,4 @@ pub use subscription::{
     Counts, Departures, LastPush, Obstacle, Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey,
     SubscriptionStatus,
 };
-pub use target::Target;
+pub use target::{SubscriberId, Target};

@@ -1,6 +1,6 @@
 //! Metrics of pushes.
 
-use crate::{SendOutcome, Target};
+use crate::{Obstacle, SendOutcome, Target};
 use muster_runtime::{Full, metric};
 use prometheus::{
     Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, register_histogram_vec, register_int_counter,
@@ -27,12 +27,12 @@ metric!(pub(crate) SENT_AGE: HistogramVec = register_histogram_vec!(
 ));
 metric!(pub(crate) DELIVERIES: IntCounterVec = register_int_counter_vec!(
     "muster_push_deliveries_total",
-    "Attempts to send a list, by via (udp, stream) and outcome (sent, too_large, unreachable, busy).",
+    "Attempts to send a list, by via (udp, stream) and outcome (sent, notice, too_large, unreachable, busy).",
     &["via", "outcome"]
 ));
 metric!(BYTES: IntCounterVec = register_int_counter_vec!(
     "muster_push_bytes_total",
-    "Bytes of the lists and deltas that were sent, by via (udp, stream).",
+    "Bytes of the lists, deltas and notices that were sent, by via (udp, stream).",
     &["via"]
 ));
 metric!(pub(crate) PACED: IntCounter = register_int_counter!(
@@ -69,21 +69,41 @@ metric!(POLLING_ONLY: IntGauge = register_int_gauge!(
     "muster_push_subscriptions_unanswered",
     "UDP subscriptions whose client polls, but does not acknowledge datagrams."
 ));
+metric!(TOO_LARGE: IntGauge = register_int_gauge!(
+    "muster_push_subscriptions_too_large",
+    "UDP subscriptions whose client only polls, because its list does not fit into a datagram."
+));
+metric!(LOSING_FRAGMENTS: IntGauge = register_int_gauge!(
+    "muster_push_subscriptions_losing_fragments",
+    "UDP subscriptions whose client acknowledges small datagrams but no large ones, as when the network drops IP fragments."
+));
 
-/// Counts one subscription in `muster_push_subscriptions_unanswered` until it is dropped.
+/// Counts one subscription in the gauge of its obstacle until it is dropped.
 #[derive(Debug)]
-pub(crate) struct PollingOnly(());
+pub(crate) struct PollingOnly(Obstacle);
 
 impl PollingOnly {
-    pub(crate) fn count() -> Self {
-        POLLING_ONLY.inc();
-        Self(())
+    /// Returns `None` for an obstacle without a gauge.
+    pub(crate) fn count(obstacle: Obstacle) -> Option<Self> {
+        gauge_of(obstacle)?.inc();
+        Some(Self(obstacle))
     }
 }
 
 impl Drop for PollingOnly {
     fn drop(&mut self) {
-        POLLING_ONLY.dec();
+        if let Some(gauge) = gauge_of(self.0) {
+            gauge.dec();
+        }
+    }
+}
+
+fn gauge_of(obstacle: Obstacle) -> Option<&'static IntGauge> {
+    match obstacle {
+        Obstacle::Unanswered => Some(&POLLING_ONLY),
+        Obstacle::TooLarge => Some(&TOO_LARGE),
+        Obstacle::Fragments => Some(&LOSING_FRAGMENTS),
+        Obstacle::Disabled | Obstacle::NotAllowed => None,
     }
 }
 
@@ -106,6 +126,7 @@ pub(crate) fn register() {
         }
     }
     ACKS.with_label_values(&[UDP, "other_address"]).inc_by(0);
+    DELIVERIES.with_label_values(&[UDP, "notice"]).inc_by(0);
     LazyLock::force(&BY_UDP);
     LazyLock::force(&BY_STREAM);
     LazyLock::force(&PACED);
@@ -114,6 +135,8 @@ pub(crate) fn register() {
     LazyLock::force(&SUBSCRIPTIONS);
     LazyLock::force(&IN_FLIGHT);
     LazyLock::force(&POLLING_ONLY);
+    LazyLock::force(&TOO_LARGE);
+    LazyLock::force(&LOSING_FRAGMENTS);
 }
 
 /// Values of the label `via`.
@@ -130,7 +153,7 @@ pub(crate) struct Via {
     pub(crate) sent_age: Histogram,
 }
 
-static BY_UDP: LazyLock<Via> = LazyLock::new(|| Via::new(UDP));
+pub(crate) static BY_UDP: LazyLock<Via> = LazyLock::new(|| Via::new(UDP));
 pub(crate) static BY_STREAM: LazyLock<Via> = LazyLock::new(|| Via::new(STREAM));
 
 impl Via {
@@ -148,7 +171,7 @@ impl Via {
 
 pub(crate) fn via(target: &Target) -> &'static Via {
     match target {
-        Target::Udp(_) => &BY_UDP,
+        Target::Udp(_) | Target::UdpById { .. } => &BY_UDP,
         Target::Connection { .. } => &BY_STREAM,
     }
 }
@@ -156,6 +179,7 @@ pub(crate) fn via(target: &Target) -> &'static Via {
 pub(crate) fn outcome_label(outcome: SendOutcome) -> &'static str {
     match outcome {
         SendOutcome::Sent { .. } => "sent",
+        SendOutcome::Announced { .. } => "notice",
         SendOutcome::TooLarge => "too_large",
         SendOutcome::Unreachable => "unreachable",
         SendOutcome::Busy => "busy",

@@ -223,6 +223,9 @@ fn send(shared: &Shared, attempt: Attempt) -> (Attempt, SendOutcome) {
         via.sent.inc();
         via.bytes.inc_by(bytes as u64);
     } else {
+        if let SendOutcome::Announced { bytes, .. } = outcome {
+            via.bytes.inc_by(bytes as u64);
+        }
         metrics::DELIVERIES.with_label_values(&[via.label, label]).inc();
     }
     if !span.is_disabled() {

@@ -36,6 +36,8 @@ pub struct SubscriptionInfo {
     pub reads_answer_first: bool,
     /// Whether the client puts off its next beat when a list changes its own instance. Not used for connections.
     pub delays_beat_after_change: bool,
+    /// Whether the client fetches the list compressed after a notice. Not used for connections.
+    pub fetches_gzip: bool,
     /// Whether the client can apply the difference between two lists. Only for connections.
     pub takes_deltas: bool,
     /// A list with an earlier stamp is sent with this time. Otherwise a client that comes from another node would ignore it, if that
@@ -80,6 +82,8 @@ pub enum Obstacle {
     Unanswered,
     /// The newest list does not fit into a datagram or message.
     TooLarge,
+    /// Large datagrams are not acknowledged, but probes are. The network probably drops IP fragments.
+    Fragments,
 }
 
 /// A subscription as shown in listings.
@@ -99,6 +103,8 @@ pub struct SubscriptionStatus {
     pub failures_in_a_row: u32,
     /// The newest list does not fit into a datagram or message. The subscriber gets it when it asks for it.
     pub is_too_large: bool,
+    /// See [`Obstacle::Fragments`].
+    pub loses_fragments: bool,
     pub last_push: Option<LastPush>,
 }
 

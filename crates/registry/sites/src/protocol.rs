@@ -2,8 +2,9 @@
 
 use md5::{Digest, Md5};
 use muster_admin_model::sites::SiteDrain;
-use muster_model::{ClusterName, ConfigDraft, Host, Instance, InstanceKey, Kind, ServiceKey, Weight};
+use muster_model::{AddressSet, ClusterName, ConfigDraft, Host, Instance, InstanceKey, Kind, ServiceKey, Weight};
 use muster_naming::journal::{Cursor, List, Page};
+use muster_operations::selection::address;
 use muster_persistent::{KeyValues, StoredConfig};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -125,7 +126,13 @@ pub(crate) struct Drain {
 
 impl Drain {
     pub(crate) fn is_about(&self, list: &List) -> bool {
-        list.iter().any(|it| self.addresses.contains(&it.key.to_string()))
+        let drained = self.drained();
+        list.iter().any(|it| drained.contains(&it.key))
+    }
+
+    pub(crate) fn drained(&self) -> AddressSet {
+        let keys: Vec<_> = self.addresses.iter().filter_map(|it| address(it)).collect();
+        AddressSet::from_iter(&keys)
     }
 }
 

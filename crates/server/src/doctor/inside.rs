@@ -5,12 +5,13 @@
 use futures_util::future::{BoxFuture, join_all};
 use muster_admin::Admin;
 use muster_config::Store;
-use muster_console::{Audience, Findings};
+use muster_console::{Audience, Examination, Findings};
 use muster_doctor::{
     Data, DisabledService, Facts, Failure, Goal, NodeReport, Survey, Time, ask_or_knock, is_unsettled, judge,
 };
 use muster_model::MemberId;
 use muster_naming::{Context, Naming, ServiceFilter};
+use muster_operations::member_status::Outline;
 use muster_runtime::{Clock, TaskKind, Tasks};
 use muster_sdk::answers::MemberStatus;
 use muster_sites::Sites;
@@ -20,6 +21,8 @@ use tokio::sync::{Semaphore, watch};
 
 /// The pause between two examinations. Each makes a write at every member, and asks the LDAP directory.
 const PAUSE: Duration = Duration::from_secs(5);
+/// The same after the leader or the state of a member has changed.
+const PAUSE_AFTER_CHANGE: Duration = Duration::from_secs(1);
 /// A verdict of this age is not shown.
 const OUTDATED_AFTER: Duration = Duration::from_secs(15);
 /// How long a page waits for a verdict. It asks again by itself.
@@ -42,26 +45,35 @@ pub(crate) struct Examiner {
 
 struct Examined {
     at: Instant,
+    at_ms: u64,
+    outline: Outline,
     problems: Vec<String>,
     problems_without_names: Vec<String>,
 }
 
 impl Findings for Examiner {
-    fn latest(&self, audience: Audience) -> BoxFuture<'_, Option<Vec<String>>> {
+    fn latest(&self, audience: Audience) -> BoxFuture<'_, Option<Examination>> {
         Box::pin(async move {
             let has_age_below = |examined: &Option<Examined>, age| {
                 let at = examined.as_ref().map(|examined| examined.at);
                 at.is_some_and(|at| self.clock.now() < at + age)
             };
             let mut latest = self.latest.subscribe();
-            if !has_age_below(&latest.borrow(), PAUSE) {
+            let outline = Outline::current(&self.naming);
+            let has_changed = latest.borrow().as_ref().is_some_and(|it| it.outline != outline);
+            let pause = if has_changed { PAUSE_AFTER_CHANGE } else { PAUSE };
+            if !has_age_below(&latest.borrow(), pause) {
                 self.start();
             }
             let waiting = latest.wait_for(|examined| has_age_below(examined, OUTDATED_AFTER));
             let examined = tokio::time::timeout(PAGE_WAIT, waiting).await.ok()?.ok()?;
-            examined.as_ref().map(|examined| match audience {
-                Audience::Administrator => examined.problems.clone(),
-                Audience::Operator => examined.problems_without_names.clone(),
+            examined.as_ref().map(|examined| Examination {
+                at_ms: examined.at_ms,
+                outline: examined.outline.clone(),
+                problems: match audience {
+                    Audience::Administrator => examined.problems.clone(),
+                    Audience::Operator => examined.problems_without_names.clone(),
+                },
             })
         })
     }
@@ -104,8 +116,11 @@ impl Examiner {
 
     async fn examine(&self) -> Examined {
         let (time, goal) = (Time::begin(), Goal::Health);
+        // From before the look, so that a change during it outdates the verdict.
+        let mut outline = Outline::current(&self.naming);
         let mut survey = self.look(time.end_of_look(&Survey::default())).await;
         while is_unsettled(&survey, &goal) && time.next_look().await {
+            outline = Outline::current(&self.naming);
             survey = self.look(time.end_of_look(&survey)).await;
         }
         let data = self.data(&survey).await;
@@ -116,6 +131,8 @@ impl Examiner {
         let problems_without_names = with_hidden_counted(judge(&facts, &goal).problems, problems.len());
         Examined {
             at: self.clock.now(),
+            at_ms: now_ms,
+            outline,
             problems,
             problems_without_names,
         }

@@ -293,7 +293,7 @@ impl Node {
         }
         let watching = async move {
             let removals = operations.lost_clients.watch(&naming, &operations.parts.clock);
-            tokio::join!(operations.last_hour.watch(&naming), removals);
+            tokio::join!(operations.last_hour.watch(&naming, &operations.parts.clock), removals);
         };
         tasks.spawn_until_shutdown("minutes", TaskKind::Contained, watching);
         states.eureka.follow(eureka_servers, tasks).await;

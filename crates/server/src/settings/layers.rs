@@ -363,9 +363,12 @@ fn show(key: &str, value: &Value) -> Option<String> {
         Value::Empty(..) => "(unset)".to_owned(),
         other => serde_json::to_string(other).unwrap_or_else(|error| error.to_string()),
     };
-    // A URL may be incomplete, in the wrong setting, or instead of a whole section. Members have an `@`, too.
-    let may_have_login = URLS.iter().any(|url| url.starts_with(key)) || (text.contains('@') && key != "members");
-    (!may_have_login).then_some(text)
+    (!may_have_login(key, &text)).then_some(text)
+}
+
+/// A URL may be incomplete, in the wrong setting, or instead of a whole section. Members have an `@`, too.
+fn may_have_login(key: &str, text: &str) -> bool {
+    URLS.iter().any(|url| url.starts_with(key)) || (text.contains('@') && key != "members")
 }
 
 /// An error of the TOML parser without the line of the file, which may contain a login.

@@ -468,6 +468,7 @@ impl Settings {
             probe_timeout: ms(self.naming.probe_timeout_ms),
             metadata_chars_max: self.naming.metadata_chars_max,
             relaxed_names: self.naming.relaxed_names,
+            update_replaces_metadata: self.nacos_api.put_replaces_metadata,
             probe_targets: ProbeTargets {
                 networks: Networks::parse(&self.naming.probe_networks).unwrap_or_default(),
                 loopback: self.listen.ip().is_loopback(),

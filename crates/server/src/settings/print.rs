@@ -42,6 +42,7 @@ fn sections() -> Vec<(&'static str, &'static [&'static str], &'static [Field])> 
         "membership": MembershipSettings,
         "push": PushSettings,
         "naming": NamingSettings,
+        "nacos_api": NacosApiSettings,
         "drains": DrainsSettings,
         "console": ConsoleSettings,
         "pods": PodsSettings,

@@ -100,6 +100,7 @@ section! {
         membership: MembershipSettings = MembershipSettings::default(),
         push: PushSettings = PushSettings::default(),
         naming: NamingSettings = NamingSettings::default(),
+        nacos_api: NacosApiSettings = NacosApiSettings::default(),
         drains: DrainsSettings = DrainsSettings::default(),
         console: ConsoleSettings = ConsoleSettings::default(),
         pods: PodsSettings = PodsSettings::default(),
@@ -373,6 +374,16 @@ section! {
         /// The networks that health checks may connect to, as CIDR blocks. Others are not checked, and their instances are
         /// unhealthy. Empty: all networks, except link-local addresses, and except this machine if `listen` is not on loopback.
         probe_networks: Vec<String> = Vec::new(),
+    }
+}
+
+section! {
+    /// Requests of Nacos's HTTP API.
+    NacosApiSettings {
+        /// As in Nacos, the `metadata` of a `PUT` of an instance takes the place of all earlier edits of the metadata, so a label that it
+        /// leaves out is removed. Keys that the client has registered stay. Without this setting, each `PUT` adds to the earlier ones.
+        /// Set it on all nodes. `muster cluster init` does so for a new cluster.
+        put_replaces_metadata: bool = false,
     }
 }
 

@@ -231,7 +231,8 @@ fn a_service_logs_in_with_a_generated_password() {
     }
     for command in ["user create orders --generate", "user password orders --generate"] {
         let (_, said) = admin.runs(command);
-        let password = said.trim().rsplit(' ').next().unwrap();
+        // A note about the ended login can follow.
+        let password = said.lines().next().unwrap().rsplit(' ').next().unwrap();
         let (_, said) = Operator::of(&node).runs_with("login orders", password);
         assert!(said.contains("logged in"), "{command}: {said}");
     }

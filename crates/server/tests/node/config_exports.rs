@@ -325,7 +325,7 @@ fn neither_a_subfolder_nor_other_line_endings_revert_a_change() {
     edit(&node, "orders", "c\nd");
     run(&node, IMPORT, true);
     edit(&node, "orders", "c\r\nd");
-    expect(&node, &[(IMPORT, false, "0 to update")]);
+    expect(&node, &[(IMPORT, true, "0 updated")]);
     fs::remove_file(node.data_dir().join("git/.baseline")).unwrap();
     expect(&node, &[(IMPORT, true, "git has no .baseline")]);
 }

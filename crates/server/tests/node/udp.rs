@@ -4,7 +4,8 @@ use crate::process::{Process, muster, said};
 use anyhow::ensure;
 use muster_testkit::{Http, Spec, V1, eventually};
 use serde_json::{Value, json};
-use std::net::UdpSocket;
+use std::io::{Read, Write};
+use std::net::{TcpStream, UdpSocket};
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -104,4 +105,118 @@ async fn a_watch_without_pushes_says_that_it_only_polls_and_what_to_check() {
         Ok(())
     };
     eventually(WITHIN, "the note of the watch", has_note).await.unwrap();
+}
+
+/// Registers instances that together fit into no datagram.
+fn register_large_list(node: &Process) {
+    let mut state = 1_u64;
+    for port in 1..=200 {
+        let mut noise = String::new();
+        for _ in 0..50 {
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            noise.push_str(&format!("{:016x}", (state >> 32) ^ state));
+        }
+        let lease = "preserved.heart.beat.timeout%3D600000,preserved.ip.delete.timeout%3D600000";
+        let query = format!("serviceName=orders&ip=127.0.0.1&port={port}&metadata=noise%3D{noise},{lease}");
+        assert!(
+            node.ask("POST", &format!("/nacos/v1/ns/instance?{query}"), "")
+                .ends_with("ok")
+        );
+    }
+}
+
+/// Returns the head and the body of the answer to a query.
+fn query(node: &Process, parameters: &str, headers: &str) -> (String, Vec<u8>) {
+    let mut stream = TcpStream::connect(&node.http).unwrap();
+    let path = format!("/nacos/v1/ns/instance/list?serviceName=orders&{parameters}");
+    write!(
+        stream,
+        "GET {path} HTTP/1.1\r\nHost: {}\r\n{headers}Connection: close\r\n\r\n",
+        node.http
+    )
+    .unwrap();
+    let mut answer = Vec::new();
+    stream.read_to_end(&mut answer).unwrap();
+    let body = answer.split_off(answer.windows(4).position(|it| it == b"\r\n\r\n").unwrap() + 4);
+    (String::from_utf8(answer).unwrap(), body)
+}
+
+#[test]
+fn a_new_subscriber_and_the_operator_are_told_at_once_that_the_list_is_too_large() {
+    let (node, socket) = (Process::start(&[]), socket("127.0.0.1"));
+    register_large_list(&node);
+    assert_eq!(subscribe(&node, &socket), "too_large");
+    let listing = printed(&node, &["service", "subscribers", "orders"]);
+    assert!(listing.contains("the list is too large to push"), "{listing}");
+    let doctor = printed(&node, &["doctor"]);
+    let named = format!(
+        "too large for a UDP push for 1 subscription, such as that of {}",
+        socket.local_addr().unwrap()
+    );
+    assert!(doctor.contains(&named), "{doctor}");
+}
+
+#[test]
+fn a_large_list_is_compressed_only_for_clients_that_can_unpack_it() {
+    let node = Process::start(&[]);
+    register_large_list(&node);
+    let plain = query(&node, "", "").1;
+    for (agent, is_compressed) in [("curl/8.5.0", true), ("Nacos-Java-Client:v1.3.2", false)] {
+        let (head, body) = query(&node, "", &format!("User-Agent: {agent}\r\nAccept-Encoding: gzip\r\n"));
+        assert_eq!(head.contains("Content-Encoding: gzip"), is_compressed, "{head}");
+        assert_eq!(body.len() < plain.len(), is_compressed);
+    }
+}
+
+#[tokio::test]
+async fn the_answer_to_a_poll_of_java_has_the_time_of_the_poll_and_other_subscribers_get_that_of_the_list() {
+    let (node, socket) = (Process::start(&[]), socket("127.0.0.1"));
+    let port = format!("udpPort={}", socket.local_addr().unwrap().port());
+    let time_for = |agent: &str| {
+        let list: Value = serde_json::from_slice(&query(&node, &port, &format!("User-Agent: {agent}\r\n")).1).unwrap();
+        list["lastRefTime"].as_u64().unwrap()
+    };
+    let stamp = time_for("curl/8.5.0");
+    let is_later = || async {
+        ensure!(time_for("Nacos-Java-Client:v1.4.6") > stamp);
+        Ok(())
+    };
+    eventually(WITHIN, "a later time", is_later).await.unwrap();
+    assert_eq!(time_for("curl/8.5.0"), stamp);
+}
+
+#[test]
+fn an_incomplete_opt_in_is_refused_by_name() {
+    let node = Process::start(&[]);
+    for (parameters, text) in [
+        ("udpId=a", "udpId needs udpPort"),
+        ("udpPort=9&udpMaxBytes=1200", "udpMaxBytes needs udpId"),
+        ("udpPort=9&udpId=a&udpMaxBytes=511", "from 512 to 65507"),
+        ("udpPort=9&udpId=a&udpMaxBytes=-1", "from 512 to 65507"),
+    ] {
+        let (head, body) = query(&node, parameters, "");
+        assert!(
+            head.contains(" 400 ") && String::from_utf8_lossy(&body).contains(text),
+            "{parameters}: {head}"
+        );
+    }
+}
+
+#[test]
+fn a_single_node_takes_the_address_for_hellos_from_the_request_unless_a_proxy_has_sent_it() {
+    let node = Process::start(&[]);
+    let named = |headers: &str| {
+        let mut stream = TcpStream::connect(&node.http).unwrap();
+        let path = "/nacos/v1/ns/instance/list?serviceName=orders&udpPort=9&udpId=a";
+        write!(
+            stream,
+            "GET {path} HTTP/1.1\r\nHost: front:18848\r\n{headers}Connection: close\r\n\r\n"
+        )
+        .unwrap();
+        let answer = std::io::read_to_string(stream).unwrap();
+        let list: Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
+        list["udp"]["host"].clone()
+    };
+    assert_eq!(named(""), "front");
+    assert_eq!(named("X-Forwarded-For: 127.0.0.1\r\n"), "127.0.0.1");
 }

@@ -215,6 +215,12 @@ impl Ephemeral {
         self.node.store.instance(service, key)
     }
 
+    /// Whether an instance with this key is listed, or has a tombstone.
+    pub fn knows_key(&self, service: &ServiceKey, key: &InstanceKey) -> bool {
+        let record = self.node.store.record(key_hash(service, key));
+        record.is_some_and(|record| record.is(service, key))
+    }
+
     /// Whether this node knows a write to an instance, or a later one to the same instance. Members forget removed instances after
     /// some minutes, so a write that is older than that counts as known.
     pub fn knows_write(&self, service: &ServiceKey, key: &InstanceKey, stamp: Stamp, origin: MemberId) -> bool {

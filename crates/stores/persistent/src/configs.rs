@@ -195,11 +195,16 @@ impl KeyValues {
         self.starting_with(CONFIGS).chain(self.starting_with(GRAYS))
     }
 
-    /// Returns the highest number of the stored versions of a configuration. `None` if there is none, not even in the history.
-    pub(crate) fn last_stored_number(&self, name: &str) -> Option<u64> {
+    /// Returns the current versions of a configuration, and the newest one of its history. Its last write is among them.
+    pub fn newest_configs(&self, name: &str) -> impl Iterator<Item = StoredConfig> {
         let archived = self.last_in(&format!("{HISTORY}{name}")).and_then(StoredConfig::decode);
         let current = self.gray_configs(name).into_iter().chain(self.config(name));
-        current.chain(archived).map(|stored| stored.record.version).max()
+        current.chain(archived)
+    }
+
+    /// Returns the highest number of the stored versions of a configuration. `None` if there is none, not even in the history.
+    pub(crate) fn last_stored_number(&self, name: &str) -> Option<u64> {
+        self.newest_configs(name).map(|stored| stored.record.version).max()
     }
 
     /// Returns the number above which a configuration has used none.

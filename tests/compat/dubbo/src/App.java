@@ -15,7 +15,8 @@ import org.apache.dubbo.config.bootstrap.DubboBootstrap;
  * {@code -Ddubbo.application.register-mode=instance}.
  *
  * <p>It prints {@code ready MS} when it has started. Then it reads numbers from its input, calls the service of each number, and
- * prints {@code said TEXT} or {@code failed REASON}. It ends with its input.
+ * prints {@code said TEXT} or {@code failed REASON}. After the line {@code export NAME} it provides one more service. It ends with
+ * its input.
  */
 public final class App {
     private App() {}
@@ -67,6 +68,11 @@ public final class App {
     private static void answer(List<Greeting> services) throws Exception {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
         for (String line = input.readLine(); line != null; line = input.readLine()) {
+            if (line.startsWith("export ")) {
+                service(line.substring("export ".length())).export();
+                System.out.println("said exported");
+                continue;
+            }
             try {
                 System.out.println("said " + services.get(Integer.parseInt(line) - 1).greet(line));
             } catch (RuntimeException error) {

@@ -46,14 +46,23 @@ final class Operator {
     /** Names nothing but the address, so everything else has to stay as it is. */
     void enable(Map<String, Instance> instances, boolean enabled) throws Exception {
         for (Map.Entry<String, Instance> entry : instances.entrySet()) {
-            String query = "namespaceId=" + Running.NAMESPACE + "&serviceName=" + encoded(entry.getKey())
-                    + "&ip=" + entry.getValue().getIp() + "&port=" + entry.getValue().getPort() + "&enabled=" + enabled
-                    + (USER == null ? "" : "&username=" + encoded(USER) + "&password=" + encoded(PASSWORD));
-            URI uri = URI.create("http://" + Running.NODES.split(",")[0] + "/nacos/v1/ns/instance?" + query);
+            URI uri = URI.create(address(entry.getKey(), entry.getValue()) + "&enabled=" + enabled);
             HttpRequest request = HttpRequest.newBuilder(uri).PUT(HttpRequest.BodyPublishers.noBody()).build();
             HttpResponse<String> response = http.send(request, HttpResponse.BodyHandlers.ofString());
             Report.check(response.body().equals("ok"), response.statusCode() + " " + response.body());
         }
+    }
+
+    /** What a node knows of an instance, also of a disabled one. */
+    String detail(String service, Instance instance) throws Exception {
+        URI uri = URI.create(address(service, instance));
+        return http.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString()).body();
+    }
+
+    private static String address(String service, Instance instance) {
+        return "http://" + Running.NODES.split(",")[0] + "/nacos/v1/ns/instance?namespaceId=" + Running.NAMESPACE
+                + "&serviceName=" + encoded(service) + "&ip=" + instance.getIp() + "&port=" + instance.getPort()
+                + (USER == null ? "" : "&username=" + encoded(USER) + "&password=" + encoded(PASSWORD));
     }
 
     private static String encoded(String text) {

@@ -74,7 +74,32 @@ public final class Play {
                 }
                 return new Report.Outcome(ms, "from the request to the first call; the metadata are the same");
             });
+            Report.run("stays_off_after_an_export", () -> exportWhileOff(provider, consumer, operator, registered));
         }
+    }
+
+    /** For one more interface, Dubbo 3 registers its application again over the same connection, with another revision in the metadata. */
+    private static Report.Outcome exportWhileOff(Running provider, Running consumer, Operator operator, Map<String, Instance> registered)
+            throws Exception {
+        operator.enable(registered, false);
+        Report.eventually("no more calls", 10000, () -> !consumer.reaches(1));
+        provider.export("S02");
+        Report.eventually("the new interface", 20000, () -> !operator.instances().isEmpty());
+        int revised = 0;
+        for (Map.Entry<String, Instance> entry : registered.entrySet()) {
+            String revision = entry.getValue().getMetadata().get("dubbo.metadata.revision");
+            if (revision != null) {
+                Report.eventually("a new revision", 60000, () -> !operator.detail(entry.getKey(), entry.getValue()).contains(revision));
+                revised++;
+            }
+        }
+        Thread.sleep(CLIENT_REPEATS_WITHIN_MS);
+        Set<String> back = new HashSet<>(operator.instances().keySet());
+        back.retainAll(registered.keySet());
+        Report.check(back.isEmpty() && !consumer.reaches(1), "the provider came back by itself, as " + back);
+        operator.enable(registered, true);
+        Report.eventually("calls again", 20000, () -> consumer.reaches(1));
+        return new Report.Outcome(0, revised + " registrations with a new revision");
     }
 
     /** Waits until all nodes have what the provider has registered at one of them. A call shows only one service on one node. */

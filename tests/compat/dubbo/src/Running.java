@@ -50,6 +50,12 @@ final class Running implements AutoCloseable {
         return next("said ");
     }
 
+    /** Makes a running provider provide one more service. */
+    void export(String service) throws Exception {
+        input.println("export " + service);
+        next("said ");
+    }
+
     /** Whether a call of this service succeeds now. */
     boolean reaches(int service) throws Exception {
         try {

@@ -72,6 +72,7 @@ final class Steps {
         List<Thread> aside = new ArrayList<>();
         aside.add(aside(this::held));
         aside.add(aside(this::persistent));
+        aside.add(Report.start("refusals", Refusals::play));
         aside.add(aside(() -> Extra.steps(publisher, subscriber, third)));
         selecting();
         clusters();

@@ -7,7 +7,12 @@ use super::Client;
 
 /// With Dubbo's default settings.
 const DEFAULTS: Client = Client {
-    steps: &["forty_methods", "switched_off", "switched_on"],
+    steps: &[
+        "forty_methods",
+        "switched_off",
+        "switched_on",
+        "stays_off_after_an_export",
+    ],
     ..Client::new("dubbo", "3.3", command)
 };
 

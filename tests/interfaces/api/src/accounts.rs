@@ -122,6 +122,11 @@ async fn accounts_are_managed_by_v1_and_v3() {
             admin("DELETE", format!("{users}?username=ann")).await,
             "delete user ok!"
         );
+        assert_eq!(
+            admin("DELETE", format!("{roles}?role=dev&username=ann")).await,
+            "delete role of user ann ok!",
+            "as in Nacos, also when the user is gone"
+        );
     }
 }
 

@@ -235,6 +235,7 @@ async fn a_connection_is_one_client_and_its_instances_are_none() {
         datagram_bytes_max: usize::MAX,
         reads_answer_first: false,
         delays_beat_after_change: false,
+        fetches_gzip: false,
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,

@@ -121,7 +121,7 @@ async fn the_page_of_an_instance_that_is_enabled_says_so_and_offers_to_disable_i
 
 const DRAIN: &str = "/v3/admin/muster/drain";
 
-async fn two_members() -> (Rig, Rig) {
+pub(super) async fn two_members() -> (Rig, Rig) {
     let network = Network::new();
     (
         Rig::member_of_two(1, &network).await,

@@ -977,10 +977,23 @@ async fn a_registration_in_xml_is_the_same_as_in_json() {
 async fn an_instance_that_starts_again_elsewhere_is_listed_once() {
     let rig = registered().await;
     let mut moved = spring("10.0.0.1", 8080);
-    moved["ipAddr"] = "10.0.0.9".into();
+    (moved["hostName"], moved["ipAddr"]) = ("10.0.0.9".into(), "10.0.0.9".into());
     post(&rig, "ORDER-SVC", &moved).await.is(204, "");
     assert_eq!(rig.listed("order-svc").await, ["10.0.0.9:8080"]);
     assert_eq!(list(&rig, "/apps").await.0, "UP_1_");
+}
+
+#[tokio::test]
+async fn nacos_clients_get_a_host_name_that_is_an_ip_address_unless_only_its_machine_can_use_it() {
+    for (host, listed) in [("10.77.0.4", "10.77.0.4:8080"), ("127.0.0.1", "172.17.0.2:8080")] {
+        let rig = Rig::open().await;
+        let mut container = spring(host, 8080);
+        container["ipAddr"] = "172.17.0.2".into();
+        post(&rig, "ORDER-SVC", &container).await.is(204, "");
+        assert_eq!(rig.listed("order-svc").await, [listed]);
+        let shown = get(&rig, "/apps/ORDER-SVC").await;
+        assert_eq!(shown["application"]["instance"][0]["ipAddr"], "172.17.0.2");
+    }
 }
 
 #[tokio::test]

@@ -18,10 +18,10 @@ use std::sync::Arc;
 #[serde(default)]
 pub(crate) struct Filter {
     /// the most events
-    count: usize,
+    pub(crate) count: usize,
     /// only events with this end
     #[schemars(extend("enum" = ["done", "refused", "observed", "failed"]))]
-    outcome: Option<String>,
+    pub(crate) outcome: Option<String>,
 }
 
 impl Default for Filter {

@@ -1,7 +1,7 @@
 //! Checks that the sender of a call may send spans, by the rules of the HTTP endpoints.
 
 use hyper::HeaderMap;
-use muster_auth::{Credentials, LastToken, LoginError};
+use muster_auth::{ClientInfo, ClientKind, Credentials, HttpRequest, LastToken, LoginError};
 use muster_http::endpoint::AUTHENTICATED;
 use muster_http::sender::{basic, bearer};
 use muster_http::stage::{Node, Stage};
@@ -32,6 +32,14 @@ pub(super) async fn check(stage: &Stage, headers: &HeaderMap, source: IpAddr, la
         Some(caller) => caller,
         None => auth.caller(credentials, source, deadline).await.map_err(refused)?,
     };
+    let agent = headers.get("user-agent").and_then(|text| text.to_str().ok());
+    let request = HttpRequest {
+        kind: ClientKind::Application,
+        source,
+        received,
+        describe: &|| ClientInfo::new(&source.to_string(), "", agent.unwrap_or_default()),
+    };
+    auth.note_client(&caller.principal, request);
     let context = Context {
         caller,
         access: AUTHENTICATED,

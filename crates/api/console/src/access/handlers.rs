@@ -1,8 +1,9 @@
 //! Handles the pages for users, roles and OAuth2 clients, and for the events of access control.
 
+use super::events::EventList;
 use super::permissions;
 use super::view::{
-    AccessPage, AccessRows, AccountKind, AccountQuestion, RoleRow, client_lists, client_secret, delete_account,
+    AccessPage, AccessRows, AccountKind, AccountQuestion, RoleRow, client_lists, delete_account, new_secret,
 };
 use crate::html::frame::Section;
 use crate::html::notice::FormError;
@@ -14,8 +15,8 @@ use crate::request::visit::{Visit, page, see_other};
 use hyper::StatusCode;
 use muster_admin_model::logins::{LoginState, Logins};
 use muster_auth::{
-    ADMIN_ROLE, AuditEntry, Authorization, Credentials, Grant, KEEP_DEFAULT, LoginError, OAuthClient, OAuthClientEdit,
-    OldLogins, Request, User,
+    ADMIN_ROLE, Authorization, Credentials, Grant, KEEP_DEFAULT, LoginError, OAuthClient, OAuthClientEdit, OldLogins,
+    Request, User, generate_password,
 };
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -25,9 +26,6 @@ use muster_wire::{Form, Refusal};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::{BTreeMap, HashMap, HashSet};
-
-/// The newest events that a page shows.
-const EVENTS_SHOWN: usize = 200;
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -44,6 +42,9 @@ struct AccountForm {
     name: Option<String>,
     #[serde(default)]
     new: bool,
+    /// Whether the user gets a generated password, in place of a typed one.
+    #[serde(default)]
+    generate: bool,
     logins: Option<LoginsChoice>,
 }
 
@@ -109,17 +110,13 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
                 let found = call.server.listings.in_turn(call.context.source, find).await??;
                 AccessRows::Tokens(found)
             }
-            "events" => {
-                let wanted = |entry: &AuditEntry| outcome.is_empty() || entry.event.outcome.as_str() == outcome;
-                AccessRows::Events(auth.audit(EVENTS_SHOWN, wanted))
-            }
+            "events" => AccessRows::Events(EventList::of_all_members(&call, outcome).await),
             _ => {
                 let users = auth.users(&visitor)?.into_iter();
                 let found = users.filter(|user| user.name.contains(search));
                 AccessRows::Users(found.take(AccessPage::SHOWN).collect())
             }
         },
-        outcome: outcome.to_owned(),
         search: search.to_owned(),
         now_ms: call.server.clock.wall_ms(),
     };
@@ -164,7 +161,7 @@ async fn logins_of(call: &Visit, kind: AccountKind, name: &str, is_new: bool) ->
     if kind != AccountKind::User || is_new {
         return None;
     }
-    Some((call.logins_of)(name.to_owned()).await)
+    Some(call.members.logins(name).await)
 }
 
 /// The names of the roles that forms offer.
@@ -197,6 +194,7 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
         audiences: String::new(),
         basis: String::new(),
         refused: None,
+        generates: false,
         logins: None,
     };
     match kind {
@@ -225,16 +223,17 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let AccountForm {
         kind,
         new: is_new,
+        generate: generates,
         logins: choice,
         ..
     } = form.parse()?;
     let (name, Confirmation { basis, .. }) = (&*form.parse::<NameForm>()?.name, form.parse()?);
     let now = present(&call, &visitor, kind, name)?;
     let logins = logins_of(&call, kind, name, is_new).await;
+    let generated = generates.then(generate_password);
+    let password = generated.as_deref().or(form.verbatim("password")).unwrap_or_default();
     // The clients matter only to a new password.
-    let hit = logins
-        .as_ref()
-        .filter(|_| form.verbatim("password").is_some_and(|typed| !typed.is_empty()));
+    let hit = logins.as_ref().filter(|_| !password.is_empty());
     let has_running = hit.is_some_and(|hit| hit.clients.iter().any(|client| client.login != LoginState::Ended));
     let frame = frame(&call, Some(Section::Access));
     let (status, refused) = if basis.is_some_and(|basis| basis != now.basis) {
@@ -243,22 +242,18 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
         (StatusCode::BAD_REQUEST, FormError::LoginsUndecided)
     } else {
         let saved = match kind {
-            AccountKind::User => save_user(
-                &call,
-                &visitor,
-                name,
-                is_new,
-                hit.filter(|_| choice == Some(LoginsChoice::Keep)),
-            )
-            .await
-            .map(|()| None),
+            AccountKind::User => {
+                let kept = hit.filter(|_| choice == Some(LoginsChoice::Keep));
+                let saved = save_user(&call, &visitor, name, is_new, password, kept).await;
+                saved.map(|()| generated.clone())
+            }
             AccountKind::Role => save_role(&call, &visitor, name, is_new).await.map(|()| None),
             AccountKind::Client => save_client(&call, &visitor, name, is_new).await,
         };
         match saved {
             Ok(None) => return Ok(see_other(&kind.page())),
             // Browsers may keep other pages on disk.
-            Ok(Some(secret)) => return Ok(page(client_secret(&frame, name, &secret)).not_cached()),
+            Ok(Some(secret)) => return Ok(page(new_secret(&frame, kind, name, &secret)).not_cached()),
             Err(failure) => form_error(failure)?,
         }
     };
@@ -270,6 +265,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
         scopes: typed("scopes"),
         audiences: typed("audiences"),
         refused: Some(refused),
+        generates,
         logins,
         // It may have been saved, if the outcome is unknown.
         ..present(&call, &visitor, kind, name)?
@@ -291,13 +287,16 @@ async fn save_user(
     visitor: &Request,
     name: &str,
     is_new: bool,
+    password: &str,
     kept: Option<&Logins>,
 ) -> Result<(), Failure> {
+    if is_new && password.is_empty() {
+        return Err(Refusal::Required("password").into());
+    }
     if let Some(obstacle) = kept.and_then(Logins::obstacle_to_keeping) {
         return Err(Refusal::Text(obstacle).into());
     }
     let old_logins = kept.map_or(OldLogins::End, |_| OldLogins::Keep(KEEP_DEFAULT));
-    let password = call.form.verbatim("password").unwrap_or_default();
     let roles = parts(&call.form, "roles", ',');
     let saved = call
         .auth

@@ -14,7 +14,7 @@ use muster_http::reply::Reply;
 pub(super) async fn ask(call: Visit) -> Result<Reply, Failure> {
     administrator(&call).await?;
     let NameForm { name } = call.form.parse()?;
-    let logins = (call.logins_of)(name.clone()).await;
+    let logins = call.members.logins(&name).await;
     Ok(page(end_old_logins(
         &frame(&call, Some(Section::Access)),
         &name,
@@ -29,7 +29,7 @@ pub(super) async fn end(call: Visit) -> Result<Reply, Failure> {
     let Err(error) = call.auth.end_old_logins(&visitor, &name).await else {
         return Ok(see_other("access"));
     };
-    let logins = (call.logins_of)(name.clone()).await;
+    let logins = call.members.logins(&name).await;
     let frame = frame(&call, Some(Section::Access));
     show_again(error, |refused: FormError| {
         Ok(page(end_old_logins(&frame, &name, &logins, Some(&refused))))

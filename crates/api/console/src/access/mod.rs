@@ -1,6 +1,7 @@
 //! Users, roles, OAuth2 clients, their tokens and secrets, and the events of access control.
 
 mod actions;
+mod events;
 pub(crate) mod handlers;
 mod logins;
 mod logins_view;

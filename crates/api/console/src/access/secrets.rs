@@ -1,7 +1,7 @@
 //! New secrets of OAuth2 clients, and new keys that sign all tokens.
 
 use super::handlers::administrator;
-use super::view::{AccountKind, client_secret};
+use super::view::{AccountKind, new_secret};
 use crate::html::frame::{Frame, Section};
 use crate::html::notice::FormError;
 use crate::html::question::question;
@@ -41,7 +41,7 @@ pub(super) async fn make_secret(call: Visit) -> Result<Reply, Failure> {
         Ok(secret) => {
             let frame = frame(&call, Some(Section::Access));
             // Browsers may keep other pages on disk.
-            Ok(page(client_secret(&frame, &name, &secret)).not_cached())
+            Ok(page(new_secret(&frame, AccountKind::Client, &name, &secret)).not_cached())
         }
         Err(error) => show_again(error, |refused| secret_question(&call, Some(&refused))),
     }

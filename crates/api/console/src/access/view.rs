@@ -1,9 +1,10 @@
 //! Who may do what: users, roles, OAuth2 clients, and what they have done.
 
+use super::events::EventList;
 use super::{logins_view, permissions, tokens_view};
 use crate::html::Texts;
 use crate::html::bars::short_id;
-use crate::html::format::{action_on, age, link};
+use crate::html::format::{action_on, link};
 use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::number::grouped;
@@ -11,7 +12,7 @@ use crate::html::question::question;
 use crate::html::switcher::NamespaceRow;
 use maud::{Markup, html};
 use muster_admin_model::logins::Logins;
-use muster_auth::{AuditEntry, Authorization, OAuthClient, Outcome, User};
+use muster_auth::{Authorization, OAuthClient, User};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -23,7 +24,7 @@ pub(crate) enum AccessRows {
     Roles(Vec<RoleRow>, Vec<NamespaceRow>),
     Clients(Vec<OAuthClient>),
     Tokens(Vec<Authorization>),
-    Events(Vec<AuditEntry>),
+    Events(EventList),
 }
 
 #[derive(Clone, Debug)]
@@ -37,14 +38,9 @@ pub(crate) struct RoleRow {
     pub permissions: Vec<String>,
 }
 
-/// The outcomes that the list of events can be limited to.
-const OUTCOMES: [Outcome; 4] = [Outcome::Done, Outcome::Refused, Outcome::Observed, Outcome::Failed];
-
 #[derive(Clone, Debug)]
 pub(crate) struct AccessPage {
     pub rows: AccessRows,
-    /// The outcome that the events are limited to, or nothing.
-    pub outcome: String,
     /// What the accounts or tokens are searched for.
     pub search: String,
     pub now_ms: u64,
@@ -59,44 +55,35 @@ impl AccessPage {
         frame.live(
             texts.access(),
             &html! {
-                div.head { h1 { (texts.access()) } }
+                div.head { h1 { (texts.access()) } (self.buttons(texts)) }
                 (self.tabs(texts))
                 section #list {
                     @match &self.rows {
                         AccessRows::Users(rows) => {
-                            (add(AccountKind::User, texts.new_user()))
                             (self.accounts(texts, "", [texts.user(), texts.roles()], rows, |row| {
                                 let of_groups = row.ldap_roles.iter().flatten().map(|role| format!("{role} (LDAP)"));
                                 let roles: Vec<_> = row.roles.iter().cloned().chain(of_groups).collect();
-                                (Some((AccountKind::User, &row.name)), [text(&row.name), text(&roles.join(", "))])
+                                (AccountKind::User, &row.name, [text(&row.name), text(&roles.join(", "))])
                             }))
                         }
                         AccessRows::Roles(rows, namespaces) => {
-                            (add(AccountKind::Role, texts.new_role()))
                             (self.accounts(texts, "roles", [texts.role(), texts.users(), texts.permissions()], rows, |row| {
                                 let permissions = html! {
                                     @if row.is_admin { (texts.all()) " " }
                                     (permissions::summaries(texts, &row.permissions, namespaces))
                                 };
-                                (Some((AccountKind::Role, &row.name)), [text(&row.name), text(&grouped(row.users)), permissions])
+                                (AccountKind::Role, &row.name, [text(&row.name), text(&grouped(row.users)), permissions])
                             }))
                         }
                         AccessRows::Clients(rows) => {
-                            (add(AccountKind::Client, texts.new_client()))
-                            p.add { a.btn href="signing-keys" data-dialog { (texts.new_keys()) "…" } }
                             (self.accounts(texts, "clients", [texts.client(), texts.roles(), texts.scopes(), texts.audiences()], rows, |row| {
                                 let [roles, scopes, audiences] = client_lists(row);
                                 let cells = [&row.id, &roles, &scopes, &audiences].map(|cell| text(cell));
-                                (Some((AccountKind::Client, &row.id)), cells)
+                                (AccountKind::Client, &row.id, cells)
                             }))
                         }
                         AccessRows::Tokens(rows) => (tokens_view::list(texts, rows, &self.search, self.now_ms)),
-                        AccessRows::Events(rows) => {
-                            (self.outcomes(texts))
-                            (table(texts, [texts.action(), texts.outcome(), texts.who(), texts.time()], rows, |row| {
-                                (None, self.event(texts, row))
-                            }))
-                        }
+                        AccessRows::Events(list) => (list.render(texts, self.now_ms)),
                     }
                 }
             },
@@ -125,7 +112,7 @@ impl AccessPage {
         tab: &str,
         heads: [&str; N],
         rows: &'r [R],
-        cells: impl Fn(&'r R) -> (Option<(AccountKind, &'r String)>, [Markup; N]),
+        cells: impl Fn(&'r R) -> (AccountKind, &'r String, [Markup; N]),
     ) -> Markup {
         let is_searched = !self.search.is_empty();
         html! {
@@ -137,29 +124,17 @@ impl AccessPage {
         }
     }
 
-    fn outcomes(&self, texts: Texts) -> Markup {
-        let choice = |outcome: &str, label: &str| {
-            let is_current = self.outcome == outcome;
-            let target = link("access", &[("tab", "events"), ("is", outcome)]);
-            html! { li { a href=(target) aria-current=[is_current.then_some("true")] { (label) } } }
-        };
-        html! {
-            ul.sieve aria-label=(texts.outcome()) {
-                (choice("", texts.all()))
-                @for outcome in OUTCOMES { (choice(outcome.as_str(), texts.outcome_of(outcome))) }
+    /// The buttons of the tab.
+    fn buttons(&self, texts: Texts) -> Markup {
+        html! { @match self.rows {
+            AccessRows::Users(_) => (add(AccountKind::User, texts.new_user())),
+            AccessRows::Roles(..) => (add(AccountKind::Role, texts.new_role())),
+            AccessRows::Clients(_) => {
+                a.btn href="signing-keys" data-dialog { (texts.new_keys()) "…" }
+                (add(AccountKind::Client, texts.new_client()))
             }
-        }
-    }
-
-    fn event(&self, texts: Texts, row: &AuditEntry) -> [Markup; 4] {
-        let (event, outcome) = (&row.event, row.event.outcome);
-        let tone = if outcome == Outcome::Done { "well" } else { "warn" };
-        [
-            html! { (texts.action_of(&event.action)) " " span.dim { (event.resource) } },
-            html! { span.(tone) { (texts.outcome_of(outcome)) } @if row.count > 1 { " × " (grouped(row.count as usize)) } },
-            html! { (event.principal.with_name()) " " span.dim { @if let Some(source) = event.source { (source) } } },
-            age(texts, row.last_ms, self.now_ms),
-        ]
+            AccessRows::Tokens(_) | AccessRows::Events(_) => {}
+        } }
     }
 }
 
@@ -177,30 +152,27 @@ fn text(text: &str) -> Markup {
 }
 
 fn add(kind: AccountKind, label: &str) -> Markup {
-    html! { p.add { a.btn href=(link("account", &[("kind", kind.as_str())])) data-dialog { (label) "…" } } }
+    html! { a.btn.main href=(link("account", &[("kind", kind.as_str())])) data-dialog { (label) "…" } }
 }
 
-/// A table in which an account can be edited in each row that has one.
+/// A table with an account in each row.
 fn table<'r, R, const N: usize>(
     texts: Texts,
     heads: [&str; N],
     rows: &'r [R],
-    cells: impl Fn(&'r R) -> (Option<(AccountKind, &'r String)>, [Markup; N]),
+    cells: impl Fn(&'r R) -> (AccountKind, &'r String, [Markup; N]),
 ) -> Markup {
     let row = |row: &'r R| {
-        let (account, cells) = cells(row);
-        let id = account.map(|(kind, name)| short_id('a', &(kind.as_str(), name)));
+        let (kind, name, cells) = cells(row);
         html! {
-            tr id=[id.as_ref()] {
+            tr id=(short_id('a', &(kind.as_str(), name))) {
                 @for (place, cell) in cells.iter().enumerate() {
                     @if place == 0 { th.long scope="row" { (cell) } } @else { td { (cell) } }
                 }
-                @if let Some((kind, name)) = account {
-                    td.acts-column { div.acts {
-                        a.btn.small href=(link("account", &[("kind", kind.as_str()), ("name", name)])) data-dialog
-                            aria-label=(action_on(texts.edit_ask(), name)) { (texts.edit_ask()) }
-                    } }
-                }
+                td.acts-column { div.acts {
+                    a.btn.small href=(link("account", &[("kind", kind.as_str()), ("name", name)])) data-dialog
+                        aria-label=(action_on(texts.edit_ask(), name)) { (texts.edit_ask()) }
+                } }
             }
         }
     };
@@ -210,7 +182,7 @@ fn table<'r, R, const N: usize>(
                 table.fit {
                     thead { tr {
                         @for head in heads { th scope="col" { (head) } }
-                        @if cells(&rows[0]).0.is_some() { th.acts-column scope="col" { span.hidden { (texts.actions()) } } }
+                        th.acts-column scope="col" { span.hidden { (texts.actions()) } }
                     } }
                     tbody { @for one in rows { (row(one)) } }
                 }
@@ -273,6 +245,8 @@ pub(crate) struct AccountQuestion {
     /// they have not seen.
     pub basis: String,
     pub refused: Option<FormError>,
+    /// Whether the visitor has asked for a generated password.
+    pub generates: bool,
     /// Of a user that exists.
     pub logins: Option<Logins>,
     /// The roles and the namespaces to choose from.
@@ -342,9 +316,10 @@ impl AccountQuestion {
             @match kind {
                 AccountKind::User => {
                     label { b { (texts.password()) }
-                        input type="password" name="password" autocomplete="new-password" required[self.is_new];
+                        input type="password" name="password" autocomplete="new-password";
                         @if !self.is_new { small { (texts.password_stays()) } }
                     }
+                    div.choices { label { input type="checkbox" name="generate" value="true" checked[self.generates]; (texts.generate_one()) } }
                     @if let Some(logins) = &self.logins { (logins_view::choice(texts, &self.name, logins)) }
                     (self.role_fields(texts))
                 }
@@ -397,18 +372,20 @@ pub(crate) fn delete_account(frame: &Frame, kind: AccountKind, name: &str, refus
     )
 }
 
-/// Shows the secret of a new client. Nobody can read it later.
-pub(crate) fn client_secret(frame: &Frame, id: &str, secret: &str) -> Markup {
-    let texts = frame.texts();
-    let page = AccountKind::Client.page();
+/// Shows the secret of a client, or the generated password of a user. Nobody can read it later.
+pub(crate) fn new_secret(frame: &Frame, kind: AccountKind, name: &str, secret: &str) -> Markup {
+    let (texts, page) = (frame.texts(), kind.page());
     frame.around(
-        id,
+        name,
         &html! {
             form #ask .ask action=(page) {
-                h2 #ask-title .long { (id) }
-                p { (texts.secret_is()) }
-                pre.long { (secret) }
-                div.acts { a.btn.main href=(page) { (texts.close()) } }
+                h2 #ask-title .long { (name) }
+                p { (if kind == AccountKind::User { texts.generated_password_is() } else { texts.secret_is() }) }
+                pre #secret .long { (secret) }
+                div.acts {
+                    button type="button" data-copy="secret" { (texts.copy()) }
+                    a.btn.main href=(page) { (texts.close()) }
+                }
             }
         },
     )

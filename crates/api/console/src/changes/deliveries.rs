@@ -9,12 +9,19 @@ use std::collections::BTreeMap;
 /// Whether a subscriber has the newest list.
 fn state(report: &MemberSubscriptions, info: &SubscriberInfo) -> Delivery {
     let only_polls = !info.connected && info.failures >= Subscriber::POLLS_FROM_FAILURES;
-    match info.acked_ms {
-        Some(acked_ms) if acked_ms >= report.head.newest_ms && only_polls => Delivery::Polled,
-        Some(acked_ms) if acked_ms >= report.head.newest_ms => Delivery::Confirmed,
-        _ if info.is_too_large => Delivery::TooLarge,
-        _ if info.failures > 0 => Delivery::Unanswered,
-        _ => Delivery::Behind,
+    let has_newest = info.acked_ms >= Some(report.head.newest_ms);
+    if info.loses_fragments {
+        return Delivery::LosesFragments;
+    }
+    // A UDP subscriber can have the list from a poll, and still sees each change late.
+    if info.is_too_large && !(info.connected && has_newest) {
+        return Delivery::TooLarge;
+    }
+    match (has_newest, only_polls, info.failures) {
+        (true, true, _) => Delivery::Polled,
+        (true, false, _) => Delivery::Confirmed,
+        (false, _, 0) => Delivery::Behind,
+        (false, _, _) => Delivery::Unanswered,
     }
 }
 

@@ -1,51 +1,20 @@
-//! Handles the pages of the latest changes, and of one change with its deliveries.
+//! Handles the page of one change with its deliveries.
 
 use super::deliveries::delivery;
-use super::rows::{SHOWN, list, row};
-use super::view::{ChangePage, ChangesPage, DeliveryRow};
+use super::rows::row;
+use super::view::{ChangePage, DeliveryRow};
 use crate::html::frame::Section;
 use crate::request::failure::not_found;
 use crate::request::forms::IdForm;
 use crate::request::frame::frame;
 use crate::request::key::key;
-use crate::request::namespace::listed_namespace;
-use crate::request::visit::{Visit, options, page};
+use crate::request::visit::{Visit, page};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
 use muster_operations::change_progress;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
 use muster_operations::subscribers::{self, by_member};
-use schemars::JsonSchema;
-use serde::Deserialize;
-
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default)]
-struct ChangesForm {
-    q: String,
-    /// Whether to show earlier changes, too.
-    all: bool,
-}
-
-pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
-    let namespace = listed_namespace(&call)?;
-    call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
-    let query = Query {
-        namespace: namespace.to_string(),
-        ..Query::default()
-    };
-    let ChangesForm { q: search, all } = call.form.parse()?;
-    let is_long = all || !search.is_empty();
-    let mut changes = list(&call, query, if is_long { CHANGES_MAX } else { SHOWN }).await?;
-    changes.search(options(&call.headers).texts, &search);
-    let view = ChangesPage {
-        namespace: namespace.to_string(),
-        search,
-        changes,
-        is_long,
-    };
-    Ok(page(view.render(&frame(&call, Some(Section::Changes)))))
-}
 
 /// Shows one change, and which subscribers have the newest list.
 pub(super) async fn show_one(call: Visit) -> Result<Reply, Failure> {

@@ -1,6 +1,6 @@
 //! The routes of the pages in this folder, with their permissions.
 
-use super::handlers;
+use super::{handlers, timeline};
 use crate::request::state::Console;
 use muster_http::endpoint::{Endpoint, READ};
 use muster_http::routes::Routes;
@@ -8,8 +8,8 @@ use muster_http::routes::Routes;
 pub(crate) fn routes() -> Routes<Console> {
     Routes::new()
         .route(
-            Endpoint::get("/ui/changes", READ, handlers::show)
-                .named("ui_changes", "Shows the latest changes of instances"),
+            Endpoint::get("/ui/changes", READ, timeline::show)
+                .named("ui_changes", "Shows the latest changes of instances and configurations"),
         )
         .route(Endpoint::get("/ui/change", READ, handlers::show_one).named(
             "ui_change",

@@ -1,9 +1,9 @@
 //! The latest changes of instances, and the subscribers that have learned of one.
 
-use crate::html::format::{age, link, or_dash, time, with_time, wrappable};
+use crate::html::format::{age, or_dash, time, with_time, wrappable};
 use crate::html::frame::Frame;
 use crate::html::{Texts, bars};
-use crate::request::key::{link_about, namespace_parameter, service_link};
+use crate::request::key::{link_about, service_link};
 use maud::{Markup, html};
 use muster_operations::change_progress::Progress;
 use muster_operations::recent_changes::Change;
@@ -64,35 +64,35 @@ fn confirmations(texts: Texts, progress: &Progress) -> String {
 }
 
 impl ChangeList {
-    /// Keeps the changes with this text in the name or group of the service, in the address, in what has happened, or in who has asked
-    /// for it.
-    pub(crate) fn search(&mut self, texts: Texts, text: &str) {
-        let text = text.to_lowercase();
-        self.rows.retain(|row| {
-            let Change { service, record } = &row.change;
-            let (name, group) = (service.name().as_str(), service.group().as_str());
-            let by = record.by.as_deref().unwrap_or_default();
-            let shown = [name, group, &record.address, texts.event_of(&record.event), by];
-            shown.iter().any(|shown| shown.to_lowercase().contains(&text))
-        });
+    pub(super) fn empty(now_ms: u64) -> Self {
+        Self {
+            rows: Vec::new(),
+            silent: Vec::new(),
+            known_since_ms: None,
+            now_ms,
+        }
     }
 
-    /// `nothing` is shown if there are no changes.
-    pub(crate) fn render(&self, texts: Texts, with_service: bool, nothing: &str) -> Markup {
+    /// All members know each change. Who has asked for it and who was told is known only to those that were involved.
+    pub(super) fn missing(&self, texts: Texts) -> Markup {
+        html! { @for member in &self.silent { p.note.warn { (texts.changes_of_silent(*member)) } } }
+    }
+
+    /// The changes of one service.
+    pub(crate) fn render(&self, texts: Texts) -> Markup {
         html! {
-            @for member in &self.silent { p.note.warn { (texts.member_silent(*member)) } }
+            (self.missing(texts))
             div.card {
-                @if self.rows.is_empty() { div.none { h2 { (nothing) } } } @else {
+                @if self.rows.is_empty() { div.none { h2 { (texts.no_changes()) } } } @else {
                     table.fit {
                         thead { tr {
                             th scope="col" { (texts.time()) }
-                            @if with_service { th scope="col" { (texts.service()) } }
-                            th.mid[with_service] scope="col" { (texts.address()) }
+                            th scope="col" { (texts.address()) }
                             th scope="col" { (texts.change()) }
                             th.wide scope="col" { (texts.why()) }
                             th.mid scope="col" { (texts.notified()) }
                         } }
-                        tbody #rows { @for row in &self.rows { (self.row(texts, row, with_service)) } }
+                        tbody #rows { @for row in &self.rows { (self.row(texts, row, false)) } }
                     }
                 }
                 @if let Some(since_ms) = self.known_since_ms {
@@ -102,7 +102,7 @@ impl ChangeList {
         }
     }
 
-    fn row(&self, texts: Texts, row: &ChangeRow, with_service: bool) -> Markup {
+    pub(super) fn row(&self, texts: Texts, row: &ChangeRow, with_service: bool) -> Markup {
         let (Change { service, record }, id) = (&row.change, row.change.id().to_string());
         html! {
             tr id=(bars::short_id('c', &id)) {
@@ -123,48 +123,13 @@ impl ChangeList {
     }
 }
 
-/// The changes in a namespace.
-#[derive(Clone, Debug)]
-pub(crate) struct ChangesPage {
-    pub namespace: String,
-    /// What the changes are searched for, or nothing.
-    pub search: String,
-    pub changes: ChangeList,
-    /// Whether the page has read as many changes as it can. Then it does not update itself, because that takes long.
-    pub is_long: bool,
-}
-
-impl ChangesPage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
-        let texts = frame.texts();
-        let namespace = namespace_parameter(&self.namespace);
-        let nothing = if self.search.is_empty() {
-            texts.no_changes()
-        } else {
-            texts.nothing_found()
-        };
-        let content = html! {
-            div.head { h1 { (texts.changes()) } }
-            section #list .first {
-                (self.changes.render(texts, true, nothing))
-                @if !self.is_long && self.changes.known_since_ms.is_none() {
-                    p.centre { a.btn href=(link("changes", &[namespace, ("all", "true")])) { (texts.earlier_changes()) } }
-                }
-            }
-        };
-        if self.is_long {
-            frame.around(texts.changes(), &content)
-        } else {
-            frame.live(texts.changes(), &content)
-        }
-    }
-}
-
 /// Whether a subscriber has the newest list.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Delivery {
     /// It does not answer pushes.
     Unanswered,
+    /// It answers small datagrams, but no large ones.
+    LosesFragments,
     /// The newest list is too large to push. The subscriber has to ask for it.
     TooLarge,
     Behind,
@@ -180,6 +145,7 @@ impl Delivery {
             Delivery::Polled => span.warn { (texts.only_polls()) },
             Delivery::Behind => span.warn { (texts.not_confirmed()) },
             Delivery::Unanswered => span.ill { (texts.unanswered()) },
+            Delivery::LosesFragments => span.warn { (texts.loses_fragments()) },
             Delivery::TooLarge => span.warn { (texts.too_large()) },
         } }
     }

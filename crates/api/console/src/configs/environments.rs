@@ -72,7 +72,7 @@ pub(crate) async fn compare(call: Visit) -> Result<Reply, Failure> {
     let content = html! {
         (path(texts, &own, None))
         div.head {
-            h1.long.grows { (texts.compare_verb()) " " (own) }
+            h1.long { (texts.compare_verb()) " " (own) }
             a.btn href=(link_to_export_keys(&own)) { (texts.keys_from_export()) "…" }
         }
         form #sides .card.form.whole action="compare-configs" {

@@ -1,10 +1,10 @@
 //! The versions of a configuration.
 
-use super::parts::{audience, author, key_fields, link_to, nothing, review_mark};
+use super::parts::{audience, author, key_fields, link_to, nothing, operation_of, review_mark};
 use crate::html::Texts;
 use crate::html::format::{action_on, age, or_dash};
 use maud::{Markup, html};
-use muster_config::{Cause, Operation, Store, Version};
+use muster_config::{Operation, Store, Version};
 use muster_model::ConfigKey;
 
 /// The table of all versions, in which two can be chosen for a comparison.
@@ -23,16 +23,9 @@ pub(super) fn table(texts: Texts, key: &ConfigKey, versions: &[Version], may_cha
     let row = |place: usize, version: &Version| {
         let (entry, number) = (&version.entry, version.entry.version.to_string());
         let name = texts.version_number(entry.version);
-        let (operation, act) = match version.operation {
-            Operation::Created => (texts.created(), texts.roll_back()),
-            Operation::Updated => (texts.updated(), texts.roll_back()),
-            Operation::Removed if entry.gray.is_some() => (texts.end_gray(), texts.restore()),
-            Operation::Removed => (texts.removed(), texts.restore()),
-        };
-        let operation = match entry.cause {
-            Cause::Published => operation.to_owned(),
-            Cause::Promoted(_) => texts.promoted().to_owned(),
-            Cause::RolledBack(number) => texts.rolled_back_to(number),
+        let act = match version.operation {
+            Operation::Created | Operation::Updated => texts.roll_back(),
+            Operation::Removed => texts.restore(),
         };
         let has_content = version.operation != Operation::Removed || version.before.is_some();
         let action = match place {
@@ -56,7 +49,7 @@ pub(super) fn table(texts: Texts, key: &ConfigKey, versions: &[Version], may_cha
                     @if !entry.note.is_empty() { div.long.dim { (entry.note) } }
                     @if entry.review.is_some() { div.folded { (author(entry)) (review_mark(texts, entry)) } }
                 }
-                td.mid { (operation) @if let Some(gray) = &entry.gray { " " small { (texts.gray()) " · " (audience(texts, &gray.rule)) } } }
+                td.mid { (operation_of(texts, version)) @if let Some(gray) = &entry.gray { " " small { (texts.gray()) " · " (audience(texts, &gray.rule)) } } }
                 td.wide { (or_dash(texts, author(entry))) (review_mark(texts, entry)) }
                 td.mid.term { (age(texts, entry.modified_ms, now_ms)) }
                 td.acts-column { @if let Some((link, word)) = action.filter(|_| may_change) { div.acts {

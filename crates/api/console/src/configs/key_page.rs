@@ -34,7 +34,7 @@ impl KeyPage {
         let content = html! {
             (path(texts, pairing.home(), file))
             form #keys method="post" action="config-keys#review" enctype=[encoding] data-stay {
-                div.head { h1.long.grows { (title) } @if let Some(key) = file { (self.file_links(texts, key)) } }
+                div.head { h1.long { (title) } @if let Some(key) = file { (self.file_links(texts, key)) } }
                 div #source {
                     (hidden_fields(&[("ns", pairing.home().as_str()), selection, ("into", pairing.into.as_str())]))
                     @if self.is_upload() { (self.upload_fields(call, texts)) } @else { (hidden_fields(&pairing.profile_parameters())) }

@@ -52,7 +52,7 @@ texts! {
     profiles_are_invalid "Name two different profiles, or none. Use letters, digits, dashes and underscores." "请填写两个不同的 profile，或都留空。只能使用字母、数字、短横线和下划线。"
     tick_a_key "Nothing would change. Tick at least one key." "没有任何变更，请至少勾选一个配置项。"
     has_no_keys "Only properties and mappings in YAML are compared by key." "只有 properties 和 YAML 映射可以按配置项对比。"
-    exempt_dubbo "Dubbo's applications write this group themselves, so it is not compared." "该分组由 Dubbo 应用自行写入，因此不参与对比。"
+    exempt_dubbo "Dubbo's applications write this configuration themselves, so it is not compared." "该配置由 Dubbo 应用自行写入，因此不参与对比。"
     exempt_encrypted "A client has encrypted this content, so its keys cannot be read." "该内容已由客户端加密，无法读取其中的配置项。"
     rare_line_break "This line break is neither LF nor CRLF." "此处的换行符既不是 LF 也不是 CRLF。"
     too_many_keys "There are too many keys to compare, or they are nested too deeply." "配置项过多或嵌套过深，无法对比。"

@@ -14,7 +14,7 @@ use crate::request::visit::Visit;
 use muster_config::Entry;
 use muster_config_files::{
     Dialect, FileComparison, Item, KeyAction, KeyComparison, KeyRow, KeyState, Limits, Neighbours, TypedValues,
-    is_dubbo_group, read_as,
+    is_written_by_dubbo, read_as,
 };
 use muster_http::failure::Failure;
 use muster_model::{ConfigDraft, ConfigKey, HasKind, NamespaceId};
@@ -244,7 +244,9 @@ impl KeyPage {
         let draft = present.as_ref().map(Entry::draft);
         let mut comparison = match FileComparison::new(target, &original, draft.as_ref(), profiles) {
             FileComparison::ByKey(comparison) => comparison,
-            _ if !is_only_file && (is_identical || is_dubbo_group(target.group.as_str())) => return Ok(None),
+            _ if !is_only_file && (is_identical || is_written_by_dubbo(target.group.as_str(), target.id.as_str())) => {
+                return Ok(None);
+            }
             FileComparison::Whole { .. } if present.is_none() => {
                 return Ok(Some(texts.whole_file_is_missing(&labels[1])));
             }

@@ -24,6 +24,8 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 const PAGE_ROWS: usize = 100;
+/// The value of `sort` that puts the newest first.
+const BY_TIME: &str = "changed";
 /// Longer contents get no excerpt, because all of a content must be masked for it.
 const EXCERPTED_BYTES_MAX: usize = 100_000;
 const EXCERPT_CHARS: usize = 160;
@@ -35,6 +37,7 @@ pub(crate) struct Query {
     /// From 1.
     page: usize,
     deleted: bool,
+    sort: String,
     /// How many configurations the visitor has just imported.
     written: Option<usize>,
 }
@@ -65,21 +68,30 @@ pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Re
         namespace,
         query,
     };
-    Ok(page(frame.around(list.texts.configs(), &list.render()?)))
+    Ok(page(frame.live(list.texts.configs(), &list.render()?)))
 }
 
 impl List<'_> {
+    fn is_by_time(&self) -> bool {
+        self.query.deleted || self.query.sort == BY_TIME
+    }
+
     fn find(&self) -> Result<Page, Failure> {
-        if !self.query.deleted {
+        if !self.is_by_time() {
             return self.wanted.find(self.call, self.offset, PAGE_ROWS);
         }
-        let mut removed = self.call.configs.removed(&self.call.context, &self.namespace)?;
-        removed.retain(|(key, _)| self.wanted.finds_name(key));
-        removed.sort_by_key(|(_, version)| std::cmp::Reverse(version.entry.modified_ms));
-        let total = removed.len();
-        let shown = removed.into_iter().skip(self.offset).take(PAGE_ROWS);
-        let entries = shown.map(|(key, version)| (key, version.entry)).collect();
-        Ok(Page { total, entries })
+        let mut all = if self.query.deleted {
+            let removed = self.call.configs.removed(&self.call.context, &self.namespace)?;
+            let found = removed.into_iter().filter(|(key, _)| self.wanted.finds_name(key));
+            found.map(|(key, version)| (key, version.entry)).collect()
+        } else {
+            self.wanted.find(self.call, 0, usize::MAX)?.entries
+        };
+        all.sort_by_key(|(_, entry)| std::cmp::Reverse(entry.modified_ms));
+        Ok(Page {
+            total: all.len(),
+            entries: all.into_iter().skip(self.offset).take(PAGE_ROWS).collect(),
+        })
     }
 
     fn link(&self, deleted: bool, page: usize) -> String {
@@ -88,7 +100,12 @@ impl List<'_> {
         link_in(
             "configs",
             &self.namespace,
-            &[("q", &self.query.q), ("deleted", deleted), ("page", &page)],
+            &[
+                ("q", &self.query.q),
+                ("deleted", deleted),
+                ("sort", &self.query.sort),
+                ("page", &page),
+            ],
         )
     }
 
@@ -100,7 +117,7 @@ impl List<'_> {
         let is_empty = found.total == 0 && query.q.is_empty() && !query.deleted;
         Ok(html! {
             div.head {
-                h1.grows { (texts.configs()) }
+                h1 { (texts.configs()) }
                 (proposals::counted_link(self.call, texts, &to("proposals")))
                 (protections::protect_link(self.call, texts, &to("protect-configs")))
                 @if may_change {
@@ -152,6 +169,16 @@ impl List<'_> {
         } }
     }
 
+    /// The head of a column, which sorts the list. Deleted configurations are always sorted by time.
+    fn column(&self, sort: &str, label: &str) -> Markup {
+        let is_sorted = (sort == BY_TIME) == self.is_by_time();
+        let direction = if sort == BY_TIME { "descending" } else { "ascending" };
+        let target = link_in("configs", &self.namespace, &[("q", &self.query.q), ("sort", sort)]);
+        html! { th scope="col" aria-sort=[is_sorted.then_some(direction)] {
+            @if self.query.deleted { (label) } @else { a href=(target) title=(self.texts.sorted_by(label)) { (label) } }
+        } }
+    }
+
     fn table(&self, found: &Page) -> Markup {
         let texts = self.texts;
         html! {
@@ -161,11 +188,11 @@ impl List<'_> {
                         span.hidden { (texts.chosen_configs()) }
                         @if !self.query.deleted { input #all .pick type="checkbox" aria-label=(texts.choose_all()); }
                     }
-                    th scope="col" { (texts.data_id()) }
+                    (self.column("", texts.data_id()))
                     th.mid scope="col" { (texts.group()) }
                     th.wide scope="col" { (texts.format()) }
                     th.wide scope="col" { (texts.application()) }
-                    th.mid scope="col" { (texts.changed()) }
+                    (self.column(BY_TIME, texts.changed()))
                     th.acts-column scope="col" { span.hidden { (texts.actions()) } }
                 } }
                 tbody #rows { @for (key, entry) in &found.entries { (self.row(key, entry)) } }
@@ -204,7 +231,7 @@ impl List<'_> {
                 td.mid { (key.group) }
                 td.wide.term.dim { @if !is_deleted { (entry.format) } }
                 td.wide { (entry.app) }
-                td.mid.term { (age(texts, entry.modified_ms, self.call.server.clock.wall_ms())) " " small { (author(entry)) } }
+                td.term { (age(texts, entry.modified_ms, self.call.server.clock.wall_ms())) " " small.mid { (author(entry)) } }
                 td.acts-column { @if may_change(self.call, key) { div.acts {
                     @if is_deleted { a.btn.small href=(restore()) data-dialog
                         aria-label=(action_on(texts.restore(), key)) { (texts.restore()) "…" } }

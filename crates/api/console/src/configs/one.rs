@@ -117,7 +117,7 @@ fn head(call: &Visit, texts: Texts, key: &ConfigKey, exists: bool, may_change: b
     let selected = |page: &str| link_in(page, &key.namespace, &[("key", &selector(key))]);
     html! {
         div.head {
-            h1.long.grows { (key.id) }
+            h1.long { (key.id) }
             @if exists && !is_protected { (protections::protect_link(call, texts, &protect)) }
             @if exists { a.btn href=(selected("clone-configs")) { (texts.clone_verb()) "…" } }
             @if exists && may_change { a.btn href=(selected("delete-configs")) data-dialog { (texts.delete()) "…" } }

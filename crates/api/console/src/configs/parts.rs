@@ -9,7 +9,7 @@ use crate::request::key::{namespace_parameter, parameters_of};
 use crate::request::visit::{self, Visit};
 use crate::request::{frame, namespace};
 use maud::{Markup, html};
-use muster_config::{Entry, Review, Rule};
+use muster_config::{Cause, Entry, Operation, Review, Rule, Version};
 use muster_http::endpoint::{READ, WRITE};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -108,7 +108,7 @@ pub(super) fn file_heading(key: &ConfigKey) -> Markup {
 }
 
 /// Who has written a version: the user, or else the address.
-pub(super) fn author(entry: &Entry) -> &str {
+pub(crate) fn author(entry: &Entry) -> &str {
     if entry.author.is_empty() {
         &entry.source
     } else {
@@ -116,8 +116,21 @@ pub(super) fn author(entry: &Entry) -> &str {
     }
 }
 
+/// What a write has done.
+pub(crate) fn operation_of(texts: Texts, version: &Version) -> String {
+    let word = match (&version.entry.cause, version.operation) {
+        (Cause::RolledBack(number), _) => return texts.rolled_back_to(*number),
+        (Cause::Promoted(_), _) => texts.promoted(),
+        (Cause::Published, Operation::Created) => texts.created(),
+        (Cause::Published, Operation::Updated) => texts.updated(),
+        (Cause::Published, Operation::Removed) if version.entry.gray.is_some() => texts.end_gray(),
+        (Cause::Published, Operation::Removed) => texts.removed(),
+    };
+    word.to_owned()
+}
+
 /// Who has approved a version, or why it needed no approval. It follows the author.
-pub(super) fn review_mark(texts: Texts, entry: &Entry) -> Markup {
+pub(crate) fn review_mark(texts: Texts, entry: &Entry) -> Markup {
     let mark = match &entry.review {
         None => return html! {},
         // The reviewer has enlarged or promoted the rollout later. The same name twice would read as an approval of one's own change.
@@ -140,7 +153,7 @@ pub(super) fn review_mark(texts: Texts, entry: &Entry) -> Markup {
 }
 
 /// The clients that a rule selects.
-pub(super) fn audience(texts: Texts, rule: &Rule) -> String {
+pub(crate) fn audience(texts: Texts, rule: &Rule) -> String {
     match rule {
         Rule::Share(_) => texts.share_of_clients(&rule.expression()),
         Rule::Tag(tag) => texts.tag_of_clients(tag),

@@ -9,9 +9,7 @@ use crate::html::Texts;
 use crate::html::format::{age, link, or_dash};
 use crate::request::visit::Visit;
 use maud::{Markup, html};
-use muster_config::{
-    ApprovalError, Caution, Decision, Entry, Error, FileUndo, Gray, Proposal, ProposalState, ProposedChange, UndoEffect,
-};
+use muster_config::{Caution, Decision, Entry, FileUndo, Gray, Proposal, ProposalState, ProposedChange, UndoEffect};
 use muster_config_files::mask;
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -29,14 +27,7 @@ pub(crate) struct Query {
 }
 
 pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Reply, Failure> {
-    let (proposal, changes) = match call.configs.proposal(&call.context, &query.id) {
-        // Behind a load balancer, the author can arrive here before the new proposal does.
-        Err(Error::Approval(ApprovalError::NoProposal)) => {
-            call.naming.read_barrier(&call.context).await?;
-            call.configs.proposal(&call.context, &query.id)?
-        }
-        found => found?,
-    };
+    let (proposal, changes) = call.configs.proposal(&call.context, &query.id)?;
     let is_approved = proposal
         .state
         .end()
@@ -52,7 +43,7 @@ pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Re
     let content = html! {
         (path_to(&frame, &proposal))
         div.head {
-            h1.long.grows { (title) }
+            h1.long { (title) }
             @if !is_approved { (edit_link(&call, texts, &proposal, &changes)) }
             (decisions::buttons(&call, texts, &proposal))
             (next_step(&call, texts, &proposal, undo.as_deref()))
@@ -72,7 +63,10 @@ pub(crate) async fn show(call: Visit, Params(query): Params<Query>) -> Result<Re
             (long_work(|| render_change(texts, change, reveal.as_ref())))
         } }
     };
-    Ok(page(frame.around(&title, &content)))
+    Ok(page(match proposal.state.end() {
+        None => frame.live(&title, &content),
+        Some(_) => frame.around(&title, &content),
+    }))
 }
 
 /// The new main content, if that is all that `changes` have. The editor shows only one text.

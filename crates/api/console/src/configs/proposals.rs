@@ -44,7 +44,7 @@ pub(crate) async fn show(call: Visit, Params(query): Params<ListForm>) -> Result
     };
     let content = html! {
         p.path { a href=(frame.link("configs")) { (texts.configs()) } }
-        div.head { h1.grows { (texts.proposals()) } (protections::protect_link(&call, texts, &frame.link("protect-configs"))) }
+        div.head { h1 { (texts.proposals()) } (protections::protect_link(&call, texts, &frame.link("protect-configs"))) }
         nav.tabs #tabs aria-label=(texts.proposals()) { @for (tab, label, count) in tabs {
             a href=(link("proposals", &[("ns", &frame.namespace), ("tab", tab)])) aria-current=[(tab == current).then_some("page")] {
                 (label) " " span.dim { (grouped(count)) }

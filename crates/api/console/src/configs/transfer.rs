@@ -379,7 +379,7 @@ impl TransferParams {
         let content = html! {
             (path(texts, &own, None))
             div.head {
-                h1.long.grows { (title) }
+                h1.long { (title) }
                 @if is_file { a.btn href=(link_to_export_keys(&own)) { (texts.keys_from_export()) "…" } }
             }
             form #transfer .card.form.whole method="post" action=(action) enctype=[encoding] data-stay {

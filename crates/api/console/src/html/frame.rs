@@ -109,6 +109,8 @@ pub(crate) struct Frame {
     pub current: Option<Section>,
     /// The namespace of the page, which the links to other pages keep. Empty for `public`.
     pub namespace: String,
+    /// The proposals that wait for a reviewer.
+    pub waiting_proposals: usize,
     pub cluster: Option<ClusterStrip>,
     /// `None` before the visitor has signed in.
     pub finder: Option<Finder>,
@@ -150,7 +152,7 @@ impl Frame {
             (document(self.options, &self.label.title(title), &html! {
                 a.skip href="#main" { (texts.skip()) }
                 header.top data-colour=(self.label.colour) {
-                    a.brand href=(self.link("services")) { (icon("mark", 16)) "muster" }
+                    a.brand href=(self.link("services")) { (icon("mark", 16)) span { "muster" } }
                     (self.label.badge())
                     nav #pages aria-label=(texts.pages()) {
                         @for section in &self.sections {
@@ -158,13 +160,16 @@ impl Frame {
                                 (section.label(texts))
                             }
                         }
+                        @if self.waiting_proposals > 0 {
+                            a #waiting href=(self.link("proposals")) { b.warn { (texts.waiting_proposals(self.waiting_proposals)) } }
+                        }
                     }
                     div.strip {
                         @if let Some(cluster) = &self.cluster { (strip(texts, cluster, self.sections.contains(&Section::Nodes))) }
                         button #live .quiet.well type="button" hidden { (texts.live()) }
                         button.quiet type="button" popovertarget="options" title=(texts.options()) {
                             @match &self.visitor {
-                                Visitor::User(name) | Visitor::External(name) => (name),
+                                Visitor::User(name) | Visitor::External(name) => span.visitor { (name) },
                                 _ => { (icon("options", 14)) span.hidden { (texts.options()) } }
                             }
                         }

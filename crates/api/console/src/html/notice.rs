@@ -5,7 +5,8 @@ use super::format::link;
 use super::frame::{Frame, Options, Visitor, document};
 use crate::assets::SCRIPT;
 use maud::{Markup, html};
-use muster_model::ErrorMessage;
+use muster_model::{ErrorMessage, MemberId};
+use muster_operations::ask_members::Absence;
 
 /// A page that sends the browser to the form to sign in. It is not an HTTP redirect: browsers send no cookie with a request that
 /// a page of another site has started, nor with its redirects. The next request has the cookie if the visitor is signed in
@@ -31,6 +32,16 @@ pub(crate) fn to_sign_in(texts: Texts, page: &str, is_known: bool) -> Markup {
     }
 }
 
+/// Says for each absent member that its `part` of the page is missing.
+pub(crate) fn missing_parts(texts: Texts, absences: &[(MemberId, Absence)], part: &str) -> Markup {
+    html! { @for (member, absence) in absences {
+        @match absence {
+            Absence::NoAnswer(reason) => p.note.warn title=(reason) { (texts.part_of_silent(member.0, part)) },
+            Absence::OlderVersion => p.note.warn { (texts.part_of_older(member.0, part)) },
+        }
+    } }
+}
+
 /// Returns the name of a field.
 pub(crate) type Label = fn(Texts) -> &'static str;
 
@@ -45,6 +56,8 @@ pub(crate) enum FormError {
     Outdated,
     /// Somebody else has saved first. The form keeps what the visitor has typed. With the name and the present value of each field.
     Conflict(Vec<(Label, String)>),
+    /// A new instance would change the health check of other instances. With the fields of the present check.
+    SharedCheck(Vec<(Label, String)>),
     Failed(ErrorMessage),
 }
 
@@ -53,7 +66,7 @@ impl FormError {
     pub(crate) fn note(&self, texts: Texts) -> Markup {
         html! {
             p.note.ill role="alert" { (self.text(texts)) }
-            @if let FormError::Conflict(fields) = self {
+            @if let FormError::Conflict(fields) | FormError::SharedCheck(fields) = self {
                 ul.facts { @for (label, value) in fields { li { span { (label(texts)) } code.lines { (value) } } } }
             }
         }
@@ -62,6 +75,7 @@ impl FormError {
     fn text(&self, texts: Texts) -> String {
         match self {
             FormError::Conflict(_) => texts.conflict().to_owned(),
+            FormError::SharedCheck(_) => texts.check_is_shared().to_owned(),
             FormError::Unconfirmed => texts.unconfirmed().to_owned(),
             FormError::LoginsUndecided => texts.logins_undecided().to_owned(),
             FormError::Outdated => texts.outdated().to_owned(),

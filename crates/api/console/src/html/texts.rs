@@ -139,6 +139,7 @@ texts! {
     time "Time" "时间"
 
     change "Change" "变更内容"
+    check_is_shared "The other instances of this cluster have the health check below. Register again to change it for all of them." "该集群的其他实例使用以下健康检查。再次点击注册将为所有实例更改健康检查。"
     no_changes "Nothing has changed yet" "暂无变更"
     newest_list "Newest list" "最新列表"
     not_confirmed "Not confirmed yet" "尚未确认"
@@ -169,6 +170,9 @@ sentences! {
     go_to(page: &str) "Go to {page}" "前往{page}"
     leader_is(leader: u64) "leader {leader}" "Leader {leader}"
     edited_by(who: &str) "changed by {who}" "由 {who} 修改"
+    part_of_silent(member: u64, part: &str) "Node {member} did not answer: its {part} are missing." "节点 {member} 没有响应：缺少它的{part}。"
+    part_of_older(member: u64, part: &str) "Node {member} runs an older version: its {part} are missing." "节点 {member} 版本较旧：缺少它的{part}。"
+    waiting_proposals(count: usize) "To review: {count}" "待审批：{count}"
     member_silent(member: u64) "Node {member} did not answer: its subscribers are missing." "节点 {member} 没有响应：缺少它的订阅者。"
     sign_in_with(provider: &str) "Sign in with {provider}" "通过 {provider} 登录"
     choose(address: &str) "Select {address}" "选择 {address}"

@@ -15,7 +15,7 @@ use muster_admin_model::drains::{Blocker, Kind, Overrides, Reason, Verdict};
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{InstanceEdit, Resource, ServiceKey};
+use muster_model::{AddressSet, InstanceEdit, Resource, ServiceKey};
 use muster_operations::drains::{Drain, wait};
 use muster_operations::selection::select;
 
@@ -42,7 +42,8 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     for Selection { service, addresses } in chosen {
         let list = call.naming.snapshot(&call.context, &service)?;
         let instances = &list.instances;
-        is_enabled |= instances.iter().any(|it| it.enabled && addresses.contains(&it.key));
+        let drained = AddressSet::from_iter(&addresses);
+        is_enabled |= instances.iter().any(|it| it.enabled && drained.contains(&it.key));
         services.push(Serving {
             service: service.clone(),
             now: call.naming.serving(list.entries()),

@@ -21,7 +21,7 @@ use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
-use muster_model::{InstanceEdit, MetadataEdit, Resource, Weight};
+use muster_model::{AddressSet, InstanceEdit, MetadataEdit, Resource, Weight};
 use muster_operations::selection::{preview, select};
 use muster_wire::Refusal;
 use schemars::JsonSchema;
@@ -149,6 +149,7 @@ async fn change_one(call: &Visit, act: BatchAction, edit: &InstanceEdit, chosen:
 
 async fn deregister(call: &Visit, Selection { service, addresses }: &Selection) -> Result<(), Failure> {
     let present = call.naming.snapshot(&call.context, service)?;
+    let addresses = AddressSet::from_iter(addresses);
     let leaving = present
         .instances
         .iter()

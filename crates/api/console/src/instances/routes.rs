@@ -1,6 +1,6 @@
 //! The routes of the pages in this folder, with their permissions.
 
-use super::{address, drain, many, one, undo, why};
+use super::{address, drain, many, one, register, undo, why};
 use crate::request::state::Console;
 use muster_http::endpoint::{Endpoint, READ, WRITE};
 use muster_http::routes::Routes;
@@ -17,6 +17,14 @@ pub(crate) fn routes() -> Routes<Console> {
                 .named("ui_instances_ask", "Asks whether to change several instances"),
         )
         .route(Endpoint::post("/ui/instances", WRITE, many::act).named("ui_instances", "Changes several instances"))
+        .route(Endpoint::get("/ui/new-instance", WRITE, register::ask).named(
+            "ui_instance_register_ask",
+            "Shows the form for a new persistent instance",
+        ))
+        .route(Endpoint::post("/ui/new-instance", WRITE, register::act).named(
+            "ui_instance_register",
+            "Registers a persistent instance, and sets its health check",
+        ))
         .route(Endpoint::post("/ui/undo", WRITE, undo::undo).named(
             "ui_undo",
             "Takes back the visitor's latest change of a service's instances",

@@ -8,6 +8,10 @@ texts! {
     enable_ask "Enable…" "上线…"
     weight_ask "Weight…" "权重…"
     metadata_ask "Metadata…" "元数据…"
+    register "Register" "注册"
+    register_is "The instance is persistent: it stays in the list until somebody deregisters it. A health check decides whether clients use it." "这是持久化实例：在被注销前会一直保留在列表中。健康检查决定客户端是否使用它。"
+    check_of_cluster "Health check of all instances in this cluster" "该集群所有实例的健康检查"
+    check_ask "Health check…" "健康检查…"
     deregister "Deregister" "注销"
     deregister_ask "Deregister…" "注销…"
     address_is "All instances that are registered here, in all namespaces." "在此注册的全部实例，包括所有命名空间。"
@@ -44,6 +48,7 @@ texts! {
 sentences! {
     safe_to_stop(instances: &str) "Safe to stop {instances}" "可以停止 {instances}"
     not_safe_yet(instances: &str) "Not safe to stop yet: {instances}" "暂时不能停止 {instances}"
+    register_title(service: &str) "Register an instance of {service}" "为 {service} 注册实例"
     disable_title(address: &str) "Disable {address}?" "下线 {address}？"
     enable_title(instances: &str) "Enable {instances}?" "上线 {instances}？"
     weight_title(instances: &str) "Weight of {instances}" "{instances} 的权重"

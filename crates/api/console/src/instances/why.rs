@@ -8,17 +8,18 @@ use crate::html::frame::{Frame, Section};
 use crate::html::icons::icon;
 use crate::request::failure::not_found;
 use crate::request::frame::frame;
-use crate::request::key::{key, service_link};
-use crate::request::visit::{Visit, page};
+use crate::request::key::{key, link_about, service_link};
+use crate::request::visit::{Visit, may, page};
 use crate::service::basis;
 use crate::service::handlers::{instance_row, read};
 use crate::service::target::Target;
-use crate::service::view::{InstanceRow, kind_of, pairs};
+use crate::service::view::{InstanceRow, instance_fields, instance_link, kind_of, pairs};
 use hyper::StatusCode;
 use maud::{Markup, html};
+use muster_http::endpoint::WRITE;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::ServiceKey;
+use muster_model::{Kind, Resource, ServiceKey, instance_at};
 use muster_naming::{PodEffect, PodState};
 use muster_operations::failed_checks;
 use muster_operations::recent_changes::{CHANGES_MAX, Query};
@@ -40,8 +41,11 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let shown = read(&call, &key).await?;
     let address = &*call.form.parse::<AddressForm>()?.address;
     let snapshot = &shown.overview.snapshot;
-    let mut instances = snapshot.instances.iter();
-    let listed = match instances.find(|instance| instance.key.to_string() == address) {
+    let asked = muster_operations::selection::address(address);
+    let listed = match asked
+        .as_ref()
+        .and_then(|key| instance_at(snapshot.instances.iter(), key))
+    {
         Some(instance) => {
             let lease = call.naming.lease(&call.context, &key, &instance.key)?;
             let checks = failed_checks::of_instance(&call.operations, &call.naming, snapshot, instance).await?;
@@ -51,7 +55,9 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         None => None,
     };
     let mut changes = list(&call, Query::of(&key), CHANGES_MAX).await?;
-    changes.rows.retain(|row| row.change.record.address == address);
+    changes
+        .rows
+        .retain(|row| asked.as_ref().is_some_and(|key| key.is_at(&row.change.record.address)));
     if changes.rows.len() > OF_INSTANCE {
         changes.rows.truncate(OF_INSTANCE);
         // The page does not show all since then.
@@ -66,6 +72,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         None => StatusCode::NOT_FOUND,
     };
     let view = WhyPage {
+        may_write: may(&call, WRITE, Resource::Service(&key)),
         service: key,
         address: address.to_owned(),
         listed,
@@ -124,6 +131,8 @@ pub(crate) struct WhyPage {
     /// `None` if the instance has left.
     pub listed: Option<(InstanceRow, Why)>,
     pub changes: ChangeList,
+    /// Whether the visitor may change the service.
+    pub may_write: bool,
 }
 
 impl WhyPage {
@@ -138,7 +147,10 @@ impl WhyPage {
                 a href=(frame.link("services")) { (texts.services()) } " / "
                 a href=(service_link(service)) { (service.name()) }
             }
-            div.head { h1.long { (self.address) } }
+            div.head {
+                h1.long { (self.address) }
+                @if let Some((instance, _)) = &self.listed { (self.buttons(texts, instance)) }
+            }
             @match &self.listed {
                 Some((instance, why)) => (self.instance(texts, instance, why)),
                 None => p.sum { span.badge.off { (icon("empty", 14)) } span { (texts.has_left_list()) (texts.full_stop()) } },
@@ -147,7 +159,27 @@ impl WhyPage {
                 p.sum { a href=(Target::AtHost(host.to_owned()).page()) { (texts.everything_at(host)) } }
             }
             h2.part { (texts.changes()) }
-            (self.changes.render(texts, false, texts.no_changes()))
+            (self.changes.render(texts))
+        }
+    }
+
+    fn buttons(&self, texts: Texts, instance: &InstanceRow) -> Markup {
+        if !self.may_write || instance.is_copy {
+            return html! {};
+        }
+        let ask = |act| instance_link(&self.service, instance, act);
+        html! {
+            a.btn href=(ask("deregister")) data-dialog { (texts.deregister_ask()) }
+            @if instance.kind == Kind::Persistent {
+                a.btn href=(link_about("check", &self.service, &[("cluster", &instance.cluster)])) data-dialog { (texts.check_ask()) }
+            }
+            @if instance.enabled { a.btn href=(ask("disable")) data-dialog { (texts.disable_ask()) } } @else {
+                form method="post" action="instance" {
+                    (instance_fields(&self.service, &instance.address, instance.kind))
+                    button name="act" value="enable" { (texts.enable()) }
+                }
+            }
+            a.btn.main href=(ask("edit")) data-dialog { (texts.edit_ask()) }
         }
     }
 

@@ -5,9 +5,10 @@
 
 use super::view::{MapEdge, MapNode, Relation};
 use muster_collector::Link;
-use muster_model::ServiceKey;
+use muster_model::{ServiceKey, canonical_host};
 use muster_naming::ServiceOverview;
 use muster_operations::subscribers::{SubscriberInfo, Subscribers};
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -43,12 +44,15 @@ impl Graph {
     pub(super) fn declared(services: &[ServiceOverview], subscribers: &Subscribers) -> Self {
         let mut graph = Self::default();
         let mut keys: HashMap<&ServiceKey, usize> = HashMap::new();
-        let mut hosts: HashMap<&str, HashSet<usize>> = HashMap::new();
+        let mut hosts: HashMap<Cow<'_, str>, HashSet<usize>> = HashMap::new();
         for (place, service) in services.iter().enumerate() {
             let key = &service.snapshot.key;
             keys.insert(key, place);
             for instance in &service.snapshot.instances {
-                hosts.entry(instance.key.host.as_str()).or_default().insert(place);
+                hosts
+                    .entry(canonical_host(instance.key.host.as_str()))
+                    .or_default()
+                    .insert(place);
             }
             graph.nodes.push(MapNode {
                 group: key.group().to_string(),
@@ -70,7 +74,7 @@ impl Graph {
     }
 
     /// The node that a subscriber belongs to.
-    fn user(&mut self, info: &SubscriberInfo, hosts: &HashMap<&str, HashSet<usize>>) -> usize {
+    fn user(&mut self, info: &SubscriberInfo, hosts: &HashMap<Cow<'_, str>, HashSet<usize>>) -> usize {
         // Nacos's clients send `unknown` if nobody has named the application.
         let app = Some(&*info.app).filter(|app| !["", "unknown"].contains(app));
         let known = app.and_then(|app| self.by_name.get(&app.to_lowercase()));
@@ -237,6 +241,7 @@ mod tests {
             acked_ms: None,
             failures: 0,
             is_too_large: false,
+            loses_fragments: false,
             last_push: None,
         };
         (key, info)

@@ -85,7 +85,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
             left_out: shown.left_out,
             is_observed: collector.is_some(),
             is_complete: subscriptions.is_complete,
-            silent: subscriptions.silent.iter().copied().collect(),
+            silent: call.missing_members(subscriptions.silent.iter().copied()),
             missing,
             query: query.clone(),
         };

@@ -162,7 +162,7 @@ impl MapPage {
         let query = &self.query;
         html! {
             div.head {
-                h1.long.grows { (texts.map()) @if !query.name.is_empty() { ": " (query.name) } }
+                h1.long { (texts.map()) @if !query.name.is_empty() { ": " (query.name) } }
                 @if !query.name.is_empty() {
                     @if query.depth < MapQuery::DEPTH_MAX {
                         a.btn href=(query.with(|it| it.depth += 1)) { (texts.farther()) }

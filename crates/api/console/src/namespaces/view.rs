@@ -35,7 +35,7 @@ impl NamespacesPage {
             p.path { a href="services" { (texts.services()) } }
             div.head {
                 h1 { (texts.namespaces()) }
-                @if self.may_write { a.btn href="namespace" data-dialog { (texts.new_namespace()) "…" } }
+                @if self.may_write { a.btn.main href="namespace" data-dialog { (texts.new_namespace()) "…" } }
             }
             div.card.first { table.fit {
                 thead { tr {

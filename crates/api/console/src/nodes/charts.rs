@@ -1,4 +1,4 @@
-//! Draws what has happened on a node in each minute of the last hour.
+//! Draws what has happened in the cluster in each minute of the last hour.
 
 use crate::html::Texts;
 use crate::html::format::{duration, time_ago};
@@ -11,7 +11,7 @@ const HEIGHT: u64 = 40;
 /// The newest minute is the last one.
 pub(crate) fn charts(texts: Texts, minutes: &[Minute]) -> Markup {
     let changes: Vec<_> = minutes.iter().map(|minute| Some(minute.changes)).collect();
-    let delays: Vec<_> = minutes.iter().map(|minute| minute.delay_us).collect();
+    let delays: Vec<_> = minutes.iter().map(Minute::delay_us).collect();
     html! {
         dl.card.figures.first {
             (chart(texts, texts.changes_a_minute(), &changes, |count| grouped(count as usize)))
@@ -57,7 +57,12 @@ mod tests {
 
     #[test]
     fn the_highest_bar_has_the_full_height_and_the_newest_is_at_the_right() {
-        let minute = |changes, delay_us| Minute { changes, delay_us };
+        let minute = |changes, delay_us: Option<u64>| Minute {
+            number: 0,
+            changes,
+            pushed: delay_us.is_some().into(),
+            delays_us: delay_us.unwrap_or(0),
+        };
         let minutes = [minute(1_200, Some(400)), minute(0, None), minute(300, Some(200))];
         let html = charts(Texts::English, &minutes).into_string();
         for part in [

@@ -1,12 +1,13 @@
 //! Handles the page of the members of the cluster, and its forms.
 
+use super::activity::ClusterActivity;
 use super::members_view::{NewNode, NodeRemoval};
-use super::view::{NodeRow, NodesPage, transfer_leader};
+use super::view::{NodesPage, transfer_leader};
 use crate::html::frame::Section;
 use crate::html::notice::FormError;
 use crate::request::failure::{form_error, not_found, show_again};
 use crate::request::forms::Confirmation;
-use crate::request::frame::{comparison_with, frame};
+use crate::request::frame::frame;
 use crate::request::state::Audience;
 use crate::request::visit::{Visit, may, page, see_other};
 use hyper::StatusCode;
@@ -14,8 +15,8 @@ use muster_auth::Mode;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{MemberId, Resource};
-use muster_operations::member_status::{MemberStatus, of_cluster};
+use muster_model::Resource;
+use muster_operations::member_status::{MemberStatus, Outline, of_cluster};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -39,25 +40,21 @@ struct NewNodeForm {
 }
 
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
-    let findings = call.findings.latest(audience(&call)).await;
+    let (examination, activity) = tokio::join!(call.findings.latest(audience(&call)), call.members.activity());
     let naming = &call.naming;
-    let (status, view, counts) = (naming.raft_status(), naming.membership().view(), naming.counts());
+    let (status, view) = (naming.raft_status(), naming.membership().view());
     let members = member_statuses(&call, &status, &view);
     let view = NodesPage {
         local: view.local.0,
         leader: status.leader.map(|id| id.0),
         quorum: view.quorum,
-        standing: naming.standing().current().word(),
-        findings,
+        is_examination_current: examination
+            .as_ref()
+            .is_some_and(|it| it.outline == Outline::of(&status, &view)),
+        examination,
         restores: naming.unfinished_restores(&call.context)?,
         now_ms: call.server.clock.wall_ms(),
-        nodes: members.into_iter().map(|member| row(&call, member)).collect(),
-        services: counts.services,
-        ephemeral: counts.ephemeral_instances,
-        persistent: counts.persistent_instances,
-        subscriptions: counts.subscriptions,
-        digest: format!("{:016x}", naming.ephemeral().digest()),
-        minutes: call.operations.last_hour.minutes(),
+        cluster: ClusterActivity::new(members, status.leader, &activity),
         may_write: may(&call, ADMIN_WRITE, Resource::Cluster),
     };
     Ok(page(view.render(&frame(&call, Some(Section::Nodes)))))
@@ -70,11 +67,6 @@ fn audience(call: &Visit) -> Audience {
         true => Audience::Administrator,
         false => Audience::Operator,
     }
-}
-
-fn row(call: &Visit, member: MemberStatus) -> NodeRow {
-    let comparison = comparison_with(call, MemberId(member.id)).filter(|_| member.alive);
-    NodeRow { member, comparison }
 }
 
 pub(super) async fn ask_leader(call: Visit) -> Result<Reply, Failure> {

@@ -1,5 +1,6 @@
 //! The members of the cluster: their state, their differences, and the forms that change them.
 
+mod activity;
 mod charts;
 mod compare;
 mod handlers;

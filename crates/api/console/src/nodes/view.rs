@@ -1,26 +1,19 @@
 //! The page with the members of the cluster.
 
+use super::activity::{ClusterActivity, NodeRow};
 use super::charts::charts;
 use crate::html::Texts;
 use crate::html::comparison::Comparison;
 use crate::html::format::{action_on, age, link, time, time_ago, time_span};
 use crate::html::frame::Frame;
 use crate::html::icons::icon;
-use crate::html::notice::FormError;
+use crate::html::notice::{FormError, missing_parts};
 use crate::html::number::grouped;
 use crate::html::question::question;
+use crate::request::state::Examination;
 use maud::{Markup, html};
 use muster_admin_model::answers::Tolerance;
 use muster_naming::UnfinishedRestore;
-use muster_operations::last_hour::Minute;
-use muster_operations::member_status::MemberStatus;
-
-#[derive(Clone, Debug)]
-pub(crate) struct NodeRow {
-    pub member: MemberStatus,
-    /// With the node that shows the page.
-    pub comparison: Option<Comparison>,
-}
 
 #[derive(Clone, Debug)]
 pub(crate) struct NodesPage {
@@ -29,21 +22,13 @@ pub(crate) struct NodesPage {
     pub leader: Option<u64>,
     /// Whether this node reaches a majority.
     pub quorum: bool,
-    /// Not translated, because the metrics and the log have the same word.
-    pub standing: &'static str,
     /// `None` while the cluster is being examined.
-    pub findings: Option<Vec<String>>,
+    pub examination: Option<Examination>,
+    /// Whether the leader and the states of the members are still those that were examined.
+    pub is_examination_current: bool,
     pub restores: Vec<UnfinishedRestore>,
     pub now_ms: u64,
-    pub nodes: Vec<NodeRow>,
-    pub services: usize,
-    pub ephemeral: usize,
-    pub persistent: usize,
-    pub subscriptions: usize,
-    /// Equal on all nodes that have the same ephemeral instances.
-    pub digest: String,
-    /// The minutes of the last hour, the newest one last.
-    pub minutes: Vec<Minute>,
+    pub cluster: ClusterActivity,
     /// Whether the visitor may change the cluster.
     pub may_write: bool,
 }
@@ -58,19 +43,20 @@ impl NodesPage {
     }
 
     fn content(&self, texts: Texts) -> Markup {
-        let ready = self.nodes.iter().filter(|row| row.member.ready);
+        let cluster = &self.cluster;
+        let ready = cluster.nodes.iter().filter(|row| row.member.ready);
         let is_even = Tolerance::HARMLESS.holds(ready.filter_map(|row| row.member.connections));
         html! {
             div.head {
                 h1 { (texts.nodes()) }
-                @if self.nodes.len() > 1 { a.btn href="compare" { (texts.compare()) } }
+                @if self.cluster.nodes.len() > 1 { a.btn href="compare" { (texts.compare()) } }
                 a.btn href="sites" { (texts.sites()) }
                 a.btn href="migration" { (texts.migration()) }
                 a.btn href="switches" { (texts.switches()) }
-                @if self.may_write { a.btn href="add-node" data-dialog { (texts.add_node()) "…" } }
+                @if self.may_write { a.btn.main href="add-node" data-dialog { (texts.add_node()) "…" } }
             }
             @if self.leader.is_none() { p.note.ill { (texts.no_leader()) } }
-            @if !self.quorum { p.note.ill { (texts.no_quorum()) } }
+            @if !self.quorum { p.note.ill { (texts.no_quorum(self.local)) } }
             @for it in &self.restores { p.note.ill { (texts.restore_is_unfinished()) " " (texts.restore_began()) " " (time(it.begun_ms)) } }
             @if !is_even { p.note { (texts.uneven_connections()) } }
             div.card.first { table.fit {
@@ -87,25 +73,40 @@ impl NodesPage {
                     th.wide scope="col" title=(texts.data_is()) { (texts.data()) }
                     @if self.may_write { th.acts-column scope="col" { span.hidden { (texts.actions()) } } }
                 } }
-                tbody { @for node in &self.nodes { (self.node(texts, node)) } }
+                tbody { @for node in &self.cluster.nodes { (self.node(texts, node)) } }
             } }
             h2.part { (texts.findings()) " " code { "muster doctor" } }
-            div.card #findings { @match &self.findings {
-                None => p.reason.dim { (texts.being_examined()) },
-                Some(problems) if problems.is_empty() => p.reason.well { (texts.no_problem()) },
-                Some(problems) => ol lang="en" { @for problem in problems { li { (problem) } } },
-            } }
-            h2.part { (texts.this_node(self.local)) }
+            (self.findings(texts))
+            h2.part { (texts.whole_cluster()) }
+            (missing_parts(texts, &cluster.absences, texts.their_figures()))
             dl.card.figures {
-                div { dt { (texts.node_standing()) } dd { code { (self.standing) } } }
-                div { dt { (texts.services()) } dd { (grouped(self.services)) } }
-                div { dt { (texts.ephemeral_instances()) } dd { (grouped(self.ephemeral)) } }
-                div { dt { (texts.persistent_instances()) } dd { (grouped(self.persistent)) } }
-                div { dt { (texts.subscriptions_here()) } dd { (grouped(self.subscriptions)) } }
-                div { dt title=(texts.digest_is()) { (texts.digest()) } dd { code { (self.digest) } } }
+                div { dt { (texts.services()) } dd { (grouped(cluster.services)) } }
+                div { dt { (texts.ephemeral_instances()) } dd { (grouped(cluster.ephemeral)) } }
+                div { dt { (texts.persistent_instances()) } dd { (grouped(cluster.persistent)) } }
+                div { dt { (texts.subscriptions()) } dd { (grouped(cluster.subscriptions)) } }
             }
-            @if !self.minutes.is_empty() { (charts(texts, &self.minutes)) }
+            @if !cluster.minutes.is_empty() { (charts(texts, &cluster.minutes)) }
         }
+    }
+
+    /// An examination is some seconds older than the rest of the page, and must not contradict it.
+    fn findings(&self, texts: Texts) -> Markup {
+        let may_pass = self.is_examination_current && !self.cluster.has_silent_member();
+        let shown = self
+            .examination
+            .as_ref()
+            .filter(|it| may_pass || !it.problems.is_empty());
+        let Some(examination) = shown else {
+            return html! { div.card #findings { p.reason.dim { (texts.being_examined()) } } };
+        };
+        html! { div.card #findings {
+            @if examination.problems.is_empty() { p.reason.well { (texts.no_problem()) } }
+            @else { ol lang="en" { @for problem in &examination.problems { li { (problem) } } } }
+            p.reason.dim {
+                (texts.examined()) " " (age(texts, examination.at_ms, self.now_ms))
+                @if !self.is_examination_current { " · " span.warn { (texts.changed_since_examination()) } }
+            }
+        } }
     }
 
     fn node(&self, texts: Texts, row: &NodeRow) -> Markup {
@@ -117,7 +118,7 @@ impl NodesPage {
         };
         let is_ready = node.alive && node.ready;
         let encrypts = |row: &NodeRow| row.member.storage.as_ref().is_some_and(|it| it.key != "none");
-        let is_off = node.skew_ms.unsigned_abs() > SKEW_MS_USUAL;
+        let digest = row.digest.map(|digest| format!("{}: {digest:016x}", texts.digest()));
         let count =
             |of: Option<u64>| html! { @match of { Some(of) => (grouped(of as usize)), None => (texts.no_details()) } };
         let (host, port) = node
@@ -129,13 +130,14 @@ impl NodesPage {
                 td.state.(tone) { (icon(shape, 14)) i { (word) } }
                 th scope="row" {
                     b { (node.id) } " " span.dim { (host) ":" wbr; (port) }
+                    @if let Some(standing) = &row.standing { " " code.dim title=(texts.node_standing()) { (standing) } }
                     @if let Some(ms) = node.last_seen_ms.filter(|_| !node.alive) {
                         p.reason.(tone) { (texts.last_seen(&time_ago(texts, ms / 1_000))) }
                     }
                     @if let Some(storage) = &node.storage {
                         @if encrypts(row) {
                             p.reason.dim { (texts.encrypted_with()) " " (storage.key) }
-                        } @else if self.nodes.iter().any(encrypts) {
+                        } @else if self.cluster.nodes.iter().any(encrypts) {
                             p.reason.warn { (texts.not_encrypted()) }
                         }
                         @for warning in &storage.warnings { p.reason.warn lang="en" { (warning) } }
@@ -154,14 +156,19 @@ impl NodesPage {
                 td.term { @if node.role == "leader" { b { (texts.role_of(node.role)) } } @else { (texts.role_of(node.role)) } }
                 td.wide.term { (node.version.as_deref().filter(|version| !version.is_empty()).unwrap_or(texts.no_details())) }
                 td.num.mid { (count(node.lag)) }
-                td.num.mid { span.warn[is_off] { (node.skew_ms) " ms" } }
+                td.num.mid { @match row.skew_ms {
+                    Some(ms) => span.warn[ms.unsigned_abs() > SKEW_MS_USUAL] { (ms) " ms" },
+                    None if row.is_reference => "0 ms",
+                    None => (texts.no_details()),
+                } }
                 td.num.wide { (count(node.ephemeral_instances)) }
                 td.num.wide { (count(node.subscriptions)) }
                 td.num.wide { (count(node.connections)) }
-                td.wide.term { @match row.comparison {
+                td.wide.term title=[digest] { @match row.comparison {
                     Some(Comparison::Differs { ms }) => { a.ill href="compare" { (texts.differs_for(&time_span(texts, ms / 1_000))) } },
                     Some(Comparison::Pending) => span.dim { (texts.being_compared()) },
                     Some(Comparison::Equal) => (texts.equal()),
+                    None if row.is_reference => span.dim { (texts.reference_node()) },
                     None => (texts.no_details()),
                 } }
                 @if self.may_write { td.acts-column { div.acts {
@@ -171,7 +178,7 @@ impl NodesPage {
                             (texts.make_leader_ask())
                         }
                     }
-                    @if self.nodes.len() > 1 {
+                    @if self.cluster.nodes.len() > 1 {
                         a.btn.small id={ "r" (node.id) } href=(link("remove-node", &[("id", &node.id.to_string())])) data-dialog
                             aria-label=(action_on(texts.remove(), node.id)) {
                             (texts.remove()) "…"

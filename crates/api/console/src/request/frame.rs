@@ -1,11 +1,12 @@
 //! Fills the frame of a page for its visitor: navigation, search and the state of the cluster.
 
 use super::key::namespace_parameter;
-use super::namespace::{finder, listed_namespace};
+use super::namespace::{finder, listed_namespace, reading};
 use super::visit::{Visit, here, may, options, page_name, signed_in, visitor};
 use crate::html::comparison::Comparison;
 use crate::html::frame::{ClusterStrip, Frame, Section, Visitor};
 use muster_auth::Mode;
+use muster_config::{Proposal, ProposalState};
 use muster_http::endpoint::ADMIN_READ;
 use muster_model::{MemberId, NamespaceId, Resource};
 use muster_operations::subscribers::whole_ms;
@@ -31,6 +32,7 @@ pub(crate) fn frame_in(call: &Visit, current: Option<Section>, namespace: &Names
             call.label_or_address()
         },
         namespace: namespace_parameter(namespace.as_str()).1.to_owned(),
+        waiting_proposals: if is_stranger { 0 } else { waiting_proposals(call) },
         cluster: (!is_stranger).then(|| cluster(call)),
         finder: has_finder.then(|| finder(call, current, namespace)),
         here: here(call),
@@ -49,8 +51,19 @@ fn sections(call: &Visit) -> Vec<Section> {
     always.chain(traces).chain(nodes).chain(access).collect()
 }
 
+/// The number of proposals that the visitor sees, and that wait for a reviewer.
+fn waiting_proposals(call: &Visit) -> usize {
+    // Without a protection, there are only drafts.
+    if !call.configs.has_protections() {
+        return 0;
+    }
+    let undecided = call.configs.undecided_proposals_of(&reading(call), |_| true);
+    let waits = |it: &&Proposal| it.state == ProposalState::Open && !it.reviewers.is_empty();
+    undecided.iter().filter(waits).count()
+}
+
 /// Compares the ephemeral instances of this node with those of `member`. `None` if that is no other member.
-pub(crate) fn comparison_with(call: &Visit, member: MemberId) -> Option<Comparison> {
+fn comparison_with(call: &Visit, member: MemberId) -> Option<Comparison> {
     let divergence = call.naming.ephemeral().divergence(member)?;
     let changed_at = call.naming.membership().view().since;
     let epoch = call.server.clock.now().saturating_duration_since(changed_at);

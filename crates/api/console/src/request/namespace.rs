@@ -14,7 +14,7 @@ const OFFERED_MAX: usize = 200;
 /// The parameters of a list that stay if the search or the namespace changes.
 const FILTERS: [&str; 4] = ["is", "sort", "size", "deleted"];
 
-fn reading(call: &Visit) -> Context {
+pub(super) fn reading(call: &Visit) -> Context {
     Context {
         access: READ,
         ..call.context.clone()

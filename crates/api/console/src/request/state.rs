@@ -4,6 +4,7 @@ use super::service_list::{ServicesPage, ServicesQuery};
 use crate::html::label::ClusterLabel;
 use futures_util::future::BoxFuture;
 use hyper::StatusCode;
+use muster_admin_model::envelopes::AccessEvents;
 use muster_admin_model::logins::Logins;
 use muster_auth::Auth;
 use muster_collector::Traces;
@@ -12,9 +13,13 @@ use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::stage::ServerState;
 use muster_link::Link;
-use muster_model::Instance;
+use muster_model::{Instance, ServiceKey};
 use muster_naming::Naming;
 use muster_operations::Operations;
+use muster_operations::activity::Activity;
+use muster_operations::ask_members::Answers;
+use muster_operations::latest_edits::LatestEdit;
+use muster_operations::member_status::Outline;
 use muster_operations::shared_answers::SharedAnswers;
 use muster_sites::Sites;
 use std::sync::Arc;
@@ -26,13 +31,31 @@ const LISTS_KEPT: Duration = Duration::from_millis(200);
 /// Names the protocol that has registered an instance, if it can tell from the instance.
 pub type RegisteredBy = fn(&Instance) -> Option<&'static str>;
 
-/// Asks all members for the running clients of a user.
-pub type LoginsOf = Box<dyn Fn(String) -> BoxFuture<'static, Logins> + Send + Sync>;
+/// Asks all members for what each of them knows alone. The caller checks the permission.
+pub trait Members: Send + Sync {
+    /// The running clients of a user.
+    fn logins<'a>(&'a self, user: &'a str) -> BoxFuture<'a, Logins>;
+    /// The newest `count` events of access control at each member.
+    fn events(&self, count: usize, outcome: Option<String>) -> BoxFuture<'_, Answers<AccessEvents>>;
+    fn activity(&self) -> BoxFuture<'_, Answers<Activity>>;
+    /// The latest edit of a service that the person `by` has made at each member.
+    fn latest_edit<'a>(&'a self, by: &'a str, service: &'a ServiceKey) -> BoxFuture<'a, Answers<Option<LatestEdit>>>;
+}
 
 /// What `muster doctor` says about the cluster.
 pub trait Findings: Send + Sync {
-    /// Returns a sentence for each problem, or `None` while the cluster is being examined.
-    fn latest(&self, audience: Audience) -> BoxFuture<'_, Option<Vec<String>>>;
+    /// Returns `None` while the cluster is being examined.
+    fn latest(&self, audience: Audience) -> BoxFuture<'_, Option<Examination>>;
+}
+
+/// The result of one examination of the cluster.
+#[derive(Clone, Debug)]
+pub struct Examination {
+    pub at_ms: u64,
+    /// The cluster that was examined.
+    pub outline: Outline,
+    /// A sentence for each problem.
+    pub problems: Vec<String>,
 }
 
 /// Who reads the findings.
@@ -55,7 +78,7 @@ pub struct Console {
     /// `None` if the collector is off.
     pub traces: Option<Arc<Traces>>,
     pub registered_by: RegisteredBy,
-    pub logins_of: LoginsOf,
+    pub members: Box<dyn Members>,
     pub findings: Box<dyn Findings>,
     pub label: ClusterLabel,
     pub lists: ServiceLists,

@@ -19,7 +19,9 @@ use muster_http::reply::Reply;
 use muster_http::sender::{cookie, session_token};
 use muster_model::{Access, Caller, Principal, Resource};
 use muster_naming::Context;
+use muster_operations::ask_members::answering;
 use muster_operations::recent_changes::{LatestChanges, Query, latest};
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hasher};
 use std::ops::Deref;
 use std::sync::Arc;
@@ -69,6 +71,17 @@ impl Visit {
         self.headers.get(name).and_then(|value| value.to_str().ok())
     }
 
+    /// The members whose clients a page lacks: the `silent` ones, and those that count as dead. These may only be cut off, and keep theirs.
+    pub(crate) fn missing_members(&self, silent: impl IntoIterator<Item = u64>) -> Vec<u64> {
+        let mut missing = BTreeSet::from_iter(silent);
+        for (member, answers) in answering(&self.naming) {
+            if answers.is_err() {
+                missing.insert(member.0);
+            }
+        }
+        missing.into_iter().collect()
+    }
+
     /// A cluster without a name is called by the address that the request names.
     pub(crate) fn label_or_address(&self) -> ClusterLabel {
         let address = || self.header("host").map(str::to_owned);
@@ -84,6 +97,11 @@ impl Visit {
         let found = latest(&self.operations, &self.naming, &self.context, turns, query, count);
         found.await.map_err(listings::refused)
     }
+}
+
+/// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
+pub(crate) fn asks_again(headers: &HeaderMap) -> bool {
+    headers.get(header::CACHE_CONTROL).is_some_and(|it| it == "max-age=1")
 }
 
 /// Reads what the visitor prefers: from the cookie, and the language otherwise from the browser.

@@ -3,7 +3,7 @@
 use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::frame::{Frame, Section};
-use crate::html::notice::FormError;
+use crate::html::notice::{FormError, Label};
 use crate::html::question::question;
 use crate::request::failure::form_error;
 use crate::request::forms::Confirmation;
@@ -14,18 +14,35 @@ use hyper::StatusCode;
 use maud::{Markup, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{ClusterName, ClusterSettings, HealthChecker, ServiceKey};
+use muster_model::{ClusterName, ClusterSettings, HealthChecker, ServiceKey, ServiceSnapshot};
 use muster_wire::{Refusal, parse_checker};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 
 /// The cluster that a form is about.
-struct Cluster {
+pub(crate) struct Cluster {
     service: ServiceKey,
     name: ClusterName,
     /// The stored settings.
-    settings: ClusterSettings,
+    pub settings: ClusterSettings,
+}
+
+impl Cluster {
+    pub(crate) fn of(snapshot: &ServiceSnapshot, name: ClusterName) -> Self {
+        Self {
+            service: snapshot.key.clone(),
+            settings: snapshot.clusters().remove(&name).unwrap_or_default(),
+            name,
+        }
+    }
+
+    pub(crate) async fn save(&self, call: &Visit, settings: ClusterSettings) -> Result<(), Failure> {
+        let saved = call
+            .naming
+            .set_cluster(&call.context, &self.service, &self.name, settings);
+        Ok(saved.await?)
+    }
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -36,16 +53,12 @@ struct ClusterForm {
 fn read_cluster(call: &Visit) -> Result<Cluster, Failure> {
     let service = key(&call.form)?;
     // Checks the permission, so it comes before what else can be wrong.
-    let mut clusters = call.naming.snapshot(&call.context, &service)?.clusters();
+    let snapshot = call.naming.snapshot(&call.context, &service)?;
     let name = ClusterName::parse(&call.form.parse::<ClusterForm>()?.cluster).map_err(Refusal::from)?;
-    Ok(Cluster {
-        settings: clusters.remove(&name).unwrap_or_default(),
-        service,
-        name,
-    })
+    Ok(Cluster::of(&snapshot, name))
 }
 
-fn present(cluster: &Cluster) -> CheckView {
+pub(crate) fn present(cluster: &Cluster) -> CheckView {
     let (kind, path, headers, status) = match &cluster.settings.checker {
         HealthChecker::Tcp => ("TCP", "", "", 200),
         HealthChecker::Http {
@@ -98,14 +111,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
         .basis
         .is_some_and(|seen| seen != basis)
     {
-        let now = FormError::Conflict(vec![
-            (Texts::kind, now.kind),
-            (Texts::check_port, now.port),
-            (Texts::check_path, now.path),
-            (Texts::check_status, now.status),
-            (Texts::check_headers, now.headers),
-        ]);
-        (StatusCode::CONFLICT, now)
+        (StatusCode::CONFLICT, FormError::Conflict(now.facts()))
     } else {
         match set(&call, &cluster, &typed).await {
             Ok(()) => return Ok(see_other(&settings_link(&cluster.service))),
@@ -116,6 +122,11 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
 }
 
 async fn set(call: &Visit, cluster: &Cluster, typed: &CheckView) -> Result<(), Failure> {
+    cluster.save(call, settings_with(cluster, typed)?).await
+}
+
+/// The settings of a cluster with the check that the visitor has typed.
+pub(crate) fn settings_with(cluster: &Cluster, typed: &CheckView) -> Result<ClusterSettings, Failure> {
     let checker = json!({
         "type": typed.kind,
         "path": typed.path,
@@ -126,17 +137,13 @@ async fn set(call: &Visit, cluster: &Cluster, typed: &CheckView) -> Result<(), F
         "" => None,
         text => Some(text.parse::<u16>().ok().filter(|port| *port > 0).ok_or(Refusal::Port)?),
     };
-    let settings = ClusterSettings {
+    Ok(ClusterSettings {
         // With the same checks as for Nacos's API.
         checker: parse_checker(&checker.to_string())?,
         use_instance_port: port.is_none(),
         check_port: port.unwrap_or(cluster.settings.check_port),
         metadata: cluster.settings.metadata.clone(),
-    };
-    let (naming, context) = (&call.naming, &call.context);
-    Ok(naming
-        .set_cluster(context, &cluster.service, &cluster.name, settings)
-        .await?)
+    })
 }
 
 /// The types of health checks, as in Nacos's API.
@@ -163,6 +170,32 @@ impl CheckView {
     pub(crate) fn basis(&self) -> String {
         short_id('b', self)
     }
+
+    pub(crate) fn facts(self) -> Vec<(Label, String)> {
+        vec![
+            (Texts::kind, self.kind),
+            (Texts::check_port, self.port),
+            (Texts::check_path, self.path),
+            (Texts::check_status, self.status),
+            (Texts::check_headers, self.headers),
+        ]
+    }
+
+    /// `label` is that of the type. `is_first` says that the visitor begins there.
+    pub(crate) fn fields(&self, texts: Texts, label: &str, is_first: bool) -> Markup {
+        let line = |class: &str, name: &str, label: &str, value: &str| {
+            html! { label class=(class) { b { (label) } input name=(name) value=(value) autocomplete="off" spellcheck="false"; } }
+        };
+        html! {
+            label { b { (label) } select name="type" autofocus[is_first] {
+                @for kind in KINDS { option value=(kind) selected[kind == self.kind] { (kind) } }
+            } }
+            (line("of-check", "port", texts.check_port(), &self.port))
+            (line("of-http", "path", texts.check_path(), &self.path))
+            (line("of-http", "status", texts.check_status(), &self.status))
+            (line("of-http", "headers", texts.check_headers(), &self.headers))
+        }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -177,22 +210,12 @@ pub(crate) struct CheckQuestion {
 impl CheckQuestion {
     pub(crate) fn render(&self, frame: &Frame) -> Markup {
         let (texts, check) = (frame.texts(), &self.check);
-
-        let line = |name: &str, label: &str, value: &str| {
-            html! { label { b { (label) } input name=(name) value=(value) autocomplete="off" spellcheck="false"; } }
-        };
         let fields = html! {
             (key_fields(&self.service))
             input type="hidden" name="cluster" value=(check.cluster);
             input type="hidden" name="basis" value=(self.basis);
             p { (texts.check_is()) }
-            label { b { (texts.kind()) } select name="type" autofocus {
-                @for kind in KINDS { option value=(kind) selected[kind == check.kind] { (kind) } }
-            } }
-            (line("port", texts.check_port(), &check.port))
-            (line("path", texts.check_path(), &check.path))
-            (line("status", texts.check_status(), &check.status))
-            (line("headers", texts.check_headers(), &check.headers))
+            (check.fields(texts, texts.kind(), true))
         };
         question(
             frame,

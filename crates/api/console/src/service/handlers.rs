@@ -2,7 +2,6 @@
 
 use super::metadata;
 use super::subscribers::SubscriberRow;
-use super::target::Target;
 use super::view::{InstanceRow, ServicePage, SettingsView, Tab, delete_service};
 use crate::changes::deliveries::{SubscriberReport, delivery, distinct_subscribers};
 use crate::changes::rows::{SHOWN, list};
@@ -20,13 +19,13 @@ use hyper::StatusCode;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{
-    Access, Action, ErrorKind, HealthChecker, Instance, ListEntry, Metadata, Origin, Resource, ServiceKey,
+    Access, Action, ErrorKind, HealthChecker, Instance, Kind, ListEntry, Metadata, Origin, Resource, ServiceKey,
     ServiceSnapshot, ServiceState, SiteRule,
 };
 use muster_naming::{LeaseStatus, ServiceOverview};
 use muster_operations::failed_checks::Checks;
 use muster_operations::subscribers::{Query, by_member};
-use muster_operations::{recent_changes, subscriber_counts, why};
+use muster_operations::{latest_edits, recent_changes, subscriber_counts, why};
 use muster_wire::{Form, Refusal};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -57,7 +56,7 @@ pub(crate) async fn read(call: &Visit, key: &ServiceKey) -> Result<ServiceSummar
     Ok(ServiceSummary {
         row: row(call, &overview, &call.naming.namesakes(&call.context, missing)),
         overview,
-        silent: silent.into_iter().map(|member| member.0).collect(),
+        silent: call.missing_members(silent.into_iter().map(|member| member.0)),
     })
 }
 
@@ -85,6 +84,10 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
         dns_name: call.operations.parts.dns.as_ref().and_then(|dns| dns.name_of(&key)),
         tab,
         may_write: may(call, Access::Naming(Action::Write), Resource::Service(&key)),
+        takes_persistent: snapshot
+            .instances
+            .iter()
+            .all(|it| it.kind == Kind::Persistent || it.is_copy()),
         search: search.to_owned(),
         page: asked.page(),
         total: 0,
@@ -108,12 +111,12 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
             let shown = found.into_iter().skip(skipped).take(ServicePage::SIZE);
             let rows = shown.map(|entry| listed_row(call, snapshot, entry));
             view.instances = rows.collect::<Result<_, Failure>>()?;
-            let visitor = call.naming.editor(&call.context).name;
-            let edit = call.operations.edits.find(&visitor, call.server.clock.now(), snapshot);
             if snapshot.instances.is_empty() {
                 view.changes = Some(list(call, recent_changes::Query::of(&key), LEFT_SHOWN).await?);
+            } else if view.may_write {
+                let visitor = call.naming.editor(&call.context).name;
+                view.edited = latest_edits::newest(call.members.latest_edit(&visitor, &key).await);
             }
-            view.edited = edit.filter(|_| view.may_write).map(|edit| Target::of_edit(&edit));
         }
         Tab::Subscribers => {
             let query = Query::exactly(&key, Vec::new());
@@ -152,7 +155,7 @@ fn is_found(entry: ListEntry<'_>, search: &str) -> bool {
         "is:healthy" => instance.healthy && entry.is_offered(),
         "is:unhealthy" => !instance.healthy,
         "is:disabled" => !entry.is_offered(),
-        _ if instance.key.to_string().contains(search) => true,
+        _ if instance.key.to_string().contains(search) || instance.key.is_named_by(search) => true,
         _ => search
             .split_once('=')
             .is_some_and(|(key, value)| instance.metadata.get(key).is_some_and(|held| held == value)),

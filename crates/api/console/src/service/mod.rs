@@ -1,7 +1,7 @@
 //! The page of one service: its instances, subscribers, settings and health checks.
 
 pub(crate) mod basis;
-mod checks;
+pub(crate) mod checks;
 pub(crate) mod handlers;
 pub(crate) mod metadata;
 pub(crate) mod routes;

@@ -5,7 +5,7 @@ use crate::html::format::{hidden_fields, link};
 use crate::request::key::{key_parameters, service_link};
 use maud::Markup;
 use muster_model::ServiceKey;
-use muster_operations::latest_edits::Edit;
+use muster_operations::latest_edits::LatestEdit;
 
 /// The most addresses in a title.
 const TITLED_MAX: usize = 3;
@@ -21,9 +21,9 @@ pub(crate) enum Target {
 
 impl Target {
     /// The instances that an edit has changed.
-    pub(crate) fn of_edit(edit: &Edit) -> Self {
-        let (service, addresses) = edit.changed();
-        Target::OfService(service, addresses)
+    pub(crate) fn of_edit(service: &ServiceKey, edit: &LatestEdit) -> Self {
+        let addresses = edit.reversals.iter().map(|it| it.address.clone());
+        Target::OfService(service.clone(), addresses.collect())
     }
 
     fn parameters(&self) -> Vec<(&str, &str)> {

@@ -16,6 +16,8 @@ texts! {
     changed_is "When it was registered or edited, or when its health has changed" "注册、修改或健康状态变化的时间"
     not_checked "no health check" "无健康检查"
     reported "reported by its client" "由客户端报告"
+    register_instance "Register instance" "注册实例"
+    no_instances_is "Applications register themselves. Register an instance here if it has no client library, such as a database." "应用会自行注册。没有客户端库的实例（例如数据库）可在此注册。"
     undo "Undo" "撤销"
     clusters "Clusters" "集群"
     all_clusters "all" "全部"

@@ -15,6 +15,7 @@ use crate::request::key::{key_fields, link_about, namespace_parameter, service_l
 use crate::request::service_list::{Cause, ServiceRow};
 use maud::{Markup, html};
 use muster_model::{GroupName, Kind, ServiceKey, ServiceState, SiteRule};
+use muster_operations::latest_edits::LatestEdit;
 use muster_operations::why::Basis;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -106,6 +107,8 @@ pub(crate) struct ServicePage {
     pub tab: Tab,
     /// Whether the visitor may change the service.
     pub may_write: bool,
+    /// A service has instances of only one kind.
+    pub takes_persistent: bool,
     /// What the instances are searched for.
     pub search: String,
     /// From 1.
@@ -123,8 +126,8 @@ pub(crate) struct ServicePage {
     pub refused: Option<FormError>,
     /// The threshold and the metadata that the visitor has typed, if that was refused.
     pub typed: Option<(String, Option<String>)>,
-    /// The instances that the visitor has just edited, if it can take that back.
-    pub edited: Option<Target>,
+    /// What the visitor has just edited, if it can take that back.
+    pub edited: Option<LatestEdit>,
 }
 
 impl ServicePage {
@@ -155,14 +158,15 @@ impl ServicePage {
             @if let Some(edited) = &self.edited {
                 form.note method="post" action="undo" {
                     (key_fields(&self.service.key))
-                    (texts.you_changed(&edited.title())) " " button.small { (texts.undo()) }
+                    input type="hidden" name="at" value=(edited.at_ms);
+                    (texts.you_changed(&Target::of_edit(&self.service.key, edited).title())) " " button.small { (texts.undo()) }
                 }
             }
             section #list {
                 @match self.tab {
                     Tab::Instances => (self.instances(texts)),
                     Tab::Subscribers => (self.subscribers(texts)),
-                    Tab::Changes => { @if let Some(changes) = &self.changes { (changes.render(texts, false, texts.no_changes())) } },
+                    Tab::Changes => { @if let Some(changes) = &self.changes { (changes.render(texts)) } },
                     Tab::Settings => (self.settings(texts)),
                 }
             }
@@ -184,8 +188,11 @@ impl ServicePage {
             }
             div.head {
                 h1.long { (key.name()) }
-                a.btn.small href=(link_about("connect", key, &[])) { (texts.connect()) }
-                a.btn.small href=(link_about("map", key, &[])) { (texts.map()) }
+                a.btn href=(link_about("connect", key, &[])) { (texts.connect()) }
+                a.btn href=(link_about("map", key, &[])) { (texts.map()) }
+                @if self.may_write && self.takes_persistent {
+                    a.btn.main href=(link_about("new-instance", key, &[])) data-dialog { (texts.register_instance()) "…" }
+                }
             }
             p.sum {
                 span.badge.(tone(service.state)) { (icon(service.state.as_str(), 14)) (texts.state_of(service.state)) }
@@ -231,8 +238,8 @@ impl ServicePage {
         if self.service.instances.total == 0 {
             let changes = self.changes.as_ref().filter(|changes| !changes.rows.is_empty());
             return html! {
-                div.card { div.none { h2 { (texts.no_instances()) } } }
-                @if let Some(changes) = changes { h2.part { (texts.changes()) } (changes.render(texts, false, texts.no_changes())) }
+                div.card { div.none { h2 { (texts.no_instances()) } @if self.may_write { p.dim { (texts.no_instances_is()) } } } }
+                @if let Some(changes) = changes { h2.part { (texts.changes()) } (changes.render(texts)) }
             };
         }
         let has_choice = self.may_write && self.instances.iter().any(|row| !row.is_copy);

@@ -8,7 +8,7 @@ use crate::request::frame::frame;
 use crate::request::key::namespace;
 use crate::request::namespace::listed_namespace;
 use crate::request::service_list::{Cause, ServiceRow, ServicesPage, ServicesQuery};
-use crate::request::visit::{Visit, may, own_address, page, see_other};
+use crate::request::visit::{Visit, asks_again, may, own_address, page, see_other};
 use muster_http::endpoint::WRITE;
 use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
@@ -42,7 +42,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     // Checks the permission first, because the next step queries all members.
     call.naming.check_read(&call.context, Resource::Namespace(&namespace))?;
     let sees_all = call.naming.visible(&call.context).is_everything();
-    let list = if sees_all && asks_again(&call) {
+    let list = if sees_all && asks_again(&call.headers) {
         // Open pages ask again and again. Without sharing, each of them would search all services.
         let shared = call.lists.0.about(&query, call.server.clock.now());
         let read = || async {
@@ -54,7 +54,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         list(&call, &query, &namespace).await?
     };
     // The start page of somebody who may read nothing in `public`, and has only configurations.
-    let is_start = call.uri.query().is_none() && namespace != NamespaceId::public() && !asks_again(&call);
+    let is_start = call.uri.query().is_none() && namespace != NamespaceId::public() && !asks_again(&call.headers);
     if is_start && list.total == 0 && call.configs.namespaces(&call.context).contains_key(&namespace) {
         return Ok(see_other(&link("configs", &[("ns", namespace.as_str())])));
     }
@@ -73,11 +73,6 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     ))
 }
 
-/// Whether the script of an open page asks. It does so again and again, and accepts an answer that is up to a second old.
-fn asks_again(call: &Visit) -> bool {
-    call.header("cache-control") == Some("max-age=1")
-}
-
 /// Reads the part of the page that is the same for all visitors with these permissions.
 async fn list(call: &Visit, query: &ServicesQuery, namespace: &NamespaceId) -> Result<ServicesPage, Failure> {
     let (subscribers, silent) = subscriber_counts::of_all_members(&call.operations, &call.naming, namespace).await;
@@ -92,7 +87,7 @@ async fn list(call: &Visit, query: &ServicesQuery, namespace: &NamespaceId) -> R
             rows: rows(call, &overview.services),
             elsewhere: elsewhere(call, query, namespace, &overview)?,
             unknown_key: ServiceSearch::unknown_key(&query.search).map(str::to_owned),
-            silent: silent.iter().map(|member| member.0).collect(),
+            silent: call.missing_members(silent.iter().map(|member| member.0)),
             is_complete,
             may_write: false,
             address: String::new(),

@@ -37,10 +37,10 @@ impl ServicesPage {
         let query = &self.query;
         html! {
             div.head {
-                h1.grows { (texts.services()) }
+                h1 { (texts.services()) }
                 a.btn href=(link("connect", &[namespace_parameter(&query.namespace)])) { (texts.connect()) }
                 @if self.may_write {
-                    a.btn href=(link("new-service", &[namespace_parameter(&query.namespace)])) data-dialog { (texts.new_service()) "…" }
+                    a.btn.main href=(link("new-service", &[namespace_parameter(&query.namespace)])) data-dialog { (texts.new_service()) "…" }
                 }
             }
         }

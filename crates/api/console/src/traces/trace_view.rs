@@ -83,7 +83,7 @@ impl TracePage {
             &html! {
                 p.path { a href="traces" { (texts.traces()) } }
                 div.head {
-                    h1.long.grows { (title) }
+                    h1.long { (title) }
                     a.btn href=(link("export-trace", &[("id", &self.id)])) download { (texts.download_trace()) }
                 }
                 p.sum {

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use muster_auth::LoginError;
 use muster_consensus::ProposeError;
 use muster_naming::Error;
+use muster_wire::Library;
 use muster_wire::grpc::{
     BATCH_INSTANCE_RESPONSE, ERROR_RESPONSE, INSTANCE_RESPONSE, RequestError, coded_error_response, error_response,
     failed_response,
@@ -97,9 +98,10 @@ impl Failure {
 
     /// Returns the response to a request whose responses have the type `response`.
     ///
-    /// Errors that a repetition does not cure are reported in that type: clients pass them to their caller at once. Temporary
-    /// errors are reported as `ErrorResponse`, after which clients try again. So are those of [`Report::Raised`].
-    pub(super) fn into_response(self, response: &'static str) -> ResponsePayload {
+    /// Temporary errors are reported as `ErrorResponse`, after which clients try again. All others have the type of the response,
+    /// and clients pass them to their caller at once. After an `ErrorResponse`, Java, Python and Go also take their connection for
+    /// unhealthy and fail their other calls. Java repeats a refused registration every 3 s, so that would never end.
+    pub(super) fn into_response(self, response: &'static str, library: &Library) -> ResponsePayload {
         let typed = |code: i32, message: &str| ResponsePayload {
             name: response,
             json: failed_response(response, code, message),
@@ -108,58 +110,64 @@ impl Failure {
             name: ERROR_RESPONSE,
             json,
         };
-        match self {
-            Failure::Request(RequestError::Decode(reason)) => error(error_response(
-                BAD_GATEWAY,
-                &format!("the request cannot be read: {reason}"),
-            )),
-            Failure::Request(wrong @ RequestError::UnsupportedType(_)) => {
-                error(coded_error_response(BAD_REQUEST, &wrong.to_string()))
+        let is_registration = [INSTANCE_RESPONSE, BATCH_INSTANCE_RESPONSE].contains(&response);
+        // With the type of the response, their applications would run unregistered without an error.
+        let needs_error = library.needs_error_response || library.drops_typed_reasons && is_registration;
+        match self.report(is_registration) {
+            Report::Invalid(message) if needs_error && is_registration => {
+                error(coded_error_response(BAD_REQUEST, &message))
             }
-            // As `Report::Raised`.
-            Failure::Request(RequestError::Refused(wrong))
-                if [INSTANCE_RESPONSE, BATCH_INSTANCE_RESPONSE].contains(&response) =>
-            {
-                error(coded_error_response(BAD_REQUEST, &wrong.to_string()))
-            }
-            Failure::Request(wrong @ RequestError::Refused(_)) => typed(BAD_REQUEST, &wrong.to_string()),
-            // An `ErrorResponse`, as in Nacos. If several clients share a connection (Python 2.0.0), the stream of this one may
-            // be set up a moment later.
-            Failure::NotNaming => error(coded_error_response(
+            Report::Invalid(message) => typed(BAD_REQUEST, &message),
+            Report::Unreadable(message) if needs_error => error(error_response(BAD_GATEWAY, &message)),
+            Report::Unreadable(message) => typed(BAD_REQUEST, &message),
+            Report::Typed(code, message) => typed(code, &message),
+            Report::Retry(code, message) => error(error_response(code, &message)),
+            // As in Nacos. If several clients share a connection (Python 2.0.0), the stream of this one may be set up a moment later.
+            Report::NotNaming => error(coded_error_response(
                 CLIENT_DISCONNECTED,
                 "no stream of this connection was set up with module=naming",
             )),
-            Failure::Typed(code, message) => typed(code, &message),
-            Failure::Naming(failed) => match naming_failure(&failed) {
-                Report::Typed(code, message) => typed(code, &message),
-                Report::Raised(message) => error(coded_error_response(BAD_REQUEST, &message)),
-                Report::Retry(code) => error(error_response(code, &failed.to_string())),
-            },
+        }
+    }
+
+    fn report(self, is_registration: bool) -> Report {
+        match self {
+            Failure::Request(RequestError::Decode(reason)) => {
+                Report::Unreadable(format!("the request cannot be read: {reason}"))
+            }
+            // Nacos has no prefix before these reasons.
+            Failure::Request(RequestError::Refused(wrong)) if is_registration => Report::Invalid(wrong.to_string()),
+            Failure::Request(wrong) => Report::Invalid(wrong.to_string()),
+            Failure::NotNaming => Report::NotNaming,
+            Failure::Typed(code, message) => Report::Typed(code, message),
+            Failure::Naming(failed) => naming_failure(&failed),
         }
     }
 }
 
 enum Report {
     Typed(i32, String),
-    /// An `ErrorResponse` with code 400, for each invalid registration, as in Nacos 2.2. Go's client
-    /// returns the reason only from this type. After a typed refusal, its program runs unregistered without an error.
-    Raised(String),
-    /// An `ErrorResponse`. Java clients try up to four times within 3 s, then check the connection and use another server if
-    /// that fails too.
-    Retry(i32),
+    /// The request has a wrong name or value.
+    Invalid(String),
+    /// The request is not JSON, or has a value of a wrong type.
+    Unreadable(String),
+    /// Java clients try up to four times within 3 s, then check the connection and use another server if that fails too.
+    Retry(i32, String),
+    NotNaming,
 }
 
 fn naming_failure(error: &Error) -> Report {
     let typed = Report::Typed;
+    let retry = |code| Report::Retry(code, error.to_string());
     match error {
         // In the type of the response: after an `ErrorResponse`, Java clients would try again.
         Error::Denied { .. } => typed(DENIED, error.to_string()),
-        Error::KindMismatch { service, found, asked } => Report::Raised(kind_mismatch(service, *found, *asked)),
-        Error::Name(refused) => Report::Raised(refused_name(refused)),
-        Error::Timings => Report::Raised(BAD_BEAT_TIMES.to_owned()),
+        Error::KindMismatch { service, found, asked } => Report::Invalid(kind_mismatch(service, *found, *asked)),
+        Error::Name(refused) => Report::Invalid(refused_name(refused)),
+        Error::Timings => Report::Invalid(BAD_BEAT_TIMES.to_owned()),
         Error::MetadataTooLong { chars_max, .. } => {
             let refusal = metadata_too_long(*chars_max);
-            Report::Raised(RequestError::Refused(refusal).to_string())
+            Report::Invalid(RequestError::Refused(refusal).to_string())
         }
         Error::ServiceNotFound(_) | Error::InstanceNotFound { .. } | Error::NamespaceNotFound(_) => {
             typed(NOT_FOUND, error.to_string())
@@ -176,16 +184,16 @@ fn naming_failure(error: &Error) -> Report {
         // It is still full after a retry.
         Error::Full(_) => typed(OVER_THRESHOLD, error.to_string()),
         // A leader is elected within two seconds, and a write with an unknown outcome can be repeated.
-        Error::Consensus(ProposeError::NoLeader { .. } | ProposeError::OutcomeUnknown { .. }) => Report::Retry(FAULT),
+        Error::Consensus(ProposeError::NoLeader { .. } | ProposeError::OutcomeUnknown { .. }) => retry(FAULT),
         Error::BeatNotShared | Error::Consensus(ProposeError::Overloaded { .. } | ProposeError::Stopped(_)) => {
-            Report::Retry(OVER_THRESHOLD)
+            retry(OVER_THRESHOLD)
         }
         Error::Consensus(ProposeError::DiskFull { .. }) => typed(OVER_THRESHOLD, error.to_string()),
         Error::Consensus(ProposeError::UpgradeNeeded { .. }) => typed(CONFLICT, error.to_string()),
         Error::Consensus(ProposeError::TooLarge { .. }) => typed(BAD_REQUEST, error.to_string()),
         Error::Internal(_) => {
             tracing::error!(%error, "gRPC request failed");
-            Report::Retry(FAULT)
+            retry(FAULT)
         }
     }
 }

@@ -20,7 +20,7 @@ use futures_util::future::BoxFuture;
 use muster_auth::LoginError;
 use muster_model::{Access, Action, Kind};
 use muster_net::metrics::RequestMetrics;
-use muster_wire::grpc as wire;
+use muster_wire::{Library, grpc as wire};
 use std::sync::OnceLock;
 
 /// A type of request that clients send.
@@ -129,25 +129,25 @@ impl RequestType {
     }
 
     /// Returns the response to a request whose sender could not be identified.
-    pub(crate) fn refuse(&self, error: LoginError) -> ResponsePayload {
-        self.fail(error.into())
+    pub(crate) fn refuse(&self, error: LoginError, library: &Library) -> ResponsePayload {
+        self.fail(error.into(), library)
     }
 
     /// Returns the response to a request of an address that sends too many. As in Nacos, clients do not repeat it. After an
     /// `ErrorResponse`, a Go client would send all its registrations and subscriptions again, and many clients would keep their address
     /// at the limit. Only clients in Rust get one, because they would take this response for a success.
-    pub(crate) fn limit(&self) -> ResponsePayload {
-        self.fail(Failure::full(
-            "your address sends too many requests in a second; see the setting sources.requests_per_second_max",
-        ))
+    pub(crate) fn limit(&self, library: &Library) -> ResponsePayload {
+        let reason =
+            "your address sends too many requests in a second; see the setting sources.requests_per_second_max";
+        self.fail(Failure::full(reason), library)
     }
 
-    fn fail(&self, failure: Failure) -> ResponsePayload {
+    fn fail(&self, failure: Failure, library: &Library) -> ResponsePayload {
         let response = match self.handler {
             Handler::Sync(response, _) | Handler::Async(response, _) => response,
             _ => wire::ERROR_RESPONSE,
         };
-        failure.into_response(response)
+        failure.into_response(response, library)
     }
 
     /// Handles a request. Returns `None` if this type has no handler for registered connections.
@@ -162,7 +162,7 @@ impl RequestType {
         };
         Some(match result {
             Ok(json) => ResponsePayload { name, json },
-            Err(failure) => failure.into_response(name),
+            Err(failure) => failure.into_response(name, call.connection.library()),
         })
     }
 }

@@ -116,6 +116,7 @@ fn info(call: &Call<'_>) -> SubscriptionInfo {
         datagram_bytes_max: usize::MAX,
         reads_answer_first: false,
         delays_beat_after_change: false,
+        fetches_gzip: false,
         takes_deltas: call.connection.takes_deltas(),
         reported_ip: call.connection.reported_ip(),
         source: call.connection.peer.ip(),

@@ -185,12 +185,14 @@ fn delivery(rig: &Rig, to: &ConnectionInfo) -> Delivery {
             datagram_bytes_max: usize::MAX,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),
         }),
         base: None,
+        route: None,
         token: 9_007_199_254_740_991,
     }
 }

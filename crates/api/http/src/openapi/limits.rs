@@ -32,6 +32,8 @@ pub fn limits(endpoint: &Endpoint, parameter: &Parameter) -> Value {
         "clusterName" | "cluster" => json!({ "maxLength": 64, "pattern": "^[0-9A-Za-z-]+$" }),
         "ip" if parameter.required => json!({ "minLength": 1, "maxLength": 128, "pattern": "^[^#\\s]+$" }),
         "port" | "udpPort" | "checkPort" => json!({ "minimum": 0, "maximum": 65_535 }),
+        "udpId" => json!({ "maxLength": 128 }),
+        "udpMaxBytes" => json!({ "minimum": 512, "maximum": muster_wire::DATAGRAM_BYTES_MAX }),
         "weight" => json!({ "minimum": 0, "maximum": Weight::MAX }),
         "protectThreshold" => json!({ "minimum": 0, "maximum": 1 }),
         "pageNo" => json!({ "minimum": 1, "maximum": i32::MAX }),

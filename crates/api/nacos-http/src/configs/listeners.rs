@@ -8,7 +8,7 @@ use muster_http::code::Code;
 use muster_http::cut_off::Dispensable;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{ConfigKey, Host, NamespaceId, Resource};
+use muster_model::{ConfigKey, Host, NamespaceId, Resource, is_same_host};
 use muster_operations::config_listeners::{self, Delivery, ListenerStatus};
 use muster_wire::{Parameter, Refusal, changed_configs, listening_configs};
 use serde_json::json;
@@ -147,7 +147,10 @@ pub(super) async fn copies(call: &Call<'_>) -> Result<Reply, Failure> {
     let (key, store) = (Version::V3.key(call)?, &call.api.configs);
     let _turn = call.server.listings.turn_to_ask(call.peer.ip()).await?;
     let found = config_listeners::of_config(&call.api.operations, call.naming, store, &call.context, &key).await?;
-    let at_host = found.clients.iter().filter(|one| one.client.address == host.as_str());
+    let at_host = found
+        .clients
+        .iter()
+        .filter(|one| is_same_host(&one.client.address, host.as_str()));
     let copies: Vec<_> = at_host
         .map(|one| json!({ "clientVersion": one.client.agent, "md5": one.md5 }))
         .collect();

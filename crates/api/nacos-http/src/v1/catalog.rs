@@ -47,9 +47,7 @@ pub(crate) fn services(call: &Call<'_>) -> Result<Reply, Failure> {
     let mut keys = call.naming.services(&call.context, &filter, 0, usize::MAX)?.services;
     keys.retain(|key| name.matches(key.name().as_str()) && group.matches(key.group().as_str()));
     if hide_empty || address.is_some() {
-        let serves = |instance: &Arc<Instance>| {
-            address.is_none_or(|asked| instance.key.host.as_str() == asked || instance.key.to_string() == asked)
-        };
+        let serves = |instance: &Arc<Instance>| address.is_none_or(|asked| instance.key.is_named_by(asked));
         let found = call.naming.snapshots(&call.context, &keys)?;
         keys = found
             .iter()

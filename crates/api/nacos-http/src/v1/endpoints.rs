@@ -55,6 +55,14 @@ const LIST: &[Parameter] = &[
     HEALTHY_ONLY,
     Parameter::text("clientIP", "address for pushes; that of the client if absent"),
     Parameter::integer("udpPort", "UDP port for pushes; 0 means no subscription").or("0"),
+    Parameter::text(
+        "udpId",
+        "a random name of the socket, with udpPort; opts in to notices of large lists, and to pushes through NAT",
+    ),
+    Parameter::integer(
+        "udpMaxBytes",
+        "with udpId, the largest datagram: 512 to 65507; 1200 if absent",
+    ),
     APP,
 ];
 const BATCH: &[Parameter] = &[

@@ -6,6 +6,7 @@ use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{
     ClusterName, Instance, InstanceEdit, InstanceKey, MetadataEdit, NamespaceId, ServiceKey, ServiceSnapshot,
+    instance_at,
 };
 use muster_naming::Error;
 use muster_wire::{Refusal, grouped_name, parse_cluster, parse_grouped, parse_host, parse_metadata, v1};
@@ -44,7 +45,9 @@ pub(crate) async fn deregister(call: &Call<'_>) -> Result<Reply, Failure> {
 /// Deregisters an instance. An unknown one is no error.
 pub(crate) async fn remove(call: &Call<'_>, form: &v1::InstanceForm) -> Result<(), Error> {
     let (key, kind) = (&form.instance.key, form.instance.kind);
-    call.naming.deregister(&call.context, &form.service, key, kind).await?;
+    call.naming
+        .deregister_at(&call.context, &form.service, key, kind)
+        .await?;
     Ok(())
 }
 
@@ -56,7 +59,7 @@ pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
     let (context, service) = (&call.context, &form.service);
     if call.library().needs_strict_put {
         let key = &form.instance.key;
-        call.naming.edit(context, service, key, None, edit).await?;
+        call.naming.update_at(context, service, key, edit).await?;
     } else {
         let edited = call.naming.edit_or_register(context, service, form.instance, edit);
         edited.await?;
@@ -79,7 +82,7 @@ pub(crate) async fn patch(call: &Call<'_>) -> Result<Reply, Failure> {
         metadata: metadata.map(MetadataEdit::Replace),
         ..InstanceEdit::default()
     };
-    match call.naming.edit(&call.context, &service, &key, None, edit).await {
+    match call.naming.edit_at(&call.context, &service, &key, edit).await {
         Ok(_) => Ok(Reply::ok()),
         Err(Error::InstanceNotFound { .. } | Error::ServiceNotFound(_)) => {
             Err(Failure::text(StatusCode::BAD_REQUEST, "instance not found"))
@@ -124,9 +127,7 @@ pub(crate) fn find<'s>(
         let cluster = cluster.map_or("DEFAULT", ClusterName::as_str);
         return Err(format!("no ips found for cluster {cluster} in service {service}"));
     }
-    of_cluster
-        .find(|instance| instance.key == *key)
-        .ok_or_else(|| "no matched ip found!".to_owned())
+    instance_at(of_cluster, key).ok_or_else(|| "no matched ip found!".to_owned())
 }
 
 /// Lists the health of a service's instances. `key` is `NAMESPACE##GROUP@@NAME`, or `GROUP@@NAME` in the public namespace.

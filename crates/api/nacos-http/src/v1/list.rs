@@ -1,15 +1,19 @@
 //! `GET /v1/ns/instance/list`: queries a service, and subscribes to it.
 
+use super::opt_in::{Hello, OptIn};
 use super::poll_only::PollOnly;
 use crate::state::Call;
 use bytes::Bytes;
 use hyper::StatusCode;
+use hyper::header::{CONTENT_ENCODING, HeaderValue, VARY};
 use muster_http::failure::Failure;
 use muster_http::reply::{Reply, start_of};
 use muster_model::{RenderKey, ServiceKey, ServiceSnapshot};
 use muster_push::{Obstacle, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, Target};
+use muster_runtime::long_work;
 use muster_wire::{
-    Library, ListFilter, ProtectionRule, Refusal, check_cluster_filter, service_hosts, service_list_by, v1,
+    GZIP_FROM_BYTES, Library, ListFilter, ListSummary, ProtectionRule, Refusal, append_field, begin_gzip,
+    check_cluster_filter, finish_gzip, list_end, service_hosts, service_list_by, split_list, v1,
 };
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -21,6 +25,7 @@ const HEALTHY_ONLY: u16 = 1;
 const BARE_NAMES: u16 = 2;
 const HOSTS_ALONE: u16 = 4;
 const RULE_OF_NACOS_2: u16 = 8;
+const GZIP: u16 = 16;
 
 /// The longest text, in bytes, that is kept of what a subscriber says about itself.
 const TEXT_BYTES_MAX: usize = 128;
@@ -36,6 +41,16 @@ pub(crate) struct ListQuery<'a> {
     /// Where pushes go. Without a port there is no subscription.
     pub(crate) push_ip: Option<&'a str>,
     pub(crate) push_port: Option<u16>,
+    pub(crate) opt_in: Option<OptIn<'a>>,
+}
+
+/// The list for a query, in the form that all clients with the same query share.
+struct Listed<'a> {
+    snapshot: Arc<ServiceSnapshot>,
+    filter: ListFilter<'a>,
+    json: Bytes,
+    /// Where the client is sent pushes.
+    target: Option<Target>,
 }
 
 /// Lists the instances of a service. A client that names a port for pushes is also subscribed. An unknown service has
@@ -47,6 +62,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     let service = v1::service(&call.form, v1::ServiceParam::Required)?;
     let clusters = call.form.optional("clusters").unwrap_or("");
     check_cluster_filter(clusters)?;
+    let push_port = push_port(call.form.int("udpPort")?)?;
     let query = ListQuery {
         service,
         clusters,
@@ -54,16 +70,71 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         bare_names: !call.library().needs_grouped_names,
         rule: ProtectionRule::Nacos1,
         push_ip: call.form.optional("clientIP"),
-        push_port: push_port(call.form.int("udpPort")?)?,
+        push_port,
+        opt_in: OptIn::read(&call.form, push_port.is_some())?,
     };
-    let is_subscription = query.push_port.is_some();
-    let (snapshot, list) = snapshot_and_answer(call, query)?;
-    if is_subscription && should_keep_own_list(call, &snapshot) {
+    // Before the list is taken, so that each later list has a later time.
+    let before_ms = push_port.map(|_| call.naming.before_next_list_ms());
+    let listed = listed(call, query)?;
+    if push_port.is_some() && should_keep_own_list(call, &listed.snapshot) {
         return Ok(Reply::empty(StatusCode::NOT_MODIFIED));
     }
-    Ok(Reply::rendered_json(
-        call.server.listings.count_cached(call.peer.ip(), list)?,
-    ))
+    let own_end = before_ms.and_then(|before_ms| own_end(call, &listed, before_ms));
+    let shared = |start| {
+        call.server
+            .listings
+            .count_cached(call.peer.ip(), start)
+            .map(Reply::rendered_json)
+    };
+    if let Some((start, end)) = compressed(call, &listed, own_end.as_deref()) {
+        return Ok(shared(start)?
+            .with_end(end.into())
+            .with_header(CONTENT_ENCODING, HeaderValue::from_static("gzip"))
+            .with_header(VARY, HeaderValue::from_static("Accept-Encoding")));
+    }
+    let mut json = listed.json;
+    let Some(end) = own_end else {
+        return shared(json);
+    };
+    json.truncate(split_list(&json).0.len());
+    Ok(shared(json)?.with_end(end.into()))
+}
+
+/// Returns the fields after `hosts`, if this subscriber needs others than the shared list has.
+fn own_end(call: &Call<'_>, listed: &Listed<'_>, before_ms: u64) -> Option<Vec<u8>> {
+    let Listed { snapshot, filter, .. } = listed;
+    let shared_end = || split_list(&listed.json).1;
+    match listed.target? {
+        Target::UdpById { id, .. } => {
+            let checksum = ListSummary::of(snapshot, filter.clusters, filter.bare_names).checksum();
+            let mut end = list_end(shared_end(), snapshot.stamp_ms, &checksum);
+            if let Some(hello) = Hello::of(call, id) {
+                append_field(&mut end, "udp", &hello);
+            }
+            Some(end)
+        }
+        // Each node has its own stamp for the same list, and the library polls the nodes in turn. The time of the answer does not fall.
+        // Other clients keep the stamp, because it lets them ignore the old list of a node that lags.
+        _ if call.library().warns_of_older_lists => Some(list_end(shared_end(), before_ms.max(snapshot.stamp_ms), "")),
+        _ => None,
+    }
+}
+
+/// Returns the shared start and the own end of a long list as gzip, if the client can read that.
+fn compressed(call: &Call<'_>, listed: &Listed<'_>, own_end: Option<&[u8]>) -> Option<(Bytes, Vec<u8>)> {
+    if listed.json.len() < GZIP_FROM_BYTES || !unpacks_gzip(call) {
+        return None;
+    }
+    let (start, shared_end) = split_list(&listed.json);
+    let (renders, key) = (&listed.snapshot.renders, key(&listed.filter, GZIP, None));
+    // Without room in the snapshot, the instances would be compressed for each request.
+    let begun = renders.get_or_render_if_room(&key, || long_work(|| begin_gzip(start)))?;
+    finish_gzip(&begun, own_end.unwrap_or(shared_end))
+}
+
+fn unpacks_gzip(call: &Call<'_>) -> bool {
+    call.header("accept-encoding")
+        .is_some_and(|accepted| Library::unpacks_gzip(call.agent_text(), accepted))
 }
 
 /// Whether a subscriber may know instances that this node has not heard of, and would lose them to an empty list.
@@ -79,17 +150,20 @@ fn should_keep_own_list(call: &Call<'_>, snapshot: &ServiceSnapshot) -> bool {
 
 /// The list as JSON. Subscribes the client if it asks for that.
 pub(crate) fn answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<Bytes, Failure> {
-    snapshot_and_answer(call, query).map(|(_, answer)| answer)
+    listed(call, query).map(|listed| listed.json)
 }
 
-fn snapshot_and_answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<(Arc<ServiceSnapshot>, Bytes), Failure> {
+fn listed<'a>(call: &Call<'_>, query: ListQuery<'a>) -> Result<Listed<'a>, Failure> {
     let switches = call.naming.switches();
     let (clusters, healthy_only, bare_names) = (query.clusters, query.healthy_only, query.bare_names);
     let (rule, names_port) = (query.rule, query.push_port.is_some());
-    let (snapshot, poll_only) = match query.push_port {
-        None => (polled(call, &query.service, clusters)?, None),
-        Some(_) if call.library().obeys_web_pages => (polled(call, &query.service, clusters)?, Some(PollOnly::BROWSER)),
-        Some(port) => subscribe(call, query, port).map(|(snapshot, outcome)| (snapshot, PollOnly::of(outcome)))?,
+    let target = target(call, &query);
+    let (snapshot, poll_only) = match target {
+        None => (
+            polled(call, &query.service, clusters)?,
+            names_port.then_some(PollOnly::BROWSER),
+        ),
+        Some(target) => subscribe(call, query, target).map(|(snapshot, outcome)| (snapshot, PollOnly::of(outcome)))?,
     };
     let cache_ms = match names_port && poll_only.is_none() {
         true => switches.push_cache_ms,
@@ -101,8 +175,27 @@ fn snapshot_and_answer(call: &Call<'_>, query: ListQuery<'_>) -> Result<(Arc<Ser
         cache_ms,
         bare_names,
     };
-    let answer = rendered(rule, &snapshot, &filter, poll_only);
-    Ok((snapshot, answer))
+    let json = rendered(rule, &snapshot, &filter, poll_only);
+    Ok(Listed {
+        snapshot,
+        filter,
+        json,
+        target,
+    })
+}
+
+/// Returns where the client wants pushes. `None` if it names no port, or is a browser.
+fn target(call: &Call<'_>, query: &ListQuery<'_>) -> Option<Target> {
+    let port = query.push_port.filter(|_| !call.library().obeys_web_pages)?;
+    let named = SocketAddr::new(push_ip(call, query.push_ip), port);
+    let Some(OptIn { name, .. }) = query.opt_in else {
+        return Some(Target::Udp(named));
+    };
+    let id = call
+        .naming
+        .push()
+        .subscriber_id(&call.context.caller.principal, name, named);
+    Some(Target::UdpById { id, named })
 }
 
 /// The list for a client that gets no pushes.
@@ -129,22 +222,25 @@ pub(crate) fn push_port(port: Option<i32>) -> Result<Option<u16>, Refusal> {
 fn subscribe(
     call: &Call<'_>,
     query: ListQuery<'_>,
-    port: u16,
+    target: Target,
 ) -> Result<(Arc<ServiceSnapshot>, SubscribeOutcome), Failure> {
-    let address = SocketAddr::new(push_ip(call, query.push_ip), port);
     let key = SubscriptionKey {
         service: query.service,
         clusters: query.clusters.into(),
-        target: Target::Udp(address),
+        target,
     };
     let library = call.library();
     let info = SubscriptionInfo {
         agent: shortened(call.agent_text()),
         app: shortened(call.form.optional("app").unwrap_or("unknown")),
         principal: call.context.caller.principal.clone(),
-        datagram_bytes_max: library.datagram_bytes_max,
-        reads_answer_first: library.reads_answer_first,
+        datagram_bytes_max: query
+            .opt_in
+            .map_or(library.datagram_bytes_max, |it| it.datagram_bytes_max),
+        // A subscriber that opts in ignores older lists, so a late answer cannot replace a push.
+        reads_answer_first: library.reads_answer_first || query.opt_in.is_some(),
         delays_beat_after_change: library.delays_beat_after_change,
+        fetches_gzip: query.opt_in.is_some() && unpacks_gzip(call),
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,
@@ -157,7 +253,7 @@ fn subscribe(
     }
     // A drain waits longer for a poller than for a silent subscriber, because a script can poll at any interval (G13).
     let is_poller = match subscribed {
-        SubscribeOutcome::Pushed => !library.renews_on_time && !call.naming.push().has_answered(address),
+        SubscribeOutcome::Pushed => !library.renews_on_time && !call.naming.push().has_answered(target),
         SubscribeOutcome::PollOnly(_) => !library.renews_on_time,
         SubscribeOutcome::Refused => true,
     };
@@ -189,7 +285,7 @@ fn rendered(
     let render = || {
         let mut list = service_list_by(rule, snapshot, filter);
         if let Some(poll_only) = poll_only {
-            poll_only.append_to(&mut list);
+            append_field(&mut list, "pollOnly", &poll_only);
         }
         Bytes::from(list)
     };

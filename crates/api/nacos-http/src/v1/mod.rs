@@ -14,6 +14,7 @@ pub(crate) mod list;
 pub(crate) mod metadata;
 pub(crate) mod namespaces;
 pub(crate) mod operator;
+mod opt_in;
 mod poll_only;
 pub(crate) mod service;
 

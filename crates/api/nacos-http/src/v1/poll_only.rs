@@ -37,7 +37,12 @@ impl PollOnly {
             ),
             SubscribeOutcome::PollOnly(Obstacle::TooLarge) => (
                 "too_large",
-                "the list does not fit into a datagram: subscribe to fewer clusters, or use gRPC",
+                "the list does not fit into a datagram: subscribe with udpId to get notices, subscribe to fewer clusters, or use gRPC",
+            ),
+            SubscribeOutcome::PollOnly(Obstacle::Fragments) => (
+                "fragments",
+                "small datagrams are acknowledged and large ones are not, so the network probably drops IP fragments: subscribe with \
+                 udpId and at most udpMaxBytes=1200, let fragments pass, or use gRPC",
             ),
             SubscribeOutcome::Refused => (
                 "limit",
@@ -45,13 +50,5 @@ impl PollOnly {
             ),
         };
         Some(Self { reason, message })
-    }
-
-    /// Adds the field to `list`, which is a JSON object with other fields.
-    pub(super) fn append_to(self, list: &mut Vec<u8>) {
-        let closing_brace = list.pop();
-        list.extend_from_slice(br#","pollOnly":"#);
-        serde_json::to_writer(&mut *list, &self).expect("writing to a Vec never fails");
-        list.extend(closing_brace);
     }
 }

@@ -48,7 +48,7 @@ pub(crate) async fn update(call: &Call<'_>) -> Result<Reply, Failure> {
     let (service, key) = (v2::service(form)?, v2::instance_key(form)?);
     v2::cluster(form)?;
     let edit = sent_fields(form, MetadataEdit::Merge)?;
-    match call.naming.edit(&call.context, &service, &key, None, edit).await {
+    match call.naming.update_at(&call.context, &service, &key, edit).await {
         Ok(_) => Ok(result::ok()),
         // The code is that of an instance error also if the service does not exist.
         Err(error @ (Error::ServiceNotFound(_) | Error::InstanceNotFound { .. })) => {
@@ -88,7 +88,7 @@ pub(crate) async fn apply(
     key: &InstanceKey,
     edit: InstanceEdit,
 ) -> Result<(), Failure> {
-    match call.naming.edit(&call.context, service, key, None, edit).await {
+    match call.naming.edit_at(&call.context, service, key, edit).await {
         Ok(_) => Ok(()),
         Err(Error::InstanceNotFound { .. } | Error::ServiceNotFound(_)) => Err(Failure::detailed(
             StatusCode::NOT_FOUND,
@@ -129,6 +129,7 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         rule: ProtectionRule::Nacos2,
         push_ip: PUSH_IP.read(form)?,
         push_port: list::push_port(PUSH_PORT.int(form)?)?,
+        opt_in: None,
     };
     Ok(result::success_rendered(&list::answer(call, query)?))
 }

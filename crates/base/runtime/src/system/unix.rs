@@ -325,3 +325,29 @@ mod tests {
         }
     }
 }
+
+/// Receives the datagrams of a socket that other threads send on.
+///
+/// It asks only for readability. tokio's `UdpSocket` also asks for writability, and Linux then wakes the runtime after each datagram sent.
+pub struct DatagramReader(tokio::io::unix::AsyncFd<std::net::UdpSocket>);
+
+impl DatagramReader {
+    /// `socket` must be non-blocking.
+    ///
+    /// # Errors
+    /// The runtime cannot watch the socket.
+    #[allow(
+        deprecated,
+        reason = "the successor is unsafe, and a socket that the reader owns stays open"
+    )]
+    pub fn new(socket: std::net::UdpSocket) -> std::io::Result<Self> {
+        tokio::io::unix::AsyncFd::with_interest(socket, tokio::io::Interest::READABLE).map(Self)
+    }
+
+    /// # Errors
+    /// The socket has failed, or reports an ICMP error for a datagram that was sent.
+    pub async fn recv_from(&self, buffer: &mut [u8]) -> std::io::Result<(usize, std::net::SocketAddr)> {
+        let receive = |socket: &std::net::UdpSocket| socket.recv_from(buffer);
+        self.0.async_io(tokio::io::Interest::READABLE, receive).await
+    }
+}

@@ -202,3 +202,22 @@ impl ReloadSignals {
         None
     }
 }
+
+/// Receives the datagrams of a socket that other threads send on.
+pub struct DatagramReader(tokio::net::UdpSocket);
+
+impl DatagramReader {
+    /// `socket` must be non-blocking.
+    ///
+    /// # Errors
+    /// The runtime cannot watch the socket.
+    pub fn new(socket: std::net::UdpSocket) -> std::io::Result<Self> {
+        tokio::net::UdpSocket::from_std(socket).map(Self)
+    }
+
+    /// # Errors
+    /// The socket has failed, or reports an ICMP error for a datagram that was sent.
+    pub async fn recv_from(&self, buffer: &mut [u8]) -> std::io::Result<(usize, std::net::SocketAddr)> {
+        self.0.recv_from(buffer).await
+    }
+}

@@ -11,6 +11,7 @@ use clap::Subcommand;
 use muster_model::{NamespaceId, ServiceKey};
 use muster_sdk::Client;
 use muster_sdk::answers::{MemberSubscribers, ServiceDetail, ServicePage, Subscriber};
+use muster_sdk::pushes::{Oversize, SubscriberStates};
 
 /// The largest page that a server returns.
 const PAGE_SIZE_MAX: u64 = 1_000;
@@ -72,9 +73,9 @@ pub(crate) async fn run(
         }
         ServiceCommand::Subscribers { service } => {
             let service = named(&service).await?;
-            let members = client.subscribers(&service, &[]).await?;
-            output.show(members.as_slice(), subscribers)?;
-            if members.iter().all(|member| member.subscribers.is_empty()) {
+            let states = client.subscriber_states(&service).await?;
+            output.show(states.members.as_slice(), |_, output| subscribers(&states, output))?;
+            if states.members.iter().all(|member| member.subscribers.is_empty()) {
                 note_if_elsewhere(&service, connection, client).await;
             }
             Ok(())
@@ -143,26 +144,41 @@ fn list(page: &ServicePage, with_namespaces: bool, output: &mut Output) -> anyho
     Ok(())
 }
 
-fn subscribers(members: &[MemberSubscribers], output: &mut Output) -> anyhow::Result<()> {
+fn subscribers(states: &SubscriberStates, output: &mut Output) -> anyhow::Result<()> {
+    let (members, mut has_unanswered) = (&states.members, false);
     let mut table = Table::new(&["ADDRESS", "APP", "CLIENT", "MEMBER", "CLUSTERS", "NEWEST LIST"]);
     for member in members {
         for subscriber in &member.subscribers {
+            let oversize = states.oversize_of(member.id, subscriber);
+            has_unanswered |= oversize.is_none() && subscriber.only_polls();
+            let state = match oversize {
+                Some(Oversize::Fragments) => "only polls: large pushes are lost".to_owned(),
+                Some(_) => "only polls: the list is too large to push".to_owned(),
+                None => state_of(member, subscriber),
+            };
             table.row(vec![
                 subscriber.address.clone(),
                 subscriber.app.clone(),
                 subscriber.agent.clone(),
                 member.id.to_string(),
                 or_dash(Some(&subscriber.clusters).filter(|clusters| !clusters.is_empty())),
-                state_of(member, subscriber),
+                state,
             ]);
         }
     }
     output.table(&table)?;
-    if members
-        .iter()
-        .flat_map(|member| &member.subscribers)
-        .any(Subscriber::only_polls)
-    {
+    if states.oversized.iter().any(|it| it.reason == Oversize::Fragments) {
+        output.line(
+            "if small datagrams arrive and large ones are lost, the network probably drops IP fragments: let them pass",
+        )?;
+    }
+    if !states.oversized.is_empty() {
+        output.line(
+            "a client that only polls sees changes seconds late. For large lists, use a gRPC client, or subscribe with udpId in a \
+             program of your own",
+        )?;
+    }
+    if has_unanswered {
         output.line(
             "a client that does not answer pushes only polls, and sees changes seconds late: check that it listens at its ADDRESS, \
              that firewalls and NAT let UDP pass between it and the nodes in both directions, and that the settings udp.allowed and \

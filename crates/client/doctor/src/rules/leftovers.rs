@@ -7,6 +7,7 @@ use muster_admin_model::approval::ConfigProtection;
 use muster_admin_model::sites::{SiteReader, SiteStatus};
 use muster_cli::{counted, past_time};
 use muster_model::NamespaceId;
+use muster_sdk::pushes::Oversize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -35,6 +36,8 @@ pub(super) fn judge(facts: &Facts, found: &mut Findings) {
 
     // Any client can cause the following, so they are no problems.
     found.note(unanswered_pushes(facts));
+    found.note(oversized_pushes(facts, Oversize::TooLarge));
+    found.note(oversized_pushes(facts, Oversize::Fragments));
     found.note(data.refusals.iter().take(REFUSALS_NAMED_MAX).map(ToString::to_string));
     let more = data.refusals.len().saturating_sub(REFUSALS_NAMED_MAX);
     found.note((more > 0).then(|| format!("{more} more registrations were refused")));
@@ -114,6 +117,28 @@ fn unanswered_pushes(facts: &Facts) -> Option<String> {
          that the settings udp.allowed and egress.allowed include that address",
         counted(count, "subscription"),
         example.map(|it| format!(", such as {it}")).unwrap_or_default()
+    ))
+}
+
+fn oversized_pushes(facts: &Facts, oversize: Oversize) -> Option<String> {
+    let count = Some(facts.survey.oversized_pushes(oversize)).filter(|count| *count > 0)?;
+    let example = facts
+        .data
+        .oversize_examples
+        .iter()
+        .find(|(reason, _)| *reason == oversize);
+    let (seen, remedy) = match oversize {
+        Oversize::Fragments => (
+            "large UDP pushes are lost while small ones arrive",
+            "let IP fragments pass the network, ",
+        ),
+        _ => ("the list is too large for a UDP push", ""),
+    };
+    Some(format!(
+        "{seen} for {}{}. Such a client only polls, and sees changes seconds late: {remedy}use a gRPC client, or subscribe with \
+         udpId in a program of your own",
+        counted(count, "subscription"),
+        example.map(|(_, it)| format!(", such as {it}")).unwrap_or_default()
     ))
 }
 

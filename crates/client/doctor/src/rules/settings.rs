@@ -73,6 +73,7 @@ const SHOULD_AGREE: &[&str] = &[
     "ldap.bind_dn",
     "ldap.bind_password_file",
     "backup.key_file",
+    "nacos_api.put_replaces_metadata",
     "dns.domain",
     "dns.role",
     "raft.heartbeat_ms",

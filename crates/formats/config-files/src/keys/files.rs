@@ -13,10 +13,18 @@ pub fn is_dubbo_group(group: &str) -> bool {
     matches!(group, "mapping" | "dubbo") || group.len() == 32 && group.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
+/// Whether Dubbo's applications publish this configuration when they start. With `dubbo.registry.group`, their definitions of
+/// interfaces are in a group of the team's choice, with the ids `INTERFACE:VERSION:GROUP:SIDE:APPLICATION`.
+pub fn is_written_by_dubbo(group: &str, id: &str) -> bool {
+    let mut from_side = id.split(':').skip(3);
+    let is_definition = matches!(from_side.next(), Some("provider" | "consumer")) && from_side.next().is_some();
+    is_definition || is_dubbo_group(group)
+}
+
 /// Why a configuration belongs to its environment, and is neither compared nor brought over.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Exemption {
-    #[error("Dubbo's applications write this group themselves")]
+    #[error("Dubbo's applications write it themselves")]
     Dubbo,
     #[error("a client has encrypted it")]
     Encrypted,
@@ -24,7 +32,7 @@ pub enum Exemption {
 
 impl Exemption {
     pub fn of(key: &ConfigKey, draft: &ConfigDraft) -> Option<Self> {
-        if is_dubbo_group(key.group.as_str()) {
+        if is_written_by_dubbo(key.group.as_str(), key.id.as_str()) {
             return Some(Self::Dubbo);
         }
         let has_data_key = draft.data_key.as_ref().is_some_and(|it| !it.is_empty());
@@ -117,4 +125,19 @@ fn has_mapping(content: &str) -> bool {
     tree.documents
         .iter()
         .any(|root| matches!(tree.nodes[*root].value, Value::Mapping(_)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_definitions_of_dubbo_are_its_own_in_any_group() {
+        for id in ["a.Orders:::provider:shop", "a.Orders:1.0:blue:consumer:web"] {
+            assert!(is_written_by_dubbo("DUBBO_GROUP", id), "{id}");
+        }
+        for id in ["orders.yaml", "provider:shop", "a:provider:b:c:d", "a:::provider"] {
+            assert!(!is_written_by_dubbo("DUBBO_GROUP", id), "{id}");
+        }
+    }
 }

@@ -28,7 +28,7 @@ mod yaml;
 
 pub use comparison::{KeyAction, KeyComparison, KeyRow, KeyState, TypedValues};
 pub use error::{KeyError, KeyProblem, Side};
-pub use files::{Exemption, FileComparison, is_dubbo_group};
+pub use files::{Exemption, FileComparison, is_dubbo_group, is_written_by_dubbo};
 pub use listing::KeyFormat;
 pub use remarks::Remark;
 pub use rules::{KeyPattern, KeyRules};

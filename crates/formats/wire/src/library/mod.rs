@@ -63,6 +63,8 @@ pub struct Library {
     pub reads_answer_first: bool,
     /// Puts off its next beat whenever a list describes its own instance differently than the list before.
     pub delays_beat_after_change: bool,
+    /// Applies a list that looks older than the one that it has, and logs a warning.
+    pub warns_of_older_lists: bool,
 
     // gRPC
     /// Answers a `ClientDetectionRequest`.
@@ -80,6 +82,8 @@ pub struct Library {
     pub ignores_same_time: bool,
     /// Understands the refusal of a registration, query or subscription only as an `ErrorResponse`.
     pub needs_error_response: bool,
+    /// Tells the application why a registration is invalid only after an `ErrorResponse`, and otherwise returns no error.
+    pub drops_typed_reasons: bool,
     /// Fails on a member of a list that Nacos 2 does not send.
     pub needs_nacos_2_lists: bool,
 
@@ -92,6 +96,8 @@ pub struct Library {
     // The admin API
     /// Expects an undo to delete a configuration that the last change has created again, and has no parameter to say so.
     pub expects_undo_to_delete: bool,
+    /// Expects all logins of a user to end when it sets the same password again, and has no parameter to say so.
+    pub expects_logins_to_end: bool,
 
     // All HTTP APIs
     /// Has 3 s for all attempts of a write together, so it tries another node only after a quick refusal.
@@ -126,6 +132,7 @@ const UNKNOWN: Library = Library {
     datagram_bytes_max: DATAGRAM_BYTES_MAX,
     reads_answer_first: false,
     delays_beat_after_change: false,
+    warns_of_older_lists: false,
     answers_probes: false,
     moves: Moves::Unknown,
     message_bytes_max: usize::MAX,
@@ -134,10 +141,12 @@ const UNKNOWN: Library = Library {
     skips_nameless_lists: false,
     ignores_same_time: false,
     needs_error_response: false,
+    drops_typed_reasons: false,
     needs_nacos_2_lists: false,
     retries_renewals: false,
     fetches_deltas_apart: false,
     expects_undo_to_delete: false,
+    expects_logins_to_end: false,
     needs_quick_refusal: false,
     after_misdirected: AfterMisdirected::Unknown,
 };
@@ -157,6 +166,7 @@ const JAVA: Library = Library {
     needs_strict_put: true,
     retries_in_background: true,
     delays_beat_after_change: true,
+    warns_of_older_lists: true,
     answers_probes: true,
     moves: Moves::OncePerSignal,
     computes_instance_times: true,
@@ -192,6 +202,7 @@ const GO: Library = Library {
     answers_probes: true,
     moves: Moves::AfterFailedCheck,
     ignores_same_time: true,
+    drops_typed_reasons: true,
     after_misdirected: AfterMisdirected::Repeats,
     ..NACOS
 };
@@ -235,6 +246,7 @@ const MUSTER_BEFORE_0_6: [&str; 5] = [
 ];
 
 const MUSTER: Library = Library {
+    expects_logins_to_end: true,
     after_misdirected: AfterMisdirected::GivesUp,
     renews_on_time: true,
     needs_grouped_names: true,
@@ -299,6 +311,7 @@ impl Library {
             },
             _ if MUSTER_BEFORE_0_6.into_iter().any(begins) => &MUSTER,
             _ if begins("muster-sdk") => &Self {
+                expects_logins_to_end: false,
                 after_misdirected: AfterMisdirected::Repeats,
                 ..MUSTER
             },
@@ -340,6 +353,24 @@ impl Library {
         }
     }
 
+    /// Whether the sender of these headers can read a list that is compressed with gzip.
+    ///
+    /// Most of Nacos's libraries write `Accept-Encoding` themselves, and some cannot unpack the answer: Java 1.3.1 and 1.3.2
+    /// (alibaba/nacos#3790), and C# (nacos-sdk-csharp#161). Java 1.4.0 and 1.4.1 miss a `Content-Encoding` in lower case, as
+    /// HAProxy writes it. So only those count that are known to.
+    pub fn unpacks_gzip(agent: &str, accept_encoding: &str) -> bool {
+        if let Some(version) = agent.strip_prefix("Nacos-Java-Client:v") {
+            let mut numbers = version.split('.').map(|number| number.parse().unwrap_or(0_u32));
+            let version = [(); 3].map(|()| numbers.next().unwrap_or(0));
+            return version >= [1, 4, 2] && names_gzip(accept_encoding);
+        }
+        if agent.starts_with("Nacos-") {
+            // Go's HTTP client adds exactly this header, and then unpacks the answer itself.
+            return agent.starts_with("Nacos-Go-Client") && accept_encoding == "gzip";
+        }
+        names_gzip(accept_encoding)
+    }
+
     /// Returns the library that fetches a list from Eureka. Spring Cloud can use any HTTP client for that, so only the agent of another
     /// language rules it out.
     pub fn of_eureka_fetch(agent: &str) -> &'static Self {
@@ -372,6 +403,18 @@ impl Library {
 pub fn agent_text<'a>(user_agent: Option<&'a str>, client_version: Option<&'a str>) -> &'a str {
     let nonblank = |header: Option<&'a str>| header.map(str::trim).filter(|text| !text.is_empty());
     nonblank(user_agent).or(nonblank(client_version)).unwrap_or("")
+}
+
+/// Whether a value of `Accept-Encoding` has gzip with a weight above 0.
+fn names_gzip(accept_encoding: &str) -> bool {
+    accept_encoding.split(',').any(|entry| {
+        let (name, weight) = entry.split_once(';').unwrap_or((entry, "q=1"));
+        let weight = weight
+            .trim()
+            .strip_prefix("q=")
+            .and_then(|number| number.parse::<f32>().ok());
+        name.trim().eq_ignore_ascii_case("gzip") && weight.is_some_and(|weight| weight > 0.0)
+    })
 }
 
 fn is_version_1_or_later(java_agent: &str) -> bool {

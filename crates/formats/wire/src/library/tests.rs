@@ -12,7 +12,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["Nacos-Java-Client:v1.0.0"],
         "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls \
-         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
+         renews_on_time delays_beat_after_change warns_of_older_lists answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
          skips_nameless_lists after_misdirected=Repeats",
     ),
     (
@@ -23,19 +23,19 @@ const AGENTS: &[(&[&str], &str)] = &[
             "Nacos-Java-Client:v3.2.1",
         ],
         "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls follows_redirects accepts_not_modified \
-         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
+         renews_on_time delays_beat_after_change warns_of_older_lists answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
          skips_nameless_lists after_misdirected=Repeats",
     ),
     (
         &["Nacos-Java-Client:v0.9.9", "Nacos-Java-Client:v", "Nacos-Java-Client"],
         "may_cache_lists retries_in_background repeats_long_polls \
-         renews_on_time delays_beat_after_change answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
+         renews_on_time delays_beat_after_change warns_of_older_lists answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
          skips_nameless_lists after_misdirected=Repeats",
     ),
     (
         &["Nacos-Go-Client:v1.1.4", "Nacos-Go-Client:v2.3.5"],
         "retries_in_background repeats_long_polls follows_redirects renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck \
-         ignores_same_time after_misdirected=Repeats",
+         ignores_same_time drops_typed_reasons after_misdirected=Repeats",
     ),
     (
         &[
@@ -56,7 +56,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["Nacos-go-Client:v1.0.1"],
         "repeats_long_polls follows_redirects renews_on_time datagram_bytes_max=4024 answers_probes moves=AfterFailedCheck ignores_same_time \
-         after_misdirected=Repeats",
+         drops_typed_reasons after_misdirected=Repeats",
     ),
     (&["Nacos-Hyperf-Client:v3.1"], "repeats_long_polls needs_nacos_2_lists"),
     (&["Nacos-SDK-Java:v2.0.0"], "may_cache_lists repeats_long_polls"),
@@ -163,6 +163,16 @@ fn only_version_0_4_of_the_sdk_expects_an_undo_to_delete() {
 }
 
 #[test]
+fn only_the_sdk_before_version_0_6_expects_the_same_password_to_end_logins() {
+    let expects = |version| Library::of(&format!("muster-sdk:v{version}")).expects_logins_to_end;
+    assert_eq!(
+        ["0.1.0", "0.4.0", "0.5.0", "0.6.0", "0.50.0"].map(expects),
+        [true, true, true, false, false]
+    );
+    assert!(!Library::of("curl/8.5.0").expects_logins_to_end);
+}
+
+#[test]
 fn the_sdk_repeats_misdirected_requests_from_version_0_6_on() {
     let repeats =
         |version| Library::of(&format!("muster-sdk:v{version}")).after_misdirected == AfterMisdirected::Repeats;
@@ -170,4 +180,24 @@ fn the_sdk_repeats_misdirected_requests_from_version_0_6_on() {
         ["0.4.0", "0.5.0", "0.6.0", "0.10.0"].map(repeats),
         [false, false, true, true]
     );
+}
+
+#[test]
+fn only_clients_that_can_unpack_gzip_are_sent_it() {
+    for (agent, header, expected) in [
+        ("Nacos-Java-Client:v1.4.6", "gzip,deflate,sdch", true),
+        ("Nacos-Java-Client:v2.0.4", "gzip,deflate,sdch", true),
+        ("Nacos-Java-Client:v1.4.2", "gzip,deflate,sdch", true),
+        ("Nacos-Java-Client:v1.4.1", "gzip,deflate,sdch", false),
+        ("Nacos-Java-Client:v1.3.2", "gzip,deflate,sdch", false),
+        ("Nacos-Java-Client:v1.0.0", "gzip,deflate,sdch", false),
+        ("Nacos-CSharp-Client:v1.1.0", "gzip", false),
+        ("Nacos-Go-Client:v1.1.4", "gzip", true),
+        ("Nacos-Go-Client:v1.1.4", "gzip,deflate,sdch", false),
+        ("curl/8.5.0", "br, GZIP; q=0.5", true),
+        ("curl/8.5.0", "gzip;q=0", false),
+        ("curl/8.5.0", "identity", false),
+    ] {
+        assert_eq!(Library::unpacks_gzip(agent, header), expected, "{agent} {header}");
+    }
 }

@@ -159,6 +159,7 @@ async fn running_clients_are_listed_with_the_state_of_their_login_until_they_sto
     let ask = async |token: &str, app: &str| {
         let identified = member.identify(token).await;
         let request = HttpRequest {
+            kind: crate::ClientKind::Application,
             source: source(),
             received: member.clock.now(),
             describe: &|| ClientInfo::new("", app, ""),

@@ -2,10 +2,9 @@
 
 use crate::Error;
 use crate::content::digest::digest;
-use muster_model::ErrorKind;
+use muster_model::{ErrorKind, is_same_host};
 use muster_persistent::GrayRecord;
 use std::cmp::Reverse;
-use std::net::IpAddr;
 
 /// The name of the gray version for some addresses.
 pub const BETA: &str = "beta";
@@ -92,7 +91,7 @@ impl Labels {
             let (name, values) = term.split_once('=').unwrap_or_default();
             let label = client.label(name.trim());
             let is_same = if name.trim() == "ClientIp" {
-                is_same_address
+                is_same_host
             } else {
                 str::eq
             };
@@ -100,16 +99,6 @@ impl Labels {
         };
         self.0.split("||").any(|all| all.split("&&").all(holds))
     }
-}
-
-/// An IPv6 address has many spellings. Java writes all its zeros, and adds brackets or the interface.
-fn is_same_address(one: &str, other: &str) -> bool {
-    let ip = |text: &str| {
-        let bare = text.trim_matches(['[', ']']).split('%').next()?;
-        Some(bare.parse::<IpAddr>().ok()?.to_canonical())
-    };
-    let has_ipv6 = || one.contains(':') || other.contains(':');
-    one == other || has_ipv6() && ip(one).is_some_and(|one| Some(one) == ip(other))
 }
 
 fn is_word(text: &str) -> bool {
@@ -182,7 +171,7 @@ impl Rule {
     /// Whether `client` gets this version of the configuration `name`.
     pub(crate) fn matches(&self, name: &str, client: &Client) -> bool {
         match self {
-            Self::Addresses(addresses) => addresses.iter().any(|one| is_same_address(one, &client.address)),
+            Self::Addresses(addresses) => addresses.iter().any(|one| is_same_host(one, &client.address)),
             Self::Tag(tag) => *tag == client.tag,
             Self::Labels(labels) => labels.matches(client),
             Self::Share(percent) => client.place(name) < *percent,

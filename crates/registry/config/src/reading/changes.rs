@@ -1,10 +1,13 @@
 //! Follows the writes of configurations. There is no queue: the writes that wait are in the history.
 
 use crate::reading::history::versions;
+use crate::store::{reading, resource};
 use crate::{Store, Version};
-use muster_model::ConfigKey;
+use muster_access::Context;
+use muster_model::{ConfigKey, NamespaceId};
 use muster_persistent::{KeysChanged, config_name};
-use std::collections::{BTreeMap, HashMap};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 
@@ -14,6 +17,9 @@ const SKEW_MS: u64 = 60_000;
 const BATCH: usize = 256;
 /// How many configurations a search of the history holds at a time.
 const SEARCHED_MAX: usize = 4_096;
+
+/// Sorts writes, the newest first: the time, the name of the configuration, and the number of the version.
+type Place<'a> = (Reverse<u64>, &'a str, Reverse<u64>);
 
 /// The writes of configurations, those of each one in order. It checks no permissions: see [`Store::shows`].
 pub struct Changes {
@@ -50,6 +56,49 @@ impl Store {
             searched: since_ms.map(|_| String::new()),
             found: Vec::new(),
         }
+    }
+
+    /// Returns the latest writes in a namespace that the history has, the caller may read and `is_wanted` selects: newest first, and
+    /// `count` at most. It reads the last write of each configuration of the namespace, and all histories if few writes are wanted.
+    pub fn latest_writes(
+        &self,
+        context: &Context,
+        namespace: &NamespaceId,
+        count: usize,
+        is_wanted: impl Fn(&ConfigKey, &Version) -> bool,
+    ) -> Vec<(ConfigKey, Version)> {
+        let (table, context) = (self.persistent().table(), reading(context));
+        let visible = self.rights().visible(&context);
+        let prefix = format!("{namespace}/");
+        let mut names = BTreeSet::from_iter(table.config_names_in_history(&prefix));
+        let current = table.current_configs().filter_map(|(path, _)| config_name(path));
+        names.extend(current.filter(|name| name.starts_with(&prefix)));
+
+        let mut written = Vec::new();
+        for name in names {
+            if let Some(key) = ConfigKey::from_name(name).filter(|key| visible.shows(resource(key))) {
+                let last_ms = table.newest_configs(name).map(|it| it.record.modified_ms).max();
+                written.extend(last_ms.map(|last_ms| (Reverse(last_ms), name, key)));
+            }
+        }
+        written.sort();
+
+        let mut writes: BTreeMap<Place<'_>, _> = BTreeMap::new();
+        for (last_ms, name, key) in written {
+            let oldest_ms = writes.last_key_value().map(|((time_ms, ..), _)| *time_ms);
+            // No write of this configuration, or of those after it, is newer than one that is collected.
+            if writes.len() == count && oldest_ms.is_none_or(|oldest_ms| oldest_ms.0 >= last_ms.0) {
+                break;
+            }
+            for version in versions(&table, name).into_iter().filter(|it| is_wanted(&key, it)) {
+                let place = (Reverse(version.entry.modified_ms), name, Reverse(version.entry.version));
+                writes.insert(place, (key.clone(), version));
+                if writes.len() > count {
+                    writes.pop_last();
+                }
+            }
+        }
+        writes.into_values().collect()
     }
 }
 

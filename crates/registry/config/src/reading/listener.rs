@@ -9,7 +9,7 @@ use crate::state::listeners::{ClientCopy, ListenerInfo, Mailbox, State};
 use crate::store::resource;
 use crate::{Barrier, Client, Error, Store};
 use muster_access::Context;
-use muster_model::ConfigKey;
+use muster_model::{ConfigKey, is_same_host};
 use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -45,7 +45,7 @@ impl Store {
     /// Returns the clients of this node that listen to `key`, or to any configuration, and that have `address`, or any. It checks no
     /// permission, because other members ask for it.
     pub fn listening(&self, key: Option<&ConfigKey>, address: Option<&str>) -> Vec<ListenerInfo> {
-        let wanted = |client: &Client| address.is_none_or(|address| client.address == address);
+        let wanted = |client: &Client| address.is_none_or(|address| is_same_host(&client.address, address));
         self.listeners().list(key, wanted, self.clock().now())
     }
 }

@@ -58,3 +58,25 @@ async fn a_follower_that_has_missed_notices_finds_the_writes_in_the_history() {
     rig.publish("last", "1", None).await.unwrap();
     assert_eq!(next(&mut changes, 1).await, ["last 1"]);
 }
+
+#[tokio::test]
+async fn the_latest_writes_are_selected_before_they_are_cut() {
+    let rig = Rig::start(Limits::default());
+    for (content, id) in ["old", "a", "b", "a", "c", "c", "b", "a"].into_iter().enumerate() {
+        rig.publish(id, &content.to_string(), None).await.unwrap();
+    }
+    let (context, namespace) = (rig.bed.context(), super::key("a").namespace);
+    let times = |count, id: &str| {
+        let writes = rig
+            .store
+            .latest_writes(&context, &namespace, count, |key, _| key.id.as_str().contains(id));
+        Vec::from_iter(writes.iter().map(|(_, version)| version.entry.modified_ms))
+    };
+    let all = times(100, "");
+    assert!(all.len() == 8 && all.iter().rev().is_sorted(), "{all:?}");
+    for count in 0..all.len() {
+        assert_eq!(times(count, ""), all[..count]);
+    }
+    assert_eq!(times(1, "old"), all[7..]);
+    assert_eq!(times(2, "c").len(), 2);
+}

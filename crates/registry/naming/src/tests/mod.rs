@@ -52,6 +52,7 @@ fn info() -> SubscriptionInfo {
         datagram_bytes_max: 65_507,
         reads_answer_first: false,
         delays_beat_after_change: false,
+        fetches_gzip: false,
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,

@@ -526,3 +526,33 @@ async fn an_edit_that_was_computed_from_an_older_registration_does_not_replace_t
     bed.naming.edit_seen(&context, &s, &listed(), edit).await.unwrap();
     assert_eq!(*listed(), attached("edited"));
 }
+
+#[tokio::test]
+async fn only_with_the_setting_an_update_removes_the_labels_that_it_leaves_out() {
+    for (kind, replaces) in BOTH.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
+        let config = Config {
+            update_replaces_metadata: replaces,
+            ..Config::default()
+        };
+        let bed = Testbed::start_with(Parts {
+            config,
+            ..Parts::default()
+        });
+        let (s, context) = (service("s"), bed.context());
+        let mut registered = instance("h:1", kind);
+        registered.metadata = metadata(&[("own", "1"), ("v", "1")]);
+        bed.naming.register(&context, &s, registered.clone()).await.unwrap();
+        for sent in [metadata(&[("v", "2"), ("lane", "trial")]), metadata(&[("v", "1")])] {
+            let edit = InstanceEdit {
+                metadata: Some(MetadataEdit::Merge(sent)),
+                ..InstanceEdit::default()
+            };
+            bed.naming.update_at(&context, &s, &key("h:1"), edit).await.unwrap();
+        }
+        let expected = match replaces {
+            true => registered.metadata,
+            false => registered.metadata.merged(&metadata(&[("lane", "trial")])),
+        };
+        assert_eq!(bed.snapshot(&s).instances[0].metadata, expected, "{kind}");
+    }
+}

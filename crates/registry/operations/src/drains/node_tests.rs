@@ -103,6 +103,7 @@ impl Node {
             datagram_bytes_max: 0,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,

@@ -5,7 +5,7 @@ use super::subscribers::raise;
 use crate::address::FinishedToken;
 use crate::delivery::SnapshotId;
 use crate::subscription::SubscriptionId;
-use crate::target::Recipient;
+use crate::target::{AddressKey, Recipient};
 use muster_model::ConnectionId;
 use std::net::SocketAddr;
 use std::time::Instant;
@@ -14,16 +14,16 @@ impl Engine {
     /// Applies an ack by datagram. Returns the address that its token was sent to. `from` can be another one behind NAT.
     pub(crate) fn acked(&mut self, token: u64, from: SocketAddr, now: Instant) -> Option<SocketAddr> {
         if let Some(address) = self.probed.get(&token).copied() {
-            self.end_probes(address);
-            let waiting = self.acked_at(address);
-            self.queue_dirty(waiting);
-            return Some(address);
+            return self.probe_acked(address);
         }
         let Some((address, id)) = self.sent_by_datagram(token) else {
             return self.repair_late_arrival(token, from, now).then_some(from);
         };
         self.accept(id, token, now);
-        Some(address)
+        match address {
+            AddressKey::Named(address) => Some(address),
+            AddressKey::Id(_) => self.address_mut(address).route(),
+        }
     }
 
     /// Applies an ack from a connection. Returns whether it matched a message sent there.
@@ -54,6 +54,8 @@ impl Engine {
     /// Java 1.x applies every datagram, so the client may now hold an older list than the one it acknowledged last. The
     /// newest list is sent again, a few times per datagram. It is not sent again if the late datagram carried the newest list.
     fn repair_late_arrival(&mut self, token: u64, from: SocketAddr, now: Instant) -> bool {
+        // A subscriber with an id ignores older lists.
+        let from = AddressKey::Named(from);
         let Some(finished) = self.addresses.get(&from).and_then(|address| address.finished(token)) else {
             return false;
         };
@@ -83,8 +85,8 @@ impl Engine {
     }
 
     /// Returns the subscription that was sent a datagram with the token, and its address.
-    fn sent_by_datagram(&self, token: u64) -> Option<(SocketAddr, SubscriptionId)> {
-        let lowest = Recipient::Address(SocketAddr::from(([0, 0, 0, 0], 0)));
+    fn sent_by_datagram(&self, token: u64) -> Option<(AddressKey, SubscriptionId)> {
+        let lowest = Recipient::Address(AddressKey::Named(SocketAddr::from(([0, 0, 0, 0], 0))));
         match self.tokens.range((token, lowest, SubscriptionId(0))..).next()? {
             (sent, Recipient::Address(address), id) if *sent == token => Some((*address, *id)),
             _ => None,
@@ -107,6 +109,7 @@ impl Engine {
         self.tally.acked += 1;
         subscription.last_seen = now;
         subscription.unacked_in_a_row = 0;
+        subscription.polling_only = None;
         subscription.note_ack(snapshot_id, now);
         let recipient = subscription.recipient();
         raise(&mut subscription.told, snapshot_id);
@@ -147,7 +150,7 @@ impl Engine {
     }
 
     /// Records that datagrams arrive at an address. Returns the subscriptions that may be sent to again.
-    fn acked_at(&mut self, address: SocketAddr) -> Vec<SubscriptionId> {
+    fn acked_at(&mut self, address: AddressKey) -> Vec<SubscriptionId> {
         let address = self.address_mut(address);
         if address.acked() {
             address.subscriptions.iter().copied().collect()

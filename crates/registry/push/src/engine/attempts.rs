@@ -1,12 +1,13 @@
 //! Starts attempts, records their outcome and handles missing acks.
 
 use super::Engine;
+use super::probes::UNFRAGMENTED_BYTES_MAX;
 use super::subscription::{InFlight, Repeat, Subscription};
 use crate::address::FAILURES_MAX;
 use crate::delivery::SnapshotId;
 use crate::subscription::SubscriptionId;
 use crate::target::Recipient;
-use crate::{Config, Delivery, Right, SendOutcome};
+use crate::{Config, Delivery, Right, SendOutcome, Target};
 use muster_model::ServiceSnapshot;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -104,7 +105,7 @@ impl Subscription {
 
 impl Engine {
     /// Handles the end of a wait: the ack did not come in time, or an attempt that found a full queue is due again.
-    pub(super) fn ack_timed_out(&mut self, id: SubscriptionId) {
+    pub(super) fn ack_timed_out(&mut self, id: SubscriptionId, now: Instant) {
         let Some(subscription) = self.subscriptions.get_mut(&id) else {
             return;
         };
@@ -113,8 +114,14 @@ impl Engine {
         };
         if in_flight.counts {
             subscription.unacked_in_a_row = subscription.unacked_in_a_row.saturating_add(1);
-            if let Recipient::Address(address) = subscription.recipient() {
-                self.address_mut(address).unacked();
+            subscription.probe_arrived = false;
+            let may_be_fragmented = subscription.may_be_fragmented;
+            if let Recipient::Address(key) = subscription.recipient() {
+                let address = self.address_mut(key);
+                address.unacked();
+                if let Some(route) = address.route().filter(|_| may_be_fragmented) {
+                    self.plan_probe(key, route, now);
+                }
             }
         }
         if !self.allowed {
@@ -168,7 +175,7 @@ impl Engine {
     /// than the one before (`HostReactor.updateBeatInfo`). Two registries do that, so it sends no beats while both push in turn.
     pub(crate) fn leave_to_poll(&mut self, id: SubscriptionId, can_change_sides: impl FnOnce(IpAddr) -> bool) -> bool {
         let only_polls = self.subscriptions.get(&id).is_some_and(|it| {
-            matches!(it.recipient(), Recipient::Address(address) if it.info.delays_beat_after_change && can_change_sides(address.ip()))
+            matches!(it.key.target, Target::Udp(address) if it.info.delays_beat_after_change && can_change_sides(address.ip()))
         });
         if only_polls {
             self.abandon(id);
@@ -230,12 +237,13 @@ impl Engine {
         self.ack_waits.insert((in_flight.wait_ends, id));
         subscription.note_sent(snapshot, timing, now);
         subscription.dirty = is_repeat_next;
-        let delivery = Delivery {
+        let mut delivery = Delivery {
             key: subscription.key.clone(),
             info: subscription.info.clone(),
             snapshot: snapshot.clone(),
             base,
             token,
+            route: None,
         };
 
         if let Recipient::Address(address) = recipient {
@@ -244,6 +252,7 @@ impl Engine {
                 timing = Timing::Late;
             }
             address.sent(now);
+            delivery.route = address.route();
             self.repeat_if_overtaken(id, now);
         }
         Some(Attempt { id, delivery, timing })
@@ -300,7 +309,7 @@ impl Engine {
         }
         // Before the look at `in_flight`, because the ack can be here already. The first list is free, like the answer that it
         // repeats: a client that has just subscribed gets the next change at once.
-        if let SendOutcome::Sent { bytes, text_bytes } = outcome
+        if let Some((bytes, text_bytes)) = outcome.charged_bytes()
             && attempt.timing != Timing::Initial
         {
             let of_client = self.budgets.entry(recipient).or_default();
@@ -311,12 +320,16 @@ impl Engine {
                 .charge(bytes, self.config.node_bytes_per_second, now);
             subscription.paused_until = Some(client_paid.max(node_paid));
         }
+        if outcome.is_sent() {
+            let is_large = matches!(outcome, SendOutcome::Sent { bytes, .. } if bytes > UNFRAGMENTED_BYTES_MAX);
+            subscription.may_be_fragmented = is_large;
+        }
         let Some(in_flight) = &mut subscription.in_flight else {
             return;
         };
         let new_token = in_flight.new_token;
         match outcome {
-            SendOutcome::Sent { .. } => in_flight.busy_in_a_row = 0,
+            SendOutcome::Sent { .. } | SendOutcome::Announced { .. } => in_flight.busy_in_a_row = 0,
             SendOutcome::Busy => {
                 let wait = match recipient {
                     Recipient::Address(_) => BUSY_WAIT,
@@ -339,7 +352,7 @@ impl Engine {
                 }
             }
             SendOutcome::TooLarge => {
-                subscription.too_large = Some(attempt.delivery.snapshot.instances.len());
+                subscription.note_too_large(attempt.delivery.snapshot.instances.len());
                 self.forget(id, token);
                 self.abandon(id);
             }

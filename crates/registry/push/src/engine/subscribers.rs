@@ -8,11 +8,10 @@ use crate::metrics::PollingOnly;
 use crate::pace::Pace;
 use crate::subscription::SubscriptionId;
 use crate::target::Recipient;
-use crate::{Obstacle, Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, SubscriptionStatus, Target};
+use crate::{Obstacle, Reach, Right, SubscribeOutcome, SubscriptionInfo, SubscriptionKey, SubscriptionStatus};
 use muster_model::{ConnectionId, ServiceKey};
 use muster_runtime::Permit;
 use std::collections::{BTreeSet, HashMap};
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -36,13 +35,13 @@ impl Engine {
         if *subscription.info != *info {
             subscription.info = Arc::new(info.clone());
         }
-        let failing = match key.target {
-            Target::Udp(at) => {
+        let failing = match key.target.recipient() {
+            Recipient::Address(at) => {
                 let address = self
                     .addresses
                     .get_mut(&at)
                     .expect("the address of a subscription exists");
-                if let Some(due) = address.polled(now) {
+                if let Some(due) = address.polled(key.target.address(), now) {
                     self.probes.insert((due, at));
                 }
                 subscription.asked = now;
@@ -59,26 +58,35 @@ impl Engine {
                 failing
             }
             // Listeners of the Rust SDK see only pushes, so an answer never counts.
-            Target::Connection { .. } => false,
+            Recipient::Connection(_) => false,
         };
         subscription.shown.raise(seen);
         subscription.sent_since_poll = false;
         subscription.probe_granted = failing;
-        subscription.polling_only = failing.then(PollingOnly::count);
-        let too_large = subscription.too_large.is_some();
+        let obstacle = subscription.obstacle(failing);
+        let is_connected = subscription.is_connected();
+        subscription.polling_only = obstacle.filter(|_| !is_connected).and_then(PollingOnly::count);
         if subscription.key.clusters != key.clusters {
             self.replace(id, key, now);
         } else {
             self.queue_dirty([id]);
         }
         self.note_answer(id, seen, now);
-        Some(self.as_answer(failing, too_large))
+        Some(self.as_answer(obstacle))
+    }
+
+    /// Records that the first list of a subscription has too many instances for a datagram. Returns the answer to its poll.
+    pub(crate) fn starts_too_large(&mut self, key: &SubscriptionKey, instances: usize) -> SubscribeOutcome {
+        if let Some(subscription) = self.find(key).and_then(|id| self.subscriptions.get_mut(&id)) {
+            subscription.note_too_large(instances);
+        }
+        self.as_answer(Some(Obstacle::TooLarge))
     }
 
     fn find(&self, key: &SubscriptionKey) -> Option<SubscriptionId> {
-        match key.target {
-            Target::Udp(_) => self.by_key.get(key).copied(),
-            Target::Connection { id, .. } => self.connections.get(&id)?.get(&key.service).copied(),
+        match key.target.recipient() {
+            Recipient::Address(_) => self.by_key.get(key).copied(),
+            Recipient::Connection(id) => self.connections.get(&id)?.get(&key.service).copied(),
         }
     }
 
@@ -113,21 +121,21 @@ impl Engine {
         now: Instant,
     ) -> Option<SubscribeOutcome> {
         let (id, key) = (SubscriptionId(self.next_id), Arc::new(key));
-        let (failing, connected) = match key.target {
-            Target::Udp(at) => {
+        let (failing, connected) = match key.target.recipient() {
+            Recipient::Address(at) => {
                 let address = self.addresses.entry(at).or_default();
                 if address.subscriptions.len() >= SERVICES_PER_RECIPIENT_MAX {
                     return None;
                 }
                 address.subscriptions.insert(id);
-                if let Some(due) = address.polled(now) {
+                if let Some(due) = address.polled(key.target.address(), now) {
                     self.probes.insert((due, at));
                 }
                 self.by_key.insert(key.clone(), id);
                 self.expiries.insert((now + self.config.subscription_kept, id));
                 (address.is_failing(), false)
             }
-            Target::Connection { id: connection, .. } => {
+            Recipient::Connection(connection) => {
                 let services = self.connections.entry(connection).or_default();
                 if services.len() >= SERVICES_PER_RECIPIENT_MAX {
                     return None;
@@ -136,6 +144,7 @@ impl Engine {
                 (false, true)
             }
         };
+        let unanswered = failing.then_some(Obstacle::Unanswered);
         self.next_id += 1;
         let service = self.services.entry(key.service.clone()).or_insert_with(|| Service {
             pace: Pace::new(&self.config),
@@ -166,9 +175,11 @@ impl Engine {
                 base: None,
                 sent_since_poll: false,
                 probe_granted: failing,
-                polling_only: failing.then(PollingOnly::count),
+                polling_only: unanswered.and_then(PollingOnly::count),
                 right: Right::Held,
                 unacked_in_a_row: 0,
+                may_be_fragmented: false,
+                probe_arrived: false,
                 too_large: None,
                 in_flight: None,
                 sent: Vec::new(),
@@ -178,18 +189,14 @@ impl Engine {
         );
         self.queue(id);
         self.note_answer(id, seen, now);
-        Some(self.as_answer(failing, false))
+        Some(self.as_answer(unanswered))
     }
 
-    fn as_answer(&self, failing: bool, too_large: bool) -> SubscribeOutcome {
-        if !self.allowed {
-            SubscribeOutcome::PollOnly(Obstacle::Disabled)
-        } else if failing {
-            SubscribeOutcome::PollOnly(Obstacle::Unanswered)
-        } else if too_large {
-            SubscribeOutcome::PollOnly(Obstacle::TooLarge)
-        } else {
-            SubscribeOutcome::Pushed
+    fn as_answer(&self, obstacle: Option<Obstacle>) -> SubscribeOutcome {
+        match obstacle {
+            _ if !self.allowed => SubscribeOutcome::PollOnly(Obstacle::Disabled),
+            Some(obstacle) => SubscribeOutcome::PollOnly(obstacle),
+            None => SubscribeOutcome::Pushed,
         }
     }
 
@@ -280,17 +287,6 @@ impl Engine {
         }
     }
 
-    /// Forgets the probes of an address, because it has answered or has no subscription any more.
-    pub(super) fn end_probes(&mut self, address: SocketAddr) {
-        let probe = std::mem::take(&mut self.address_mut(address).probe);
-        if let Some(due) = probe.due {
-            self.probes.remove(&(due, address));
-        }
-        if let Some(token) = probe.token {
-            self.probed.remove(&token);
-        }
-    }
-
     /// Returns the services that have lost their last subscriber since the last call.
     pub(crate) fn take_unsubscribed(&mut self) -> Vec<ServiceKey> {
         let unsubscribed = std::mem::take(&mut self.unsubscribed).into_iter();
@@ -355,6 +351,7 @@ impl Engine {
             acked_ms: subscription.acked.map(SnapshotId::stamp_ms),
             failures_in_a_row: subscription.unacked_in_a_row.max(of_address),
             is_too_large: subscription.too_large.is_some(),
+            loses_fragments: subscription.loses_fragments(),
             last_push: subscription.last_push.map(CompactPush::status),
         }
     }

@@ -5,7 +5,7 @@ use crate::config::{Config, ack_wait, unresponsive_wait};
 use crate::delivery::SnapshotId;
 use crate::metrics::PollingOnly;
 use crate::target::Recipient;
-use crate::{LastPush, Right, SubscriptionInfo, SubscriptionKey, Target};
+use crate::{LastPush, Obstacle, Right, SubscriptionInfo, SubscriptionKey, Target};
 use muster_model::ServiceSnapshot;
 use muster_runtime::Permit;
 use std::num::NonZeroU32;
@@ -44,11 +44,16 @@ pub(super) struct Subscription {
     pub(super) sent_since_poll: bool,
     /// A poll allowed one attempt although pushes do not arrive.
     pub(super) probe_granted: bool,
-    /// Set if datagrams were failing at the last poll. A client that has stopped does not poll, so it is not counted.
+    /// Counts the subscription in the metric of its obstacle. Missing acks count only at a poll, because a client that has stopped does
+    /// not poll.
     pub(super) polling_only: Option<PollingOnly>,
     /// Nothing is sent unless it is held.
     pub(super) right: Right,
     pub(super) unacked_in_a_row: u32,
+    /// The last datagram was large enough to be split into IP fragments.
+    pub(super) may_be_fragmented: bool,
+    /// A probe was acknowledged since an ack was last missed.
+    pub(super) probe_arrived: bool,
     /// Number of instances in the last list that was too large.
     pub(super) too_large: Option<usize>,
     pub(super) in_flight: Option<InFlight>,
@@ -140,6 +145,30 @@ impl Subscription {
 
     pub(super) fn is_failing(&self) -> bool {
         self.unacked_in_a_row >= FAILURES_MAX
+    }
+
+    /// Whether large datagrams are lost while small ones arrive. A single loss proves nothing.
+    pub(super) fn loses_fragments(&self) -> bool {
+        self.may_be_fragmented && self.probe_arrived && self.unacked_in_a_row >= 2
+    }
+
+    /// Returns why the subscriber gets no pushes. `failing` is whether it or its address has stopped acknowledging.
+    pub(super) fn obstacle(&self, failing: bool) -> Option<Obstacle> {
+        if self.loses_fragments() {
+            Some(Obstacle::Fragments)
+        } else if failing {
+            Some(Obstacle::Unanswered)
+        } else {
+            self.too_large.map(|_| Obstacle::TooLarge)
+        }
+    }
+
+    /// Records that a list with this many instances is too large for the subscriber.
+    pub(super) fn note_too_large(&mut self, instances: usize) {
+        self.too_large = Some(instances);
+        if !self.is_connected() {
+            self.polling_only = PollingOnly::count(Obstacle::TooLarge);
+        }
     }
 
     pub(super) fn needs(&self, snapshot_id: SnapshotId) -> bool {

@@ -5,6 +5,9 @@ use muster_runtime::Shutdown;
 use std::collections::{HashMap, HashSet};
 use std::sync::OnceLock;
 
+/// The sink sends nothing to this address.
+const FORBIDDEN: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::new(192, 0, 2, 1)), 5_000);
+
 /// Lists of services, set by the test.
 #[derive(Default)]
 struct Lists(Mutex<HashMap<ServiceKey, u64>>);
@@ -57,7 +60,14 @@ impl Sink for Recorder {
         *self.outcome.lock()
     }
 
+    fn allows(&self, address: SocketAddr) -> bool {
+        address != FORBIDDEN
+    }
+
     fn probe(&self, address: SocketAddr, token: u64) {
+        if address == FORBIDDEN {
+            return;
+        }
         self.push.get().expect("the node has started").acked(token, address);
     }
 }
@@ -90,10 +100,14 @@ fn node(config: Config) -> Node {
 
 impl Node {
     fn poll(&self, service: &ServiceKey, target: &str) -> SubscribeOutcome {
+        self.poll_for(service, Target::Udp(target.parse().unwrap()))
+    }
+
+    fn poll_for(&self, service: &ServiceKey, target: Target) -> SubscribeOutcome {
         let key = SubscriptionKey {
             service: service.clone(),
             clusters: "".into(),
-            target: Target::Udp(target.parse().unwrap()),
+            target,
         };
         let info = SubscriptionInfo {
             agent: "Nacos-Java-Client:v1.4.6".into(),
@@ -102,6 +116,7 @@ impl Node {
             datagram_bytes_max: 65_507,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,
@@ -126,6 +141,7 @@ impl Node {
             datagram_bytes_max: 0,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,
@@ -138,7 +154,9 @@ impl Node {
     fn answer(&self, sent: &[Delivery]) {
         for delivery in sent {
             match delivery.key.target {
-                Target::Udp(address) => self.push.acked(delivery.token, address),
+                Target::Udp(address) | Target::UdpById { named: address, .. } => {
+                    self.push.acked(delivery.token, address)
+                }
                 Target::Connection { id, .. } => self.push.acked_by(delivery.token, id),
             }
         }
@@ -367,6 +385,7 @@ async fn one_source_leaves_half_of_the_subscriptions_to_others() {
             datagram_bytes_max: 65_507,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,
@@ -454,4 +473,16 @@ async fn subscriptions_of_a_connection_are_listed_with_its_peer() {
     let listed = node.push.subscriptions(&|service| *service == a);
     assert_eq!(listed[0].key.target.address(), "10.0.0.1:1".parse().unwrap());
     assert_eq!(&*listed[0].key.clusters, "east");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hello_from_a_forbidden_address_leaves_the_named_address_working() {
+    let (node, a) = (node(Config::default()), service("a"));
+    node.push.open();
+    let (id, named) = (SubscriberId(7), "10.0.0.1:5000".parse().unwrap());
+    let target = Target::UdpById { id, named };
+    node.poll_for(&a, target);
+    node.push.hello(id, FORBIDDEN);
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    assert!(node.push.has_answered(target));
 }

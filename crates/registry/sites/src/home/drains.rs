@@ -13,8 +13,7 @@ use muster_operations::drain_times::RECONNECT;
 use muster_operations::drains::{SiteFacts, SiteState};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 const KEPT_MAX: usize = 1_000;
@@ -110,9 +109,8 @@ impl Drains {
 
     /// An instance that is usable again needs a new drain.
     pub(super) fn forget_listed(&mut self, service: &ServiceKey, list: &List) {
-        let listed = LazyCell::new(|| list.iter().map(|it| it.key.to_string()).collect::<BTreeSet<_>>());
         self.questions
-            .retain(|drain, question| question.service != *service || drain.addresses.is_disjoint(&listed));
+            .retain(|drain, question| question.service != *service || !drain.is_about(list));
     }
 
     pub(super) fn has_questions(&mut self, now: Instant) -> bool {
@@ -190,9 +188,10 @@ pub(crate) fn report(parts: &Parts, drains: &Mutex<Drains>, drain: &Drain) -> Op
         drains.lock().questions.remove(drain);
         return None;
     }
+    let drained = drain.drained();
     let edits = snapshot.instances.iter().filter_map(|it| {
         let at_ms = it.edited.as_ref()?.by.at_ms;
-        drain.addresses.contains(&it.key.to_string()).then_some(at_ms)
+        drained.contains(&it.key).then_some(at_ms)
     });
     let edited_ms = edits.max();
     drains.lock().ask(drain, service, edited_ms, now)

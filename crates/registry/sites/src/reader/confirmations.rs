@@ -6,6 +6,7 @@ use crate::protocol::{DRAINS_MAX, Drain, Listing};
 use futures_util::future::join_all;
 use muster_admin_model::drains::{Kind, Overrides, Verdict};
 use muster_admin_model::sites::SiteDrain;
+use muster_model::AddressSet;
 use muster_operations::drain_times::CALLER_CACHE_MAX;
 use muster_operations::selection::address;
 use muster_operations::{Operations, drains};
@@ -101,7 +102,8 @@ async fn verdict(parts: &Parts, site: &Site, operations: &Operations, drain: &Dr
     // Another instance at the same address stays listed.
     let listed = parts.naming.snapshot(&parts.context(), &service).ok()?;
     let mut addresses: Vec<_> = drain.addresses.iter().filter_map(|it| address(it)).collect();
-    addresses.retain(|address| listed.instances.binary_search_by(|it| it.key.cmp(address)).is_err());
+    let listed: AddressSet = listed.instances.iter().map(|it| &it.key).collect();
+    addresses.retain(|address| !listed.contains(address));
     let caller_cache = drain
         .caller_cache_ms
         .map(|ms| Duration::from_millis(ms).min(CALLER_CACHE_MAX));

@@ -9,7 +9,7 @@
 //!   the instance: this node *reclaims* it with a newer write. A deregistration by address, such as an operator's, does remove
 //!   it, whoever publishes it. Every client may publish it again afterwards.
 //! - A connection publishes what its client says. What operators have changed is not part of that, and stays when the
-//!   owner changes or the client reconnects ([`Instance::with_edits_of`]).
+//!   owner changes, the client reconnects, or it changes other fields. See [`succession`](super::succession).
 
 use super::digest::Leaf;
 use super::record::{Body, InstanceState, Record, Release, Removal};

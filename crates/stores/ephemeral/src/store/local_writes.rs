@@ -68,7 +68,7 @@ impl Store {
     /// Registers an instance. `by` is the connection that publishes it, or `None` if beats will renew its lease.
     ///
     /// Invariant: after `Ok`, the instance is listed, and its lease is fresh and belongs to this registration. What operators have
-    /// changed stays if the client repeats its registration. Returns the write for the other members, or `None` if nothing changed.
+    /// changed stays as [`succession`](super::succession) says. Returns the write for the other members, or `None` if nothing changed.
     pub(super) fn write(
         &self,
         service: &ServiceKey,
@@ -87,9 +87,9 @@ impl Store {
         }
         let current = known.as_ref().map(|record| record.state());
         let before = current.as_ref().and_then(InstanceState::listed);
-        let unedited = current
-            .as_ref()
-            .and_then(|current| self.keep_edits(&mut instance, current));
+        let edited = (known.as_ref().zip(current.as_ref()))
+            .and_then(|(record, current)| self.with_kept_edits(&instance, by, record, current));
+        let unedited = edited.map(|edited| Arc::new(std::mem::replace(&mut instance, edited)));
         let take_lease = |record: &Record, listed: Arc<Instance>| {
             record.lease.beat(now);
             if let Some(connection) = by {
@@ -138,13 +138,6 @@ impl Store {
             take_lease(&record, listed);
         }
         Ok(Some(applied))
-    }
-
-    /// Applies the operators' edits in `current` to a registration that repeats the edited one (G12). Returns the instance as the
-    /// client has sent it, or `None` if no edit applies.
-    fn keep_edits(&self, registered: &mut Instance, current: &InstanceState) -> Option<Arc<Instance>> {
-        let edited = registered.with_edits_of(self.edited_before(current)?)?;
-        Some(Arc::new(std::mem::replace(registered, edited)))
     }
 
     /// Marks a connection whose client has [moved](super::moves) here. The client may move again, and its instances must outlast that.

@@ -91,7 +91,7 @@ impl Store {
         let more_bulk =
             (wanted.values().map(bulk).sum::<usize>()).saturating_sub(bulk_of_all(published.iter().flatten()));
         let more = wanted.keys().filter(|key| !before.contains(*key)).count() + more_bulk;
-        let Some(reserved) = self.reserve(service, wanted.values()) else {
+        let Some(reserved) = self.reserve(connection, service, wanted.values()) else {
             return (Vec::new(), Err(self.full()));
         };
         if !self.publications.open_list(connection, service, more) {
@@ -205,17 +205,18 @@ impl Store {
     }
 
     /// Reserves capacity for the instances that a list adds, and for metadata that becomes longer.
-    fn reserve<'a>(&self, service: &ServiceKey, list: impl Iterator<Item = &'a Instance>) -> Option<Reservation<'_>> {
+    fn reserve<'a>(
+        &self,
+        connection: ConnectionId,
+        service: &ServiceKey,
+        list: impl Iterator<Item = &'a Instance>,
+    ) -> Option<Reservation<'_>> {
         let needed = |instance: &Instance| {
-            let Some(state) = self
-                .record(key_hash(service, &instance.key))
-                .map(|record| record.state())
-            else {
+            let Some(record) = self.record(key_hash(service, &instance.key)) else {
                 return room_for(None, instance);
             };
-            let kept = self
-                .edited_before(&state)
-                .and_then(|known| instance.with_edits_of(known));
+            let state = record.state();
+            let kept = self.with_kept_edits(instance, Some(connection), &record, &state);
             room_for(state.listed(), kept.as_ref().unwrap_or(instance))
         };
         self.capacity.reserve(list.map(needed).sum())

@@ -227,8 +227,7 @@ impl InstanceState {
                 let event = InstanceEvent::between(earlier, instance);
                 let cause = match event {
                     InstanceEvent::Healthy | InstanceEvent::Unhealthy => self.cause_of_health(before),
-                    // Each edit by an operator leaves a new mark.
-                    _ if instance.edited.is_some() && instance.edited != earlier.edited => ChangeCause::Edit,
+                    _ if has_new_editor(earlier, instance) => ChangeCause::Edit,
                     _ => ChangeCause::Request,
                 };
                 Some((event, cause))
@@ -275,6 +274,12 @@ impl InstanceState {
         bytes[24] = self.is_tombstone().into();
         xxh3_64(&bytes)
     }
+}
+
+/// Each edit by an operator names its author and time. A client that changes its values under an edit keeps both.
+fn has_new_editor(before: &Instance, after: &Instance) -> bool {
+    let earlier = before.edited.as_ref().map(|mark| &mark.by);
+    after.edited.as_ref().is_some_and(|mark| Some(&mark.by) != earlier)
 }
 
 /// The kind of a state in one byte, so that a beat needs no lock to read it.

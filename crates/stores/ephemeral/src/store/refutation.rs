@@ -173,17 +173,24 @@ fn without_timeout_mark(marked: &InstanceState) -> InstanceState {
     healthy
 }
 
-/// Returns `kept` with an operator's edit in `lost`, if the edit was made later and the client has only repeated its registration.
-/// This is the result if the edit had waited for the registration.
+/// Returns `kept` with an operator's edit in `lost`, if the edit was made later and the client has only repeated its registration,
+/// or has changed other fields over a connection to the same member. This is the result if the edit had waited for the registration.
 pub(super) fn with_later_edit(mut kept: InstanceState, lost: &InstanceState) -> InstanceState {
     let edited_ms = |state: &InstanceState| Some(state.edited()?.edited.as_ref()?.by.at_ms);
     let is_later = edited_ms(lost) >= Some(kept.life().millis()) && edited_ms(lost) > edited_ms(&kept);
+    let has_same_holder = kept.held_by.is_some() && kept.held_by == lost.held_by;
     if let (true, Body::Listed(listed), Some(edited)) = (is_later, &mut kept.body, lost.edited()) {
         let reset = InstanceEdit {
             reset: true,
             ..InstanceEdit::default()
         };
-        if let Some(both) = reset.apply(listed).with_edits_of(edited) {
+        let registered = reset.apply(listed);
+        let both = match has_same_holder {
+            // A state does not name its connection, so the drain of a process could hit its successor.
+            true => registered.with_untouched_edits_of(&edited.as_restarted(), edited),
+            false => registered.with_edits_of(edited),
+        };
+        if let Some(both) = both {
             *listed = Arc::new(both);
         }
     }

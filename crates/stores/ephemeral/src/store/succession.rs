@@ -1,9 +1,38 @@
-//! Keeps the changes of operators when an address passes to another connection.
+//! Decides which changes of operators stay when an address is registered again, or passes to another connection (G12).
+//!
+//! Invariant: while a connection publishes an address, an edit of a field ends only when its client changes that field. Only the
+//! member with the connection applies this rule. The others store the result, so they can be of any release.
 
-use super::record::InstanceState;
-use muster_model::{Instance, InstanceEdit, MetadataEdit};
-use std::collections::BTreeMap;
+use super::Store;
+use super::record::{InstanceState, Record};
+use muster_model::{ConnectionId, Instance};
+use std::borrow::Cow;
 use std::sync::Arc;
+
+impl Store {
+    /// Returns `registered` with the edits in `current` that it keeps, or `None` if it keeps none. `by` is its connection.
+    pub(super) fn with_kept_edits(
+        &self,
+        registered: &Instance,
+        by: Option<ConnectionId>,
+        record: &Record,
+        current: &InstanceState,
+    ) -> Option<Instance> {
+        let known: &Instance = self.edited_before(current)?;
+        let published = |connection| self.publications.instance(connection, &record.service, &record.key);
+        let Some(before) = by.and_then(published) else {
+            // Only the values tell a reconnect from a new process.
+            return registered.with_edits_of(known);
+        };
+        let has_lease = current.held_by == self.here() && record.lease.connection() == by;
+        // A process that has drained itself has not drained its replicas.
+        let known = match has_lease {
+            true => Cow::Borrowed(known),
+            false => known.as_restarted(),
+        };
+        registered.with_untouched_edits_of(&known, &before)
+    }
+}
 
 /// Returns what is listed when a connection gets the lease of `known` without a new registration: `published`, with what operators
 /// have changed. The connection may belong to a replica with other values, so each change is made again.
@@ -12,27 +41,6 @@ pub(super) fn published_over(published: Arc<Instance>, known: &InstanceState) ->
     let Some(known) = known.edited().map(|known| known.as_restarted()) else {
         return published;
     };
-    let Some(mark) = &known.edited else {
-        return published;
-    };
-    if let Some(kept) = published.with_edits_of(&known) {
-        return Arc::new(kept);
-    }
-    let registered = &mark.registered;
-    let before: BTreeMap<_, _> = registered.metadata.iter().collect();
-    let changed = known
-        .metadata
-        .iter()
-        .filter(|(key, value)| before.get(key) != Some(value));
-    let changed = changed.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-    let removed = registered.metadata.without_keys_of(&known.metadata);
-    let metadata = published.metadata.without_keys_of(&removed).merged(&changed);
-    let edit = InstanceEdit {
-        weight: (known.weight != registered.weight).then_some(known.weight),
-        enabled: (known.enabled != registered.enabled).then_some(known.enabled),
-        metadata: Some(MetadataEdit::Replace(metadata)),
-        by: Some(mark.by.clone()),
-        ..InstanceEdit::default()
-    };
-    Arc::new(edit.apply(&published))
+    let edited = published.with_untouched_edits_of(&known, &published);
+    edited.map_or(published, Arc::new)
 }

@@ -525,7 +525,7 @@ async fn an_operators_edit_ends_with_the_life_of_the_registration() {
         &|| {
             nodes[2].store.deregister(&s, &key(1));
         },
-        &|| drop(nodes[0].store.publish(ONE, &s, vec![other.clone()]).unwrap()),
+        &|| drop(nodes[0].store.publish(TWO, &s, vec![other.clone()]).unwrap()),
     ];
     for leave in leaves {
         nodes[0].publish(ONE, &s, &[1]);
@@ -542,6 +542,7 @@ async fn an_operators_edit_ends_with_the_life_of_the_registration() {
                 .all(|node| *node.store.instance(&s, &key(1)).unwrap() == instance(1))
         );
     }
+    nodes[0].end(TWO);
     nodes[1].store.edit(&s, &key(1), by_anna(false)).unwrap();
     millis(20).await;
     nodes[0].end(ONE);

@@ -191,6 +191,17 @@ async fn an_edit_stays_if_the_client_reconnects_at_the_same_time() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_edit_stays_if_the_client_changes_another_field_at_the_same_time() {
+    let (network, s) = (Network::new(), service("a"));
+    let nodes = ready_cluster(&network, 3).await;
+    nodes[0].store.publish(CONNECTION, &s, vec![instance(1)]).unwrap();
+    let change = || drop(nodes[0].store.publish(CONNECTION, &s, vec![weighing(9.0)]));
+    race(&network, change, || edit(&nodes[1], disable())).await;
+    let listed = agreed(&nodes).await.unwrap();
+    assert_eq!((listed.enabled, listed.weight.get()), (false, 9.0));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_registration_stays_that_follows_the_deregistration_and_precedes_the_refutation() {
     let (network, s) = (Network::new(), service("a"));
     let nodes = ready_cluster(&network, 3).await;

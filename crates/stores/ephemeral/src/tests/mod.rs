@@ -11,6 +11,7 @@ mod long_partitions;
 mod mass_silence;
 mod merge;
 mod older_members;
+mod random_edits;
 mod random_faults;
 mod renewals;
 mod saved_changes;

@@ -2,6 +2,8 @@
 //!
 //! Each subscriber has its own socket on an address of 127.0.0.0/8, and acknowledges as Java does. The program needs as many open
 //! files as subscribers (`ulimit -n`).
+//!
+//! After each round, the floor is measured: one thread sends the same datagram to the same sockets in a plain loop of `sendto`.
 
 use crate::servers::Servers;
 use anyhow::{Context, Result, ensure};
@@ -9,7 +11,7 @@ use clap::Args;
 use hdrhistogram::Histogram;
 use muster_benches::peers::Running;
 use muster_benches::push::{Http, fresh_service, now, read_datagram};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -55,8 +57,9 @@ async fn measure(args: &FanOut, running: &Running) -> Result<()> {
         addresses.push(socket.local_addr()?);
         listening.spawn(listen(socket, round.clone(), told.clone()));
     }
-    let mut rounds = Vec::new();
-    for n in 1..=args.rounds {
+    let (mut rounds, mut floors) = (Vec::new(), Vec::new());
+    // The floor has the even numbers.
+    for n in (1..2 * args.rounds).step_by(2) {
         // Renews the subscription, as a client does that polls every few seconds.
         for address in &addresses {
             http.subscribe(&service, *address)?;
@@ -68,13 +71,38 @@ async fn measure(args: &FanOut, running: &Running) -> Result<()> {
         http.change(&service, n)?;
         rounds.push(collect(&mut heard, args.subscribers, n, start, args.wait_s).await?);
         tokio::time::sleep(Duration::from_millis(1_000)).await;
+
+        let (datagram, addresses) = (datagram_with(&mut http, &service, n + 1)?, addresses.clone());
+        let socket = std::net::UdpSocket::bind("127.0.0.1:0")?;
+        round.store(n + 1, Ordering::Release);
+        let start = now();
+        let sending = std::thread::spawn(move || send_to_all(socket, &datagram, &addresses));
+        floors.push(collect(&mut heard, args.subscribers, n + 1, start, args.wait_s).await?);
+        let _open_for_acks = sending.join().expect("sending does not panic")?;
+        tokio::time::sleep(Duration::from_millis(500)).await;
     }
-    print(args, &rounds);
+    print(args, &rounds, &floors);
     ensure!(
-        rounds.iter().all(|round| round.missed == 0),
+        rounds.iter().chain(&floors).all(|round| round.missed == 0),
         "some subscribers were not told"
     );
     Ok(())
+}
+
+/// Returns a datagram with the current list, in which the counter is `n`.
+fn datagram_with(http: &mut Http, service: &str, n: u64) -> Result<Vec<u8>> {
+    let list = http.call("GET", &format!("/nacos/v1/ns/instance/list?serviceName={service}"))?;
+    let mut list: serde_json::Value = serde_json::from_slice(&list)?;
+    list["hosts"][0]["metadata"]["n"] = n.to_string().into();
+    let datagram = serde_json::json!({"type": "dom", "data": list.to_string(), "lastRefTime": 1_u64 << 52});
+    Ok(datagram.to_string().into_bytes())
+}
+
+fn send_to_all(socket: std::net::UdpSocket, datagram: &[u8], addresses: &[SocketAddr]) -> Result<std::net::UdpSocket> {
+    for address in addresses {
+        socket.send_to(datagram, address)?;
+    }
+    Ok(socket)
 }
 
 async fn listen(socket: UdpSocket, round: Arc<AtomicU64>, told: mpsc::Sender<(u64, Instant)>) -> Result<()> {
@@ -117,14 +145,15 @@ async fn collect(
     Ok(Round { micros, missed })
 }
 
-fn print(args: &FanOut, rounds: &[Round]) {
+fn print(args: &FanOut, rounds: &[Round], floors: &[Round]) {
     let ms = |round: &Round, quantile| round.micros.value_at_quantile(quantile) as f64 / 1_000.0;
     if args.json {
-        let rounds = rounds.iter().map(|round| {
+        let rounds = rounds.iter().zip(floors).map(|(round, floor)| {
             serde_json::json!({
                 "p50_ms": ms(round, 0.5),
                 "p99_ms": ms(round, 0.99),
                 "all_ms": ms(round, 1.0),
+                "sendto_ms": ms(floor, 1.0),
                 "missed": round.missed,
             })
         });
@@ -137,16 +166,18 @@ fn print(args: &FanOut, rounds: &[Round]) {
     }
     println!("{} subscribers of one service", args.subscribers);
     println!(
-        "{:>5} {:>9} {:>9} {:>9} {:>7}",
-        "round", "p50 ms", "p99 ms", "all ms", "missed"
+        "{:>5} {:>9} {:>9} {:>9} {:>10} {:>6} {:>7}",
+        "round", "p50 ms", "p99 ms", "all ms", "sendto ms", "ratio", "missed"
     );
-    for (n, round) in rounds.iter().enumerate() {
+    for (n, (round, floor)) in rounds.iter().zip(floors).enumerate() {
         println!(
-            "{:>5} {:>9.2} {:>9.2} {:>9.2} {:>7}",
+            "{:>5} {:>9.2} {:>9.2} {:>9.2} {:>10.2} {:>6.2} {:>7}",
             n + 1,
             ms(round, 0.5),
             ms(round, 0.99),
             ms(round, 1.0),
+            ms(floor, 1.0),
+            ms(round, 1.0) / ms(floor, 1.0),
             round.missed
         );
     }

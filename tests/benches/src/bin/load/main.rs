@@ -7,7 +7,7 @@
 //! cargo xtask bench load beside register --protocol grpc  compares muster, r-nacos and a constant answer
 //! cargo xtask bench load sweep list --plot list.svg       delays at rates up to what the server can do
 //! cargo xtask bench load deployment                       what subscribers receive while a large service is replaced
-//! cargo xtask bench load grpc-push --nodes 3              from a change to gRPC subscribers; push-delay and fan-out for UDP
+//! cargo xtask bench load grpc-push --nodes 3              from a change to gRPC subscribers; push-delay, large-push and fan-out for UDP
 //! cargo xtask bench load configs                          the memory for 100 MB of configurations
 //! cargo xtask bench load fetch --nodes 3                  what Eureka clients fetch, with 100,000 instances
 //! cargo xtask bench load memory                           a million ephemeral instances come and go
@@ -40,6 +40,7 @@ mod grpc_push;
 mod import;
 mod instructions;
 mod java;
+mod large_push;
 mod logins;
 mod memory;
 mod page;
@@ -102,7 +103,9 @@ enum What {
     GrpcPush(grpc_push::GrpcPush),
     /// Measure the time from a change to a UDP subscriber at the same node, and at another one
     PushDelay(push_delay::PushDelay),
-    /// Measure the time until very many UDP subscribers have a change
+    /// Measure the time from a change of a large service until a UDP subscriber has fetched the list
+    LargePush(large_push::LargePush),
+    /// Measure the time until very many UDP subscribers have a change, beside a plain loop of sendto
     FanOut(fan_out::FanOut),
     /// Measure the memory of a node while configurations are written, and after a restart
     Configs(configs::Configs),
@@ -266,6 +269,7 @@ async fn main() -> Result<()> {
         What::Deployment(deployment) => deployment.run().await,
         What::GrpcPush(push) => push.run().await,
         What::PushDelay(push) => push.run().await,
+        What::LargePush(push) => push.run().await,
         What::FanOut(push) => push.run().await,
         What::Configs(configs) => configs.run().await,
         What::ConfigSpeed(speed) => speed.run().await,

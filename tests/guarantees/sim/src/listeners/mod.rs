@@ -271,10 +271,11 @@ impl Listeners {
             datagram_bytes_max: 64 * 1024,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: match target {
                 Target::Connection { .. } => naming.before_next_list_ms(),
-                Target::Udp(_) => 0,
+                Target::Udp(_) | Target::UdpById { .. } => 0,
             },
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),

@@ -165,6 +165,7 @@ impl Caller {
             datagram_bytes_max: usize::MAX,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,

@@ -285,7 +285,7 @@ impl Running {
     /// Delivers the acknowledgement of a push.
     pub fn serve_ack(&self, token: u64, target: Target) {
         match target {
-            Target::Udp(from) => {
+            Target::Udp(from) | Target::UdpById { named: from, .. } => {
                 self.within(|parts| parts.core.push.acked(token, from));
             }
             Target::Connection { id, .. } => {

@@ -76,6 +76,7 @@ async fn a_change_of_one_of_five_thousand_instances_is_encoded_once_for_five_tho
             datagram_bytes_max: 0,
             reads_answer_first: false,
             delays_beat_after_change: false,
+            fetches_gzip: false,
             takes_deltas: false,
             earliest_ms: 0,
             reported_ip: None,

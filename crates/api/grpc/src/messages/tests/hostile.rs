@@ -16,9 +16,9 @@ const WITH_STORES: [&str; 11] = [
 ];
 
 #[tokio::test]
-async fn an_unreadable_request_returns_502_and_changes_nothing() {
+async fn an_unreadable_request_is_refused_and_changes_nothing() {
     let rig = Rig::start();
-    let (one, _asked) = rig.connect(1);
+    let ((one, _asked), (java, _also_asked)) = (rig.connect_as(RUST, 1), rig.connect(2));
     let good = r#"{"namespace":"public","serviceName":"s","groupName":"g","type":"registerInstance","instance":{"ip":"1.1.1.1","port":80},"instances":[{"ip":"1.1.1.1"}],"subscribe":true,"groupKeyPattern":"public>>g>>*","watchType":"WATCH""#;
     let deep = format!(r#"{{"x":{}"#, "[".repeat(1_000_000));
     let long = format!(
@@ -34,6 +34,11 @@ async fn an_unreadable_request_returns_502_and_changes_nothing() {
             assert_eq!(
                 (&answer["resultCode"], &answer["success"]),
                 (&json!(500), &json!(false))
+            );
+            let (found, text) = rig.ask(&java, name, body).await;
+            assert!(
+                found != "ErrorResponse" && text.contains(r#""errorCode":400"#),
+                "{name} {shown}"
             );
         }
     }

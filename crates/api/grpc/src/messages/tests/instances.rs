@@ -99,9 +99,10 @@ async fn persistent_instances_belong_to_no_connection() {
 }
 
 #[tokio::test]
-async fn the_error_for_a_service_of_the_other_kind_has_the_type_of_the_request_and_the_text_of_nacos() {
+async fn the_error_for_a_service_of_the_other_kind_has_the_text_of_nacos() {
     let rig = Rig::start();
-    let (one, _asked) = rig.connect(1);
+    let (one, _asked) = rig.connect_as(GO, 1);
+    let (java, _asked) = rig.connect(2);
     let context = rig.bed.context();
     for (name, kind) in [("e", Kind::Ephemeral), ("p", Kind::Persistent)] {
         let registered = instance("2.2.2.2:80", kind);
@@ -131,13 +132,24 @@ async fn the_error_for_a_service_of_the_other_kind_has_the_type_of_the_request_a
             body,
             format!(r#"{{"resultCode":400,"errorCode":400,"message":"{text}","success":false}}"#)
         );
+        let body = request("registerInstance", name, "1.1.1.1");
+        assert_eq!(
+            rig.json(&java, message, "InstanceResponse", &body).await["message"],
+            text
+        );
     }
 }
 
 #[tokio::test]
-async fn invalid_registrations_are_refused_as_errors_and_change_nothing() {
+async fn invalid_registrations_change_nothing_and_only_go_and_rust_get_an_error_response() {
     let rig = Rig::start();
-    let (one, _asked) = rig.connect(1);
+    let ((one, _asked), (rust, _also_asked)) = (rig.connect_as(GO, 1), rig.connect_as(RUST, 2));
+    let others = [
+        (3, "Nacos-Java-Client:v2.4.3"),
+        (4, "Nacos-Python-Client:v3.2.0"),
+        (5, ""),
+    ];
+    let others = others.map(|(id, agent)| rig.connect_as(agent, id));
     let with = |pairs: Value| {
         json!({"serviceName":"s","type":"registerInstance","instance":{"ip":"1.1.1.1","port":80,"metadata":pairs}})
             .to_string()
@@ -175,6 +187,13 @@ async fn invalid_registrations_are_refused_as_errors_and_change_nothing() {
                 answer,
                 json!({"resultCode":400,"errorCode":400,"message":message,"success":false})
             );
+            assert_eq!(rig.json(&rust, kind, "ErrorResponse", &body).await, answer);
+            for (other, _) in &others {
+                assert_eq!(
+                    rig.json(other, kind, "InstanceResponse", &body).await,
+                    json!({"resultCode":500,"errorCode":400,"message":message,"success":false})
+                );
+            }
         }
     }
     assert_eq!(rig.bed.naming.counts().instances, 0);

@@ -30,6 +30,9 @@ use tracing::Span;
 
 type ServerRequests = UnboundedReceiver<(&'static str, Bytes)>;
 
+const GO: &str = "Nacos-Go-Client:v2.3.5";
+const RUST: &str = "Nacos-Rust-Client:0.8.3";
+
 fn peer() -> SocketAddr {
     "10.0.0.5:51234".parse().unwrap()
 }
@@ -61,6 +64,10 @@ impl Rig {
 
     fn connect(&self, id: u64) -> (Arc<Connection>, ServerRequests) {
         Connection::stub(ConnectionId(id), peer())
+    }
+
+    fn connect_as(&self, agent: &str, id: u64) -> (Arc<Connection>, ServerRequests) {
+        Connection::stub_of(agent, ConnectionId(id), peer())
     }
 
     /// Returns the type and the text of the response.

@@ -6,7 +6,9 @@ use super::key_plan::ALL_KEYS_LEFT;
 use crate::frame::CheckFailed;
 use crate::output::{Output, counted, note};
 use anyhow::ensure;
-use muster_config_files::{Exemption, FileComparison, KeyRow, KeyState, Profiles, Side, is_dubbo_group, unified_diff};
+use muster_config_files::{
+    Exemption, FileComparison, KeyRow, KeyState, Profiles, Side, is_written_by_dubbo, unified_diff,
+};
 use muster_model::{ConfigDraft, ConfigKey};
 use serde::Serialize;
 use std::fmt::Display;
@@ -67,7 +69,7 @@ impl FileReport {
         if arguments.leave.iter().any(|it| it.covers(&key.to_string())) {
             return Self::skipped(key, "--leave names it");
         }
-        if is_dubbo_group(key.group.as_str()) {
+        if is_written_by_dubbo(key.group.as_str(), key.id.as_str()) {
             return Self::skipped(key, Exemption::Dubbo);
         }
         match (source, target) {

@@ -3,7 +3,7 @@
 use super::command::Selection;
 use super::exported_folder::cluster_id;
 use super::lists::{all_of, namespaces, scope_of};
-use super::rollback::row_of;
+use super::rollback_goal::row_of;
 use crate::connection::Connection;
 use crate::output::{Output, counted, note};
 use anyhow::{Context, bail, ensure};

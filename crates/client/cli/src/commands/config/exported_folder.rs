@@ -312,6 +312,17 @@ impl ExportedFolder {
         last.is_some_and(|it| it.write.written.md5 == md5_of(&file.content))
     }
 
+    /// Whether the last write of the item is an import of this folder, and is newer than `revision`.
+    pub(super) async fn has_imported_after(&self, revision: u64, item: &Item, client: &Client) -> bool {
+        let history = client.annotated_config_history(&item.key(&NamespaceId::public())).await;
+        // An import needs only the permission to write.
+        let last = history.ok().and_then(|it| it.writes.into_iter().next());
+        last.is_some_and(|it| {
+            let is_import = matches!(self.mark.read(&it.note), (Writer::Import { .. }, _));
+            is_import && it.write.written.revision > revision
+        })
+    }
+
     /// Returns the note for the imported versions.
     pub(super) fn marked(&self, typed: &str) -> String {
         let marked = self.mark.added_to(typed);

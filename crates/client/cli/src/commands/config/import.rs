@@ -16,6 +16,9 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+const FUTILE: &str = "nothing is overwritten, because only the cluster has changed; `muster config export` brings its changes into \
+                      the folder, and --revert goes back to the files";
+
 /// Checks the syntax of the contents that were read from `source`.
 pub(super) fn check(bundle: &Bundle, source: &Path, no_check: bool) -> anyhow::Result<()> {
     let mut is_valid = true;
@@ -95,7 +98,10 @@ pub(super) async fn run(
         Some(named) => replaced_outside(named, &items, &plan.report, ends_grays),
         None => BTreeSet::new(),
     };
-    let is_futile = plan.only_skips_differences() && !ends_grays;
+    let is_futile = match folder {
+        Some(folder) => plan.is_futile(folder, options.writing.end_gray, client).await,
+        None => false,
+    };
     let is_accepted = fits.is_ok() && !is_futile && elsewhere.is_empty() && !plan.report.steps.iter().any(is_refused);
     let is_sent = is_accepted && !options.dry_run;
     let is_proposed = is_sent && writing.propose;
@@ -124,10 +130,14 @@ pub(super) async fn run(
         preview: safeguards.preview.as_ref(),
         report: &plan.report,
         context_option: &context_option,
+        is_accepted,
         is_written,
         is_proposed,
     };
     outcome.print(&options, client, output).await?;
+    if options.dry_run && !namespaces.is_empty() {
+        note_right_to_create_namespaces(client).await;
+    }
     ensure!(
         elsewhere.is_empty(),
         "the source would also replace configurations in other namespaces: {}; add --all-namespaces to replace them",
@@ -135,12 +145,13 @@ pub(super) async fn run(
     );
     fits?;
     explain_refusals(&plan.report.steps, policy)?;
-    // Whoever restores from an export must not believe that it has worked.
-    ensure!(
-        !is_futile || options.dry_run,
-        "nothing is overwritten, because only the cluster has changed; `muster config export` brings its changes into the folder, \
-         and --revert goes back to the files"
-    );
+    match (is_futile, options.dry_run) {
+        (false, _) => {}
+        // Whoever restores from an export must not believe that it has worked.
+        (true, false) => bail!(FUTILE),
+        // Scripts rely on the success of this dry run.
+        (true, true) => note(format!("without --dry-run, the import fails: {FUTILE}")),
+    }
     Ok(())
 }
 
@@ -174,6 +185,7 @@ struct Outcome<'a> {
     report: &'a ImportReport,
     /// The end of an advised command.
     context_option: &'a str,
+    is_accepted: bool,
     is_written: bool,
     is_proposed: bool,
 }
@@ -193,6 +205,9 @@ impl Outcome<'_> {
             });
             if let Some(preview) = self.preview {
                 answer["files"] = preview.files.clone();
+            }
+            if options.dry_run {
+                answer["would_fail"] = json!(!self.is_accepted);
             }
             if self.is_proposed {
                 answer["proposal"] = json!(self.report.proposal);
@@ -300,6 +315,16 @@ async fn namespaces_to_create(
         ));
     }
     Ok(Vec::new())
+}
+
+/// The plan of the servers covers only configurations, and a user cannot list their own permissions.
+async fn note_right_to_create_namespaces(client: &Client) {
+    let identity = client.identity().await;
+    if identity.is_ok_and(|it| it.access_mode == "enforced" && !it.is_admin) {
+        note(
+            "without --dry-run, the import fails unless you may create namespaces, which needs the permission 'cluster' w",
+        );
+    }
 }
 
 /// Returns the namespaces that nobody has created in the cluster.

@@ -65,6 +65,8 @@ pub(super) struct Plan<'a> {
     needs_revisions: bool,
     /// The steps that the command has decided, by the place of their item. These items are not sent.
     held_back: BTreeMap<usize, ImportStep>,
+    /// The revision of the newest change in the cluster for which a file is skipped.
+    skipped_revision: Option<u64>,
     /// With a step for each item.
     pub(super) report: ImportReport,
 }
@@ -82,6 +84,7 @@ impl<'a> Plan<'a> {
             policy,
             needs_revisions: safeguards.preview.is_some(),
             held_back: BTreeMap::new(),
+            skipped_revision: None,
             report: ImportReport::default(),
         };
         plan.hold_back_long_contents(client).await?;
@@ -224,6 +227,11 @@ impl<'a> Plan<'a> {
                     "not what another checkout has imported (pull its commit, or add --revert)",
                 ),
             };
+            if effect == ImportEffect::Skip {
+                // If the history has dropped the change, no import is known to be newer.
+                let revision = history.first().map_or(u64::MAX, |it| it.write.written.revision);
+                self.skipped_revision = self.skipped_revision.max(Some(revision));
+            }
             self.hold_back(
                 place,
                 effect,
@@ -233,11 +241,33 @@ impl<'a> Plan<'a> {
         Ok(())
     }
 
-    /// Whether all that differs is held back as outdated, so that the import would change no content.
-    pub(super) fn only_skips_differences(&self) -> bool {
+    fn writes_something(&self, ends_grays: bool) -> bool {
         let is_written = |step: &ImportStep| matches!(step.effect, ImportEffect::Create | ImportEffect::Update);
-        let skips = self.held_back.values().any(|step| step.effect == ImportEffect::Skip);
-        skips && !self.report.steps.iter().any(is_written)
+        let ends_gray = ends_grays && !self.report.grays.is_empty();
+        ends_gray || self.report.steps.iter().any(is_written)
+    }
+
+    /// Whether the import would change nothing, although files differ from the cluster.
+    ///
+    /// An import that has written something beside the same skipped files has succeeded, so its repetition is not futile.
+    pub(super) async fn is_futile(&self, folder: &ExportedFolder, ends_grays: bool, client: &Client) -> bool {
+        let Some(skipped) = self.skipped_revision else {
+            return false;
+        };
+        if self.writes_something(ends_grays) {
+            return false;
+        }
+        for (item, step) in self.items.iter().zip(&self.report.steps) {
+            // The end of a gray version leaves the revision of the main content as it is.
+            let may_be_newer = ends_grays || self.report.revisions.get(&step.key) > Some(&skipped);
+            if step.effect == ImportEffect::Unchanged
+                && may_be_newer
+                && folder.has_imported_after(skipped, item, client).await
+            {
+                return false;
+            }
+        }
+        true
     }
 
     /// Holds back the items whose mask may replace a secret, if masks are refused. Other new masks get a note.

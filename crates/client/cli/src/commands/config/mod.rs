@@ -22,6 +22,7 @@ mod proposal;
 mod protect;
 mod publish;
 mod rollback;
+mod rollback_goal;
 mod source;
 mod target;
 mod versions;

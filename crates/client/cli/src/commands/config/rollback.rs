@@ -3,6 +3,9 @@
 use super::command::RollbackArgs;
 use super::delivery::{Outcome, Remainder, finish};
 use super::protect::note_verdict;
+use super::rollback_goal::{
+    goal_of, is_last_change_rollback, may_follow_deleting_rollback, only_ends_grays, row_of, undoes_only_main,
+};
 use super::target::{NO_HISTORY, Target, check_options, content_of, described, end_command, name_of, show_diff};
 use crate::Format;
 use crate::connection::{Connection, Rank};
@@ -10,7 +13,7 @@ use crate::names::shell_word;
 use crate::old_server::refuse_old_server;
 use crate::output::{Output, ask_or_warn, note};
 use anyhow::{anyhow, ensure};
-use muster_config_files::{HistoryRow, Retraction, RollbackError, RollbackStep, RollbackTarget, plan_rollback};
+use muster_config_files::{Retraction, RollbackStep, RollbackTarget, plan_rollback};
 use muster_sdk::configs::{
     ConfigHistory, ConfigOperation, ConfigPublication, ConfigVersion, ConfigWrite, GrayRelease, ServedConfig,
 };
@@ -66,18 +69,6 @@ pub(super) struct Plan {
     newest: u64,
     /// The gray versions whose clients keep what the rollback takes out of the main content.
     kept_by: Vec<GrayRelease>,
-}
-
-pub(super) fn row_of(write: &ConfigWrite) -> HistoryRow<'_> {
-    let version = &write.written;
-    HistoryRow {
-        number: version.version,
-        gray: version.gray.as_ref().map(|gray| &*gray.name),
-        is_creation: write.operation == ConfigOperation::Created,
-        is_removal: write.operation == ConfigOperation::Removed,
-        is_current: write.is_current,
-        write: (version.revision, version.modified_ms),
-    }
 }
 
 impl Plan {
@@ -364,75 +355,6 @@ impl Plan {
     }
 }
 
-/// Whether a rollback without a number leaves out what the last change has done to gray versions. A server before version 0.6.0 has to be
-/// told so: it would start a promoted gray version again in spite of `--end-gray`.
-fn undoes_only_main(arguments: &RollbackArgs, history: &ConfigHistory) -> bool {
-    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
-    let with_ends = |goal| plan_rollback(&rows, goal, true);
-    arguments.waiting.keep_gray
-        || arguments.writing.end_gray
-            && with_ends(RollbackTarget::LastChange) == with_ends(RollbackTarget::PreviousMain)
-}
-
-/// Returns the number of the main content if the last change has only moved clients into or out of a gray release, and `--end-gray` is
-/// given. An undo of that change would leave clients in the release, so all of them get the main content instead.
-fn main_in_place_of_undo(arguments: &RollbackArgs, history: &ConfigHistory) -> Option<u64> {
-    if arguments.version.is_some() || !arguments.writing.end_gray || arguments.waiting.keep_gray || arguments.delete {
-        return None;
-    }
-    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
-    let steps = plan_rollback(&rows, RollbackTarget::LastChange, false).ok()?;
-    let [
-        RollbackStep {
-            gray: Some(_),
-            from,
-            to,
-        },
-    ] = &steps[..]
-    else {
-        return None;
-    };
-    let md5_of = |number: u64| {
-        let write = history.writes.iter().find(|it| it.written.version == number)?;
-        Some(&write.written.md5)
-    };
-    let has_same_content = md5_of((*from)?)? == md5_of((*to)?)?;
-    let main = rows.iter().find(|row| row.is_current && row.gray.is_none())?;
-    has_same_content.then_some(main.number)
-}
-
-/// Returns a goal that means the same at the servers of all releases: the last change, or the number of a version.
-fn goal_of(arguments: &RollbackArgs, history: &ConfigHistory) -> Result<RollbackTarget, RollbackError> {
-    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
-    let wanted = match arguments.version {
-        Some(number) if arguments.to_all => return Ok(RollbackTarget::VersionToAll(number)),
-        Some(number) => return Ok(RollbackTarget::Version(number)),
-        None if arguments.delete => return Ok(RollbackTarget::LastChange),
-        None if undoes_only_main(arguments, history) => RollbackTarget::PreviousMain,
-        None => RollbackTarget::LastChangeWithoutDeletion,
-    };
-    let steps = plan_rollback(&rows, wanted, false)?;
-    if plan_rollback(&rows, RollbackTarget::LastChange, false).as_ref() == Ok(&steps) {
-        return Ok(RollbackTarget::LastChange);
-    }
-    let previous_main = steps.first().and_then(|step| step.to);
-    previous_main
-        .map(RollbackTarget::Version)
-        .ok_or(RollbackError::NoEarlierVersion)
-}
-
-async fn is_last_change_rollback(target: &Target<'_>) -> anyhow::Result<bool> {
-    let history = target.client.annotated_config_history(&target.key).await?;
-    let Some(newest) = history.writes.first().map(|it| row_of(&it.write)) else {
-        return Ok(false);
-    };
-    let mut last_change = history
-        .writes
-        .iter()
-        .take_while(|it| row_of(&it.write).is_written_with(&newest));
-    Ok(last_change.any(|it| it.rolled_back_to.is_some()))
-}
-
 /// In an incident, a second rollback is more often meant to finish the first than to undo it.
 fn doubt_of_second_rollback(target: &Target<'_>, plan: &Plan, cluster_option: &str) -> String {
     let doubt = "the last change was a rollback, so this brings back what that has taken away";
@@ -443,6 +365,42 @@ fn doubt_of_second_rollback(target: &Target<'_>, plan: &Plan, cluster_option: &s
             end_command(&target.key, gray)
         ),
         None => format!("{doubt}; to go further back, name a version"),
+    }
+}
+
+/// Returns why a person should look before the command undoes the last change.
+fn doubt_of_undo(
+    target: &Target<'_>,
+    plan: &Plan,
+    (history, arguments): (&ConfigHistory, &RollbackArgs),
+    follows_rollback: bool,
+    cluster_option: &str,
+) -> Option<String> {
+    if arguments.version.is_some() {
+        return None;
+    }
+    if follows_rollback {
+        return Some(doubt_of_second_rollback(target, plan, cluster_option));
+    }
+    (arguments.writing.end_gray && may_follow_deleting_rollback(history)).then(|| {
+        format!(
+            "the last change has deleted {}, and may have been a rollback; this brings back the deleted content",
+            target.key
+        )
+    })
+}
+
+/// `rolled_back` is the main version, if the last change was a rollback. That rollback can be the mistake that the user wants to undo.
+fn nothing_to_end(target: &Target<'_>, rolled_back: Option<u64>, cluster_option: &str) -> String {
+    let (key, name) = (&target.key, shell_word(&target.key));
+    match rolled_back {
+        Some(number) => format!(
+            "{key} is unchanged: the last change was a rollback, and all clients get version {number}; for another version, see \
+             `muster config history {name}{cluster_option}`, and run `muster config rollback {name} VERSION{cluster_option}`"
+        ),
+        None => format!(
+            "{key} is unchanged: it has no gray release, and --end-gray undoes neither a rollback nor the end of a gray release"
+        ),
     }
 }
 
@@ -470,7 +428,7 @@ fn cluster_option(connection: &Connection) -> String {
 
 pub(super) async fn run(
     target: &Target<'_>,
-    arguments: RollbackArgs,
+    mut arguments: RollbackArgs,
     connection: &Connection,
     output: &mut Output,
 ) -> anyhow::Result<()> {
@@ -480,11 +438,22 @@ pub(super) async fn run(
     let served = client.config(key, true).await?;
     let history = client.config_history(key).await?;
     ensure!(history.is_kept, NO_HISTORY);
-    let kept_main = main_in_place_of_undo(&arguments, &history);
-    let goal = match kept_main {
-        Some(number) => RollbackTarget::Version(number),
-        None => goal_of(&arguments, &history).map_err(|error| anyhow!("{key} {error}"))?,
-    };
+    let follows_rollback = arguments.version.is_none() && is_last_change_rollback(target).await?;
+    let keeps_main = only_ends_grays(&arguments, &history, follows_rollback);
+    let had_grays = !served.grays.is_empty();
+    if keeps_main {
+        // From the history, which the write checks. `served` can be from before a colleague's rollback.
+        let mut rows = history.writes.iter().map(row_of);
+        let Some(main) = rows.find(|row| row.is_current && row.gray.is_none()) else {
+            ensure!(
+                !had_grays,
+                "{key} has no main content; `muster config end` ends its gray releases"
+            );
+            return Outcome::new(false, nothing_to_end(target, None, ""), String::new()).show(output);
+        };
+        arguments.version = Some(main.number);
+    }
+    let goal = goal_of(&arguments, &history).map_err(|error| anyhow!("{key} {error}"))?;
     let mut number = match goal {
         RollbackTarget::Version(number) | RollbackTarget::VersionToAll(number) => Some(number),
         _ => None,
@@ -493,7 +462,7 @@ pub(super) async fn run(
     // The content before the deletion is the present one, so only a deletion would undo anything.
     if arguments.version.is_none() && number.is_some() && plan.changes_nothing() {
         ensure!(
-            !arguments.waiting.keep_gray && is_last_change_rollback(target).await?,
+            !arguments.waiting.keep_gray && follows_rollback,
             "nothing is undone, because {key} had the same content before its deletion; `muster config rollback {} --delete` \
              deletes it again",
             shell_word(&key)
@@ -517,11 +486,11 @@ pub(super) async fn run(
         target.key
     );
     let (sentences, diff) = plan.show(&arguments, output)?;
+    let cluster_option = cluster_option(connection);
+    let doubt = doubt_of_undo(target, &plan, (&history, &arguments), follows_rollback, &cluster_option);
     let mut waiting = arguments.waiting;
     let writer = client.config_writer(&options);
-    let cluster_option = cluster_option(connection);
-    if arguments.version.is_none() && kept_main.is_none() && is_last_change_rollback(target).await? {
-        let doubt = doubt_of_second_rollback(target, &plan, &cluster_option);
+    if let Some(doubt) = doubt {
         match arguments.dry_run || options.propose {
             true => note(doubt),
             false => ask_or_warn(doubt)?,
@@ -560,7 +529,8 @@ pub(super) async fn run(
     plan.warn_of_new_bases(target).await?;
     let published = plan.steps.iter().find(|step| step.to.is_some());
     let sentence = match (published.and_then(|step| step.to.as_ref()), written.changed) {
-        _ if kept_main.is_some() => format!("ended the gray releases of {key}"),
+        _ if keeps_main && had_grays => format!("ended the gray releases of {key}"),
+        _ if keeps_main => nothing_to_end(target, number.filter(|_| follows_rollback), &cluster_option),
         (Some(to), true) => format!("published version {} of {key} again", to.version),
         (Some(to), false) => format!("{key} is equal to version {} already", to.version),
         (None, _) => format!("undid the last change of {key}"),

@@ -238,7 +238,7 @@ pub(crate) async fn run(
 async fn kind_of(client: &Client, service: &ServiceKey, address: &InstanceKey) -> anyhow::Result<Kind> {
     let found = find_service(client, service).await?;
     let mut instances = found.instances.iter();
-    match instances.find(|one| address_of(one) == address.to_string()) {
+    match instances.find(|one| address.is_at(&address_of(one))) {
         Some(instance) if instance.kind == "persistent" => Ok(Kind::Persistent),
         Some(_) => Ok(Kind::Ephemeral),
         None => bail!("service {service} has no instance {address}"),

@@ -55,9 +55,8 @@ pub(crate) async fn run(
 
 /// `None` also if the server cannot tell, as before version 0.6.0.
 async fn last_refusal(service: &ServiceKey, address: &InstanceKey, client: &Client) -> Option<RefusedRegistration> {
-    let address = address.to_string();
     let is_meant = |it: &RefusedRegistration| {
-        it.address == address && ServiceKey::parse(&it.namespace, &it.group, &it.name).as_ref() == Ok(service)
+        address.is_at(&it.address) && ServiceKey::parse(&it.namespace, &it.group, &it.name).as_ref() == Ok(service)
     };
     client
         .refused_registrations()
@@ -89,10 +88,9 @@ fn explain(why: &Explanation, output: &mut Output) -> anyhow::Result<()> {
 
 /// Finds the last time when an instance has joined or left, if a member still remembers it.
 fn newest<'a>(changes: &'a Changes, address: &InstanceKey, event: &str) -> Option<&'a Change> {
-    let address = address.to_string();
     // The newest change comes first.
     let mut changes = changes.changes.iter();
-    changes.find(|change| change.event == event && change.address == address)
+    changes.find(|change| change.event == event && address.is_at(&change.address))
 }
 
 fn describe(change: &Change) -> String {

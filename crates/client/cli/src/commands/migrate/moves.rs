@@ -4,6 +4,7 @@ use super::command::ClientArgs;
 use super::print;
 use crate::output::{Output, note};
 use anyhow::{Context, ensure};
+use muster_model::is_same_host;
 use muster_sdk::Client;
 use muster_sdk::migration::{MOVED_MAX, MigrationClient, MigrationReport, MissingKind, MovedClients, Side};
 
@@ -46,7 +47,7 @@ fn fits_all_options(client: &MigrationClient, args: &ClientArgs, found: &Registe
         // Spring Cloud Alibaba names no application, but registers a service with its name.
         Some(_) => client.app.is_empty() && found.app.contains(&client.id),
     };
-    let fits_host = args.host.as_ref().is_none_or(|host| *host == client.host);
+    let fits_host = args.host.as_ref().is_none_or(|host| is_same_host(host, &client.host));
     let fits_service = args.service.is_none() || found.service.contains(&client.id);
     fits_app && fits_host && fits_service
 }

@@ -57,7 +57,7 @@ enum InTransit {
 /// Returns the key under which a client stores a list. On a connection, the clusters are not part of it.
 fn place(key: &SubscriptionKey) -> SubscriptionKey {
     let clusters = match key.target {
-        Target::Udp(_) => key.clusters.clone(),
+        Target::Udp(_) | Target::UdpById { .. } => key.clusters.clone(),
         Target::Connection { .. } => "".into(),
     };
     SubscriptionKey {
@@ -146,7 +146,9 @@ impl Net {
                 let carried = self.world.carried.get(&token).cloned();
                 let now = self.world.now;
                 let matched = match from {
-                    Target::Udp(address) => self.world.engine.acked(token, address, now).is_some(),
+                    Target::Udp(address) | Target::UdpById { named: address, .. } => {
+                        self.world.engine.acked(token, address, now).is_some()
+                    }
                     Target::Connection { id, .. } => self.world.engine.acked_by(token, id, now),
                 };
                 if let (true, Some((service, revision))) = (matched, carried) {

@@ -8,6 +8,7 @@ mod crowds;
 mod deltas;
 mod java_clients;
 mod overtaking;
+mod routes;
 
 use super::subscribers::SERVICES_PER_RECIPIENT_MAX;
 use super::subscription::Repeat;
@@ -68,6 +69,7 @@ fn info() -> SubscriptionInfo {
         datagram_bytes_max: 65_507,
         reads_answer_first: false,
         delays_beat_after_change: false,
+        fetches_gzip: false,
         takes_deltas: false,
         earliest_ms: 0,
         reported_ip: None,
@@ -211,7 +213,9 @@ impl World {
     fn ack(&mut self, attempt: &Attempt) -> bool {
         let token = attempt.delivery.token;
         let acked = match attempt.delivery.key.target {
-            Target::Udp(address) => self.engine.acked(token, address, self.now).is_some(),
+            Target::Udp(address) | Target::UdpById { named: address, .. } => {
+                self.engine.acked(token, address, self.now).is_some()
+            }
             Target::Connection { id, .. } => self.engine.acked_by(token, id, self.now),
         };
         self.check();

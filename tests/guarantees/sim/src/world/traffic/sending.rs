@@ -210,7 +210,9 @@ impl World {
             self.field.now_ms,
         );
         let (client, connection) = match target {
-            Target::Udp(address) => (crate::clients::subscriber_of(address.port()), None),
+            Target::Udp(address) | Target::UdpById { named: address, .. } => {
+                (crate::clients::subscriber_of(address.port()), None)
+            }
             Target::Connection { id, .. } => match self.traffic.connections.get(&(run.member, id)) {
                 Some(client) => (*client, Some(id)),
                 None => return,

@@ -120,6 +120,7 @@ fn replace_base(
     let earlier = before(base, history);
     let import = ReplacedImport {
         seen: checkout.has_seen(base, earlier),
+        is_shown_by_git: checkout.without_receipt().has_seen(base, earlier) == Seen::Yes,
         is_of_old_commit: base.commit.is_some_and(|commit| !is_newest(commit, earlier)),
         is_file_unedited: is_unedited(exported, history, checkout),
         undoes_revert: undoes_revert(history),
@@ -135,6 +136,8 @@ fn replace_base(
 /// The facts about an earlier import, and about the file that would replace it.
 struct ReplacedImport {
     seen: Seen,
+    /// Git alone shows that the checkout has seen the earlier import.
+    is_shown_by_git: bool,
     /// The earlier import went back to an old commit.
     is_of_old_commit: bool,
     is_file_unedited: bool,
@@ -162,7 +165,9 @@ impl ReplacedImport {
         match self.seen {
             // The colleague has gone back to an old commit. The descendants of that commit do not know that.
             Seen::Yes if self.is_of_old_commit && self.undoes_revert => ChangedSide::OtherCheckout,
-            Seen::Yes => ChangedSide::NotCluster,
+            Seen::Yes if self.is_shown_by_git => ChangedSide::NotCluster,
+            // Two users share the workspace. It has had the colleague's file, but this user may have replaced that file unseen.
+            Seen::Yes => ChangedSide::ProbablyNotCluster,
             Seen::No => ChangedSide::OtherCheckout,
             Seen::Unknown if self.undoes_revert || self.goes_back_without_git => ChangedSide::OtherCheckout,
             Seen::Unknown => ChangedSide::ProbablyNotCluster,

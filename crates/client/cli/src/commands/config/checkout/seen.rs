@@ -159,6 +159,10 @@ impl Checkout<'_> {
         }
     }
 
+    pub(super) fn without_receipt(&self) -> Self {
+        Self { receipt: None, ..*self }
+    }
+
     fn position(&self, origin: &Origin) -> Position {
         let is_older = self.commit.is_some_and(|head| origin.is_newer_than(head));
         match self.ancestry {

@@ -1,0 +1,101 @@
+//! Merges what the members tell about themselves, so that the result is the same at each node that asks them.
+
+use crate::html::comparison::Comparison;
+use muster_model::MemberId;
+use muster_operations::activity::Activity;
+use muster_operations::ask_members::{Absence, Answers, absences};
+use muster_operations::last_hour::{self, Minute};
+use muster_operations::member_status::MemberStatus;
+
+#[derive(Clone, Debug)]
+pub(crate) struct NodeRow {
+    pub member: MemberStatus,
+    /// Not translated, because the metrics and the log have the same word. `None` if the member has not told it.
+    pub standing: Option<String>,
+    pub digest: Option<u64>,
+    /// Whether the clocks and the data of the other members are compared with this one.
+    pub is_reference: bool,
+    pub skew_ms: Option<i64>,
+    pub comparison: Option<Comparison>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct ClusterActivity {
+    pub nodes: Vec<NodeRow>,
+    pub absences: Vec<(MemberId, Absence)>,
+    /// All members hold the services and instances. These are the counts of the reference.
+    pub services: usize,
+    pub ephemeral: usize,
+    pub persistent: usize,
+    /// The sum of all members.
+    pub subscriptions: usize,
+    /// The minutes of the last hour, the newest one last.
+    pub minutes: Vec<Minute>,
+}
+
+impl ClusterActivity {
+    pub(crate) fn new(members: Vec<MemberStatus>, leader: Option<MemberId>, answers: &Answers<Activity>) -> Self {
+        let told = |id: MemberId| answers.get(&id)?.as_ref().ok();
+        // The reference is the leader, or else the first member that has answered.
+        let mut candidates = leader.into_iter().chain(answers.keys().copied());
+        let reference_id = candidates.find(|id| told(*id).is_some());
+        let nothing = Activity::default();
+        let reference = reference_id.and_then(told).unwrap_or(&nothing);
+        let row = |mut member: MemberStatus| {
+            let (own, peer) = (told(MemberId(member.id)), reference.peers.get(&member.id));
+            // Otherwise the counts are those of the last ping, and would not add up to the sums.
+            if let Some(own) = own {
+                member.ephemeral_instances = Some(own.ephemeral_instances as u64);
+                member.subscriptions = Some(own.subscriptions as u64);
+            }
+            let peer = peer.filter(|_| member.alive);
+            let divergence_ms = peer.and_then(|peer| peer.divergence_ms);
+            NodeRow {
+                standing: own.map(|own| own.standing.clone()),
+                digest: own.map(|own| own.digest),
+                is_reference: reference_id == Some(MemberId(member.id)),
+                skew_ms: peer.map(|peer| peer.skew_ms),
+                comparison: divergence_ms.map(|ms| Comparison::of(ms, reference.epoch_ms)),
+                member,
+            }
+        };
+        let all = || answers.values().flatten();
+        Self {
+            nodes: members.into_iter().map(row).collect(),
+            absences: absences(answers),
+            services: reference.services,
+            ephemeral: reference.ephemeral_instances,
+            persistent: reference.persistent_instances,
+            subscriptions: all().map(|it| it.subscriptions).sum(),
+            minutes: last_hour::of_cluster(all().flat_map(|it| &it.minutes)),
+        }
+    }
+
+    pub(crate) fn has_silent_member(&self) -> bool {
+        let mut absences = self.absences.iter();
+        absences.any(|(_, absence)| matches!(absence, Absence::NoAnswer(_)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn instances_are_those_of_the_leader_or_of_the_first_member_that_answers_and_subscriptions_add_up() {
+        let told = |services, subscriptions| {
+            Ok(Activity {
+                services,
+                subscriptions,
+                ..Activity::default()
+            })
+        };
+        let answers = [Err(Absence::OlderVersion), told(20, 2), told(30, 3)];
+        let answers: Answers<Activity> = (1..).map(MemberId).zip(answers).collect();
+        for (leader, services) in [(Some(3), 30), (Some(1), 20), (None, 20)] {
+            let cluster = ClusterActivity::new(Vec::new(), leader.map(MemberId), &answers);
+            assert_eq!((cluster.services, cluster.subscriptions), (services, 5), "{leader:?}");
+            assert_eq!(cluster.absences, [(MemberId(1), Absence::OlderVersion)]);
+        }
+    }
+}
