@@ -149,6 +149,22 @@ fn delay_by_loss(random: &mut Random, percent: u64) -> Duration {
     delay
 }
 
+/// Returns a cluster that member 1 leads, always at the same time after its start.
+///
+/// The first election is random. Its winner and its end would decide which probe meets which lost packet, whatever the seed of the losses.
+async fn cluster_for_seeded_losses() -> Cluster {
+    let begun = tokio::time::Instant::now();
+    let cluster = Cluster::started(3).await;
+    tokio::time::sleep(SILENCE).await;
+    let elected = cluster.leader().await;
+    if elected != 1 {
+        let transfer = cluster.node(elected).transfer_leader(Some(MemberId(1)), cluster.soon());
+        transfer.await.unwrap();
+    }
+    tokio::time::sleep_until(begun + Duration::from_secs(15)).await;
+    cluster
+}
+
 /// Lets the links of `member` lose packets for the 10 s of G16. Returns whether another member has begun to lead.
 async fn loses_leadership(cluster: &Cluster, member: u64, percent: u64, random: &mut Random) -> bool {
     let (leader, deadline) = (cluster.leader().await, cluster.clock.now() + Duration::from_secs(10));
@@ -170,8 +186,7 @@ async fn loses_leadership(cluster: &Cluster, member: u64, percent: u64, random: 
 #[tokio::test(start_paused = true)]
 async fn a_leader_that_loses_packets_hands_over_within_ten_seconds() {
     for (seed, percent) in (0..).zip([15, 15, 20, 20, 30, 40]) {
-        let cluster = Cluster::started(3).await;
-        tokio::time::sleep(SILENCE).await;
+        let cluster = cluster_for_seeded_losses().await;
         let leader = cluster.leader().await;
         let has_handed_over = loses_leadership(&cluster, leader, percent, &mut Random::new(seed)).await;
         assert!(has_handed_over, "{percent} % with seed {seed}");
@@ -181,7 +196,7 @@ async fn a_leader_that_loses_packets_hands_over_within_ten_seconds() {
 
 #[tokio::test(start_paused = true)]
 async fn a_follower_that_loses_packets_changes_no_leader_and_names_the_loss() {
-    let cluster = Cluster::started(3).await;
+    let cluster = cluster_for_seeded_losses().await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
     let (mut random, mut is_named) = (Random::new(1), false);
     for _ in 0..3 {
@@ -196,8 +211,7 @@ async fn a_follower_that_loses_packets_changes_no_leader_and_names_the_loss() {
 #[tokio::test(start_paused = true)]
 #[ignore = "slow: ten simulated minutes of probes"]
 async fn equal_loss_on_all_links_changes_no_leader() {
-    let cluster = Cluster::started(3).await;
-    tokio::time::sleep(SILENCE).await;
+    let cluster = cluster_for_seeded_losses().await;
     let leader = cluster.leader().await;
     let (term, mut random) = (cluster.status(leader).term, Random::new(1));
     for percent in [1, 2, 3, 4, 5] {
