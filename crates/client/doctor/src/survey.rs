@@ -13,7 +13,7 @@ use muster_sdk::{Client, Error};
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 /// How long the other addresses are waited for when one has answered. They are asked again with the members.
 const OTHERS_WAIT: Duration = Duration::from_millis(700);
@@ -77,7 +77,7 @@ impl<'a> Surveyor<'a> {
             }
         }
         drop(asked);
-        join_all(given.iter_mut().map(Given::look_past_strangers)).await;
+        join_all(given.iter_mut().map(|given| given.look_past_strangers(time))).await;
 
         let answers = given.iter().filter_map(|it| Some((it.seen.told.as_ref().ok()?, it)));
         let best = answers.rev().max_by_key(|(told, _)| told.authority());
@@ -148,7 +148,7 @@ impl Given {
 
     /// A proxy that has nodes of several clusters may have mixed their answers. Then the report of the largest cluster counts, because
     /// a report comes from one node.
-    async fn look_past_strangers(&mut self) {
+    async fn look_past_strangers(&mut self, time: Time) {
         let Ok(told) = &self.seen.told else { return };
         if told
             .members()
@@ -157,13 +157,13 @@ impl Given {
         {
             return;
         }
-        let metrics = samples(SAMPLE_WAIT, async || self.client.metrics().await).await;
+        let metrics = samples(Instant::now() + SAMPLE_WAIT, async || self.client.metrics().await).await;
         let metrics: Vec<_> = metrics.iter().map(|text| parse(text)).collect();
         let ids = metrics.iter().filter_map(cluster_id_in).chain(told.cluster_id());
         if BTreeSet::from_iter(ids).len() < 2 {
             return;
         }
-        let reports = samples(SECOND_WAY_AFTER, async || self.client.quick_report(None).await).await;
+        let reports = samples(time.end_of_early_reports(), async || self.client.quick_report(None).await).await;
         let reports = reports.into_iter().map(NodeReport::from);
         if let Some(largest) = reports.max_by_key(|told| told.members().len()) {
             self.seen.told = Ok(largest);
@@ -172,8 +172,8 @@ impl Given {
 }
 
 /// Sends a request several times at once, and returns the answers that come in time.
-async fn samples<T>(wait: Duration, request: impl AsyncFn() -> Result<T, Error>) -> Vec<T> {
-    let answers = join_all((0..SAMPLES).map(|_| timeout(wait, request()))).await;
+async fn samples<T>(end: Instant, request: impl AsyncFn() -> Result<T, Error>) -> Vec<T> {
+    let answers = join_all((0..SAMPLES).map(|_| timeout_at(end, request()))).await;
     answers.into_iter().flatten().flatten().collect()
 }
 

@@ -7,7 +7,9 @@ use tokio::time::{Instant, sleep};
 
 /// Leaves some of the 10 s for starting the program and for printing.
 const TOTAL: Duration = Duration::from_millis(8_800);
-/// The longest time for one round of questions. A node tries its write for 1.5 s.
+/// The longest time for the report of a node, which tries its write for 1.5 s.
+const REPORT_WAIT: Duration = Duration::from_secs(2);
+/// The longest time for one round of questions, in which a member can be asked in two ways.
 pub(crate) const LOOK_WAIT: Duration = Duration::from_secs(3);
 const PAUSE_BETWEEN_LOOKS: Duration = Duration::from_millis(700);
 /// A proxy passes some requests to a node that hangs. Among three nodes, it chooses the same one so often once in 243 calls.
@@ -47,8 +49,13 @@ impl Time {
     pub fn end_of_look(self, last: &Survey) -> Instant {
         match last.has_slow_member() {
             true => self.end,
-            false => Instant::now() + LOOK_WAIT,
+            false => self.end.min(Instant::now() + LOOK_WAIT),
         }
+    }
+
+    /// Returns how long to wait for reports before the first round of questions, which must have time for its own.
+    pub(crate) fn end_of_early_reports(self) -> Instant {
+        (self.end - REPORT_WAIT).min(Instant::now() + REPORT_WAIT)
     }
 
     pub(crate) fn has_a_second_left(self) -> bool {
@@ -87,6 +94,17 @@ mod tests {
                 looks += 1;
             }
             assert!(looks >= 2);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_first_round_has_time_for_a_report_and_ends_in_time_also_after_a_slow_lookup() {
+        for lookup in [Duration::ZERO, TOTAL - LOOK_WAIT] {
+            let time = Time::begin();
+            sleep(lookup).await;
+            tokio::time::sleep_until(time.end_of_early_reports()).await;
+            let end = time.end_of_look(&Survey::default());
+            assert!(Instant::now() + REPORT_WAIT <= end && end <= time.end);
         }
     }
 
