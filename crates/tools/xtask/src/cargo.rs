@@ -70,19 +70,39 @@ pub(crate) fn items(array: &Value) -> impl Iterator<Item = &Value> {
     array.as_array().into_iter().flatten()
 }
 
-/// Builds `program` and the server, and returns a command for `program` with the server's path in `MUSTER_BIN`. If that variable is set
-/// already, the server is not built.
+/// Returns the server that the variable `MUSTER_BIN` names. Every suite then tests this one, and builds none.
+fn named_server() -> Option<PathBuf> {
+    let server = std::path::absolute(std::env::var_os("MUSTER_BIN")?).ok()?;
+    eprintln!("MUSTER_BIN names the server {}", server.display());
+    Some(server)
+}
+
+/// Returns the server that a suite tests: the [`named_server`], or else one that is built with `profile`.
+///
+/// # Errors
+/// Fails if cargo does.
+pub(crate) fn server(profile: &str) -> anyhow::Result<PathBuf> {
+    match named_server() {
+        Some(server) => Ok(server),
+        None => Ok(build(profile, &["muster"])?.join("muster")),
+    }
+}
+
+/// Builds `program`, and returns a command for it with the path of the [`server`] in `MUSTER_BIN`.
 ///
 /// # Errors
 /// Fails if cargo does.
 pub(crate) fn build_with_server(profile: &str, program: &str) -> anyhow::Result<Command> {
-    if let Some(server) = std::env::var_os("MUSTER_BIN") {
-        eprintln!("MUSTER_BIN names the server {}", server.display());
-        return Ok(command(build(profile, &[program])?.join(program)));
-    }
-    let folder = build(profile, &[program, "muster"])?;
+    let (folder, server) = match named_server() {
+        Some(server) => (build(profile, &[program])?, server),
+        None => {
+            // In one call, so that both programs share their libraries.
+            let folder = build(profile, &[program, "muster"])?;
+            (folder.clone(), folder.join("muster"))
+        }
+    };
     let mut command = command(folder.join(program));
-    command.env("MUSTER_BIN", folder.join("muster"));
+    command.env("MUSTER_BIN", server);
     Ok(command)
 }
 

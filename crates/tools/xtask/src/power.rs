@@ -2,7 +2,7 @@
 //!
 //! Builds the program `power-rounds` of `tests/guarantees/power`, runs it for several clusters at the same time, and adds up their counts.
 
-use crate::cargo::build;
+use crate::cargo::{build, server};
 use anyhow::{Context, bail, ensure};
 use clap::Parser;
 use serde_json::Value;
@@ -37,7 +37,7 @@ struct Arguments {
     release: bool,
     /// Runs this program instead of the `muster` of this workspace
     #[arg(long)]
-    muster: Option<String>,
+    muster: Option<PathBuf>,
     /// Options of `power-rounds`: --only KIND, --set KEY=VALUE, --rounds-per-life N, --verbose
     #[arg(last = true)]
     further: Vec<String>,
@@ -49,14 +49,11 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     let arguments = Arguments::parse_from(arguments);
     ensure!(arguments.jobs > 0, "--jobs must be above 0");
     let profile = if arguments.release { "release" } else { "dev" };
-    let programs = match &arguments.muster {
-        Some(_) => &["power-rounds"][..],
-        None => &["power-rounds", "muster"],
-    };
-    let folder = build(profile, programs)?;
+    let folder = build(profile, &["power-rounds"])?;
+    let muster = arguments.muster.clone().map_or_else(|| server(profile), Ok)?;
     let mut clusters = Vec::new();
     for job in 0..arguments.jobs {
-        clusters.push((job, start(&arguments, &folder, job)?));
+        clusters.push((job, start(&arguments, &folder, &muster, job)?));
     }
     let (mut sum, mut failed) = (BTreeMap::new(), Vec::new());
     let readers: Vec<_> = clusters
@@ -90,7 +87,7 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn start(arguments: &Arguments, folder: &Path, job: u64) -> anyhow::Result<Child> {
+fn start(arguments: &Arguments, folder: &Path, muster: &Path, job: u64) -> anyhow::Result<Child> {
     let share = arguments.rounds / arguments.jobs + u64::from(job < arguments.rounds % arguments.jobs);
     let mut rounds = Command::new(folder.join("power-rounds"));
     rounds
@@ -101,10 +98,6 @@ fn start(arguments: &Arguments, folder: &Path, job: u64) -> anyhow::Result<Child
     if let Some(seconds) = arguments.seconds {
         rounds.args(["--seconds", &seconds.to_string()]);
     }
-    let muster = arguments
-        .muster
-        .as_ref()
-        .map_or_else(|| folder.join("muster"), PathBuf::from);
     rounds.env("MUSTER_BIN", muster);
     rounds.spawn().context("cannot run power-rounds")
 }

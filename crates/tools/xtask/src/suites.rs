@@ -1,6 +1,6 @@
 //! `cargo xtask SUITE [ARGS]`: builds what a suite in `tests` needs, and runs it. A suite has the name of its folder or file.
 
-use crate::cargo::{build, cargo, command};
+use crate::cargo::{build, cargo, command, server};
 use crate::root;
 use anyhow::{Context, Result, ensure};
 use std::process::Command;
@@ -66,7 +66,6 @@ impl Suite {
 
     /// Builds the programs, and returns the command.
     fn prepare(self, arguments: &[String]) -> Result<Command> {
-        let server = |profile| build(profile, &["muster"]).map(|folder| folder.join("muster"));
         let mut suite = match self {
             Self::Package(_) => cargo(),
             Self::Program(name) => Command::new(build("dev", &[name])?.join(name)),

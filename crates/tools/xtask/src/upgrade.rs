@@ -1,6 +1,6 @@
 //! `cargo xtask upgrade`: builds released commits, and runs the program `releases` of `tests/upgrade` with them.
 
-use crate::cargo::{build, cargo, command};
+use crate::cargo::{build, cargo, command, server};
 use crate::root;
 use anyhow::{Context, ensure};
 use clap::Parser;
@@ -40,7 +40,7 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     let records = arguments.record.is_some();
     ensure!(!records || arguments.versions.len() == 1, "--record takes one version");
     let programs = std::path::absolute(arguments.programs.unwrap_or_else(cache))?;
-    let built = build("dev", &["releases", "muster"])?;
+    let (built, server) = (build("dev", &["releases"])?, server("dev")?);
     let mut failed = Vec::new();
     for version in &arguments.versions {
         println!("==> {version}");
@@ -59,7 +59,7 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
             continue;
         }
         let mut releases = isolated(&built.join("releases"));
-        releases.env("MUSTER_BIN", built.join("muster"));
+        releases.env("MUSTER_BIN", &server);
         if records {
             fs::write(&commit_file, format!("{commit}\n"))?;
             releases.args(["record", version]).arg(program).arg(export(commit)?);
