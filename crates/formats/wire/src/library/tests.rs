@@ -67,7 +67,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["muster-sdk:v0.1.0", "muster-sdk:v0.5.0"],
         "needs_grouped_names needs_exact_timeout names_namespaces_literally announces_subscriptions \
-         renews_on_time reads_answer_first answers_probes moves=WhenAsked after_misdirected=GivesUp",
+         renews_on_time reads_answer_first answers_probes moves=WhenAsked expects_logins_to_end after_misdirected=GivesUp",
     ),
     (
         &["Java/17.0.15"],
