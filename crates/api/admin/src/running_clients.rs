@@ -51,11 +51,12 @@ impl KnownClients {
         let mut all = self.applications;
         let tools = self.tools.into_iter().filter(|it| !self.rotators.contains(&it.id));
         all.clients.extend(tools);
-        // An HTTP client can send its requests to several members.
+        // An HTTP client can send its requests to several members, which can describe it differently. The order picks one description,
+        // whichever member asks.
+        all.clients.sort();
         let mut seen = HashSet::new();
         all.clients
             .retain(|it| seen.insert((it.login.as_str(), it.user.clone(), it.id.clone())));
-        all.clients.sort();
         all
     }
 }
@@ -98,6 +99,20 @@ mod tests {
             ..KnownClients::default()
         });
         assert_eq!(known.into_logins().clients, clients("exporter orders"));
+    }
+
+    #[test]
+    fn a_client_of_two_members_is_described_alike_whichever_of_them_asks() {
+        let merged = |addresses: [&str; 2]| {
+            let mut tools = clients("exporter exporter");
+            (tools[0].address, tools[1].address) = addresses.map(str::to_owned).into();
+            let known = KnownClients {
+                tools,
+                ..KnownClients::default()
+            };
+            known.into_logins().clients
+        };
+        assert_eq!(merged(["127.0.0.1", "127.0.0.2"]), merged(["127.0.0.2", "127.0.0.1"]));
     }
 
     #[test]
