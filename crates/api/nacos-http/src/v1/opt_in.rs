@@ -22,11 +22,11 @@ pub(crate) struct OptIn<'a> {
 impl<'a> OptIn<'a> {
     pub(super) fn read(form: &'a Form<'_>, has_port: bool) -> Result<Option<Self>, Refusal> {
         let refused = |text: &str| Err(Refusal::Text(text.to_owned()));
-        let (name, bytes) = match (form.optional("udpId"), form.int("udpMaxBytes")?) {
+        let (name, bytes) = match (form.optional("udpId"), form.optional("udpMaxBytes")) {
             (None, None) => return Ok(None),
             (None, Some(_)) => return refused("udpMaxBytes needs udpId"),
             (Some(_), _) if !has_port => return refused("udpId needs udpPort"),
-            (Some(name), bytes) => (name, bytes.map_or(Ok(BYTES_DEFAULT), usize::try_from)),
+            (Some(name), bytes) => (name, bytes.map_or(Ok(BYTES_DEFAULT), str::parse)),
         };
         if name.len() > ID_BYTES_MAX {
             return refused(&format!("udpId has more than {ID_BYTES_MAX} bytes"));

@@ -33,7 +33,7 @@ impl PollOnly {
             SubscribeOutcome::PollOnly(Obstacle::Unanswered) => (
                 "unanswered",
                 "the node's datagrams are not acknowledged: check that the subscriber answers at the address that it names, and that \
-                 firewalls and NAT let UDP pass in both directions",
+                 firewalls let UDP pass in both directions; behind NAT, subscribe with udpId and send hellos",
             ),
             SubscribeOutcome::PollOnly(Obstacle::TooLarge) => (
                 "too_large",

@@ -174,15 +174,15 @@ fn subscribers(states: &SubscriberStates, output: &mut Output) -> anyhow::Result
     }
     if !states.oversized.is_empty() {
         output.line(
-            "a client that only polls sees changes seconds late. For large lists, use a gRPC client, or subscribe with udpId in a \
-             program of your own",
+            "a client that only polls sees changes seconds late. For large lists, use a gRPC client, or subscribe with udpId and the \
+             default udpMaxBytes in a program of your own",
         )?;
     }
     if has_unanswered {
         output.line(
             "a client that does not answer pushes only polls, and sees changes seconds late: check that it listens at its ADDRESS, \
              that firewalls and NAT let UDP pass between it and the nodes in both directions, and that the settings udp.allowed and \
-             egress.allowed include that address",
+             egress.allowed include that address. Behind NAT, it must subscribe with udpId and send hellos",
         )?;
     }
     for member in members {

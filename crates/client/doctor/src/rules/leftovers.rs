@@ -114,7 +114,8 @@ fn unanswered_pushes(facts: &Facts) -> Option<String> {
     Some(format!(
         "UDP pushes are not answered for {}{}. Such a client only polls, and sees changes seconds late: check that it listens at \
          the address that `muster service subscribers SERVICE` shows, that firewalls and NAT let UDP pass in both directions, and \
-         that the settings udp.allowed and egress.allowed include that address",
+         that the settings udp.allowed and egress.allowed include that address. Behind NAT, it must subscribe with udpId and send \
+         hellos",
         counted(count, "subscription"),
         example.map(|it| format!(", such as {it}")).unwrap_or_default()
     ))
@@ -136,7 +137,7 @@ fn oversized_pushes(facts: &Facts, oversize: Oversize) -> Option<String> {
     };
     Some(format!(
         "{seen} for {}{}. Such a client only polls, and sees changes seconds late: {remedy}use a gRPC client, or subscribe with \
-         udpId in a program of your own",
+         udpId and the default udpMaxBytes in a program of your own",
         counted(count, "subscription"),
         example.map(|(_, it)| format!(", such as {it}")).unwrap_or_default()
     ))
