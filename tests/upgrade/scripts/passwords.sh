@@ -69,6 +69,15 @@ done
 check "in a shared workspace, only the import over that of another user warns" "0 0 1" \
   "$(import_as ann first) $(import_as ann second) $(import_as bob other)"
 
+muster user create ci < password
+muster role add pipeline ci
+muster permission add pipeline '*:*:config/*' rw
+muster config set orders --content 1 --namespace never-created
+muster config export everything --all-namespaces --token "$(token_of ci)"
+printf 2 > everything/never-created/DEFAULT_GROUP/orders
+check "a pipeline imports into a namespace that is in use, but was never created" "0 2" \
+  "$(status muster config import everything --policy overwrite --revert --token "$(token_of ci)") $(muster config get orders -n never-created)"
+
 muster user create operator < password
 muster role add ROLE_ADMIN operator
 muster login operator < password

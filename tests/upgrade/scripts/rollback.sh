@@ -83,3 +83,9 @@ muster config delete cart
 muster config set cart --content bad
 muster config rollback cart --delete
 check "it warns if a rollback may have deleted it" "1 bad" "$(warnings cart)"
+for content in good bad good; do
+  muster config set basket --content $content
+done
+check "it warns if a publication may have been a rollback" "1 bad" "$(warnings basket)"
+muster config set basket --content worse
+check "it does not warn after a new content" "0 bad" "$(warnings basket)"

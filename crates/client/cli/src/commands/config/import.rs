@@ -319,24 +319,36 @@ async fn namespaces_to_create(
 
 /// The plan of the servers covers only configurations, and a user cannot list their own permissions.
 async fn note_right_to_create_namespaces(client: &Client) {
-    let identity = client.identity().await;
-    if identity.is_ok_and(|it| it.access_mode == "enforced" && !it.is_admin) {
+    if has_limited_rights(client).await {
         note(
             "without --dry-run, the import fails unless you may create namespaces, which needs the permission 'cluster' w",
         );
     }
 }
 
-/// Returns the namespaces that nobody has created in the cluster.
+async fn has_limited_rights(client: &Client) -> bool {
+    let identity = client.identity().await;
+    identity.is_ok_and(|it| it.access_mode == "enforced" && !it.is_admin)
+}
+
+/// Returns the namespaces that the import has to create.
+///
+/// A namespace can be in use although nobody has created it, and an export then lists it. A pipeline must be able to import that export
+/// without the right to create namespaces.
 async fn lacking(mut namespaces: Vec<Namespace>, client: &Client) -> anyhow::Result<Vec<Namespace>> {
-    if !namespaces.is_empty() {
-        let rows = client.namespaces().await?;
-        namespaces.retain(|it| {
-            !rows
-                .iter()
-                .any(|row| row.id == it.id.as_str() && row.description.is_some())
-        });
+    if namespaces.is_empty() {
+        return Ok(namespaces);
     }
+    let (rows, is_limited) = (client.namespaces().await?, has_limited_rights(client).await);
+    namespaces.retain(|wanted| {
+        let Some(row) = rows.iter().find(|row| row.id == wanted.id.as_str()) else {
+            return true;
+        };
+        let is_created = row.description.is_some();
+        let would_look_the_same = wanted.name == row.name && wanted.description.is_empty();
+        let is_left_alone = is_created || is_limited && would_look_the_same;
+        !is_left_alone
+    });
     Ok(namespaces)
 }
 

@@ -4,7 +4,8 @@ use super::command::RollbackArgs;
 use super::delivery::{Outcome, Remainder, finish};
 use super::protect::note_verdict;
 use super::rollback_goal::{
-    goal_of, is_last_change_rollback, may_follow_deleting_rollback, only_ends_grays, row_of, undoes_only_main,
+    goal_of, is_last_change_rollback, may_follow_deleting_rollback, may_follow_repair_by_hand, only_ends_grays, row_of,
+    undoes_only_main,
 };
 use super::target::{NO_HISTORY, Target, check_options, content_of, described, end_command, name_of, show_diff};
 use crate::Format;
@@ -382,10 +383,19 @@ fn doubt_of_undo(
     if follows_rollback {
         return Some(doubt_of_second_rollback(target, plan, cluster_option));
     }
-    (arguments.writing.end_gray && may_follow_deleting_rollback(history)).then(|| {
+    if !arguments.writing.end_gray {
+        return None;
+    }
+    let key = &target.key;
+    if may_follow_deleting_rollback(history) {
+        return Some(format!(
+            "the last change has deleted {key}, and may have been a rollback; this brings back the deleted content"
+        ));
+    }
+    may_follow_repair_by_hand(history).then(|| {
         format!(
-            "the last change has deleted {}, and may have been a rollback; this brings back the deleted content",
-            target.key
+            "the last change has published an earlier content of {key} again, and may have been a rollback; this brings back what that \
+             has replaced"
         )
     })
 }

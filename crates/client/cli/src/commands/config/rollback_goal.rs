@@ -31,7 +31,7 @@ pub(super) fn undoes_only_main(arguments: &RollbackArgs, history: &ConfigHistory
 ///
 /// Invariant: `--end-gray` without a number never brings back a content that a rollback, or the end of a gray release, has taken from
 /// clients. So it finishes an earlier rollback, and is safe to repeat. Where the history cannot tell, the command asks or warns: see
-/// [`may_follow_deleting_rollback`].
+/// [`may_follow_deleting_rollback`] and [`may_follow_repair_by_hand`].
 pub(super) fn only_ends_grays(arguments: &RollbackArgs, history: &ConfigHistory, follows_rollback: bool) -> bool {
     if arguments.version.is_some() || !arguments.writing.end_gray || arguments.waiting.keep_gray || arguments.delete {
         return false;
@@ -66,6 +66,20 @@ pub(super) fn may_follow_deleting_rollback(history: &ConfigHistory) -> bool {
     };
     // No rollback undoes the first publication.
     last.is_removal && last.is_written_with(&rows[0]) && before.is_creation && before.number > 1
+}
+
+/// Whether the last change has published the main content from before the previous one again, as a pipeline does after `git revert`.
+pub(super) fn may_follow_repair_by_hand(history: &ConfigHistory) -> bool {
+    let of_main = history.writes.iter().filter(|it| it.written.gray.is_none());
+    let [last, replaced, earlier] = of_main.take(3).collect::<Vec<_>>()[..] else {
+        return false;
+    };
+    let is_last_change = history.writes[0].written.version == last.written.version;
+    let are_contents = [last, replaced, earlier]
+        .iter()
+        .all(|it| it.operation != ConfigOperation::Removed);
+    let has_gone_back = last.written.md5 == earlier.written.md5 && last.written.md5 != replaced.written.md5;
+    is_last_change && are_contents && has_gone_back
 }
 
 /// Returns a goal that means the same at the servers of all releases: the last change, or the number of a version.
