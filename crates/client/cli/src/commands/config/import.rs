@@ -332,23 +332,23 @@ async fn has_limited_rights(client: &Client) -> bool {
 }
 
 /// Returns the namespaces that the import has to create.
-///
-/// A namespace can be in use although nobody has created it, and an export then lists it. A pipeline must be able to import that export
-/// without the right to create namespaces.
 async fn lacking(mut namespaces: Vec<Namespace>, client: &Client) -> anyhow::Result<Vec<Namespace>> {
-    if namespaces.is_empty() {
-        return Ok(namespaces);
+    if !namespaces.is_empty() {
+        let rows = client.namespaces().await?;
+        namespaces.retain(|it| {
+            !rows
+                .iter()
+                .any(|row| row.id == it.id.as_str() && row.description.is_some())
+        });
     }
-    let (rows, is_limited) = (client.namespaces().await?, has_limited_rights(client).await);
-    namespaces.retain(|wanted| {
-        let Some(row) = rows.iter().find(|row| row.id == wanted.id.as_str()) else {
-            return true;
-        };
-        let is_created = row.description.is_some();
-        let would_look_the_same = wanted.name == row.name && wanted.description.is_empty();
-        let is_left_alone = is_created || is_limited && would_look_the_same;
-        !is_left_alone
-    });
+    // An export also lists the namespaces that are only in use. A pipeline must be able to import it without the right to create them.
+    if !namespaces.is_empty() && has_limited_rights(client).await {
+        let in_use = client.namespace_summaries().await.unwrap_or_default();
+        namespaces.retain(|it| {
+            let is_shown_alike = in_use.iter().any(|row| row.id == it.id.as_str() && row.name == it.name);
+            !is_shown_alike || !it.description.is_empty()
+        });
+    }
     Ok(namespaces)
 }
 
