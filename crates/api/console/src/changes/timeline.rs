@@ -79,7 +79,7 @@ struct Timeline {
     form: TimelineForm,
     instances: ChangeList,
     writes: Vec<(ConfigKey, Version)>,
-    /// The most rows. As many of each kind were read, so none is missing between them.
+    /// The most rows. As many of each kind were read, so without a search none is missing between them.
     count: usize,
 }
 
@@ -144,12 +144,22 @@ impl Timeline {
                 (self.instances.missing(texts))
                 div.card {
                     @if rows.is_empty() { div.none { h2 { (nothing) } } } @else { (self.table(texts, &rows)) }
-                    @if let Some(since_ms) = self.instances.known_since_ms {
+                    @if let Some(since_ms) = self.instances_since_ms() {
                         div.foot { span { (with_time(texts.instances_known_since(), since_ms)) } }
                     }
                 }
                 @if is_cut && self.count < CHANGES_MAX { p.centre { a.btn href=(earlier) { (texts.earlier_changes()) } } }
             }
+        }
+    }
+
+    /// Returns the time before which the page lacks changes of instances. A search has read only the newest ones.
+    fn instances_since_ms(&self) -> Option<u64> {
+        let read = &self.instances.rows;
+        let is_search_cut = !self.form.q.is_empty() && read.len() >= self.count;
+        match read.last() {
+            Some(oldest) if is_search_cut => Some(oldest.change.record.time_ms),
+            _ => self.instances.known_since_ms,
         }
     }
 

@@ -53,6 +53,11 @@ pub(super) async fn act(call: Visit) -> Result<Reply, Failure> {
 
 async fn register(call: &Visit, service: &ServiceSnapshot, check: &CheckView) -> Result<Outcome, Failure> {
     let address = parse_address(call.form.verbatim("address").unwrap_or_default().trim())?;
+    // Clients can register any text, but a person who types a URL has made a mistake.
+    if address.host.ip().is_none() && !address.host.is_dns_name() {
+        let text = format!("{:?} is neither an IP address nor a host name", address.host.as_str());
+        return Err(Refusal::Text(text).into());
+    }
     let instance = Instance {
         cluster: ClusterName::parse(&check.cluster).map_err(Refusal::from)?,
         weight: weight(&call.form)?,

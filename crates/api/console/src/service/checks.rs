@@ -127,6 +127,10 @@ async fn set(call: &Visit, cluster: &Cluster, typed: &CheckView) -> Result<(), F
 
 /// The settings of a cluster with the check that the visitor has typed.
 pub(crate) fn settings_with(cluster: &Cluster, typed: &CheckView) -> Result<ClusterSettings, Failure> {
+    if typed.kind == "HTTP" && !typed.status.is_empty() && typed.status.parse::<i32>().is_err() {
+        let text = format!("the expected status is a number, such as 200, not {:?}", typed.status);
+        return Err(Refusal::Text(text).into());
+    }
     let checker = json!({
         "type": typed.kind,
         "path": typed.path,

@@ -110,6 +110,30 @@ const PARTS: &[Part] = &[
         plot: None,
     },
     Part {
+        name: "udp-subscribers",
+        runs: &[("10,000", "fan-out --nodes 3 --rounds 11")],
+        label: "UDP subscribers",
+        columns: &[
+            ("until the last has it, median ms", "/all_ms"),
+            ("a loop of `sendto` alone, ms", "/sendto_ms"),
+            ("missed pushes", "/missed"),
+        ],
+        plot: None,
+    },
+    Part {
+        name: "large-list",
+        runs: &[("3,000", "large-push --nodes 3 --changes 300 --interval-ms 300")],
+        label: "instances",
+        columns: &[
+            ("bytes of the list", "/list_bytes"),
+            ("notice, median ms", "/datagram_p50_ms"),
+            ("notice, p99 ms", "/datagram_p99_ms"),
+            ("list, median ms", "/list_p50_ms"),
+            ("list, p99 ms", "/list_p99_ms"),
+        ],
+        plot: None,
+    },
+    Part {
         name: "deployment",
         runs: &[("", "deployment --seconds 20 --peers muster,nacos,rnacos")],
         label: "",

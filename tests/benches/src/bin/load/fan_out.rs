@@ -148,6 +148,13 @@ async fn collect(
 fn print(args: &FanOut, rounds: &[Round], floors: &[Round]) {
     let ms = |round: &Round, quantile| round.micros.value_at_quantile(quantile) as f64 / 1_000.0;
     if args.json {
+        let median_ms = |rounds: &[Round]| {
+            let mut times: Vec<_> = rounds.iter().map(|round| ms(round, 1.0)).collect();
+            times.sort_by(f64::total_cmp);
+            times.get(times.len() / 2).copied()
+        };
+        let (all_ms, sendto_ms) = (median_ms(rounds), median_ms(floors));
+        let missed: u64 = rounds.iter().map(|round| round.missed).sum();
         let rounds = rounds.iter().zip(floors).map(|(round, floor)| {
             serde_json::json!({
                 "p50_ms": ms(round, 0.5),
@@ -158,10 +165,15 @@ fn print(args: &FanOut, rounds: &[Round], floors: &[Round]) {
             })
         });
         let rounds: Vec<_> = rounds.collect();
-        println!(
-            "{}",
-            serde_json::json!({"bench": "fan-out", "subscribers": args.subscribers, "rounds": rounds})
-        );
+        let figures = serde_json::json!({
+            "bench": "fan-out",
+            "subscribers": args.subscribers,
+            "all_ms": all_ms,
+            "sendto_ms": sendto_ms,
+            "missed": missed,
+            "rounds": rounds,
+        });
+        println!("{figures}");
         return;
     }
     println!("{} subscribers of one service", args.subscribers);
