@@ -74,10 +74,6 @@ part_tools() {
   step tools .ci/isolate cargo xtask marked tools
 }
 
-part_cluster() {
-  step cluster .ci/isolate cargo xtask cluster
-}
-
 part_cluster-long() {
   step cluster-long .ci/isolate cargo xtask marked cluster-long
 }
@@ -90,9 +86,8 @@ part_optimized() {
   step optimized .ci/isolate cargo xtask marked optimized --release
 }
 
-part_faults() {
+part_histories() {
   step histories .ci/isolate cargo xtask histories
-  step power .ci/isolate cargo xtask power
 }
 
 part_overload() {
@@ -141,9 +136,11 @@ part_clients() {
   step moves tests/compat/moves/run.py "$muster"
 }
 
+# The release check runs the steps of the other clients with logins.
 part_logins() {
   step languages install_client_languages
-  step logins cargo xtask compat all --login --only steps,access
+  step access cargo xtask compat all --login --only access
+  step zipkin cargo xtask compat zipkin-python zipkin-node --login --only steps
 }
 
 part_java() {
@@ -168,12 +165,6 @@ part_apis() {
   step languages install_java_and_go
   step openapi cargo xtask openapi
   step compare cargo xtask compat compare
-}
-
-part_console() {
-  step browser need chromium:chromium
-  step surroundings install_surroundings
-  step console cargo xtask console
 }
 
 part_infra() {
@@ -214,48 +205,21 @@ part_rehearsal() {
   step rehearsal tests/compat/migration/rehearsal.py "$muster"
 }
 
-# For the suites that run many clusters side by side. With debug builds, their nodes would get too little CPU time.
-build_optimized() {
-  step build cargo build --locked --profile sim --workspace --bin muster
-}
-
-part_bad-days() {
-  build_optimized
-  step languages install_java_and_go
-  step surroundings install_surroundings
-  step counting tests/compat/bad-days/test_counting.py
-  step bad-days tests/compat/bad-days/run.py target/sim/muster
-}
-
-part_doctor() {
-  build_optimized
-  step surroundings install_surroundings
-  step tools need faketime:faketime openssl:openssl
-  step doctor tests/guarantees/doctor/run.py target/sim/muster --jobs 3
-}
-
 part_manual() {
   step mkdocs install_mkdocs
   step manual target/tools/bin/python deploy/manual.py
 }
 
 part_plain() {
-  local user
   step debootstrap need debootstrap:debootstrap
   step debian .ci/plain create
   step crates .ci/plain contributor cargo fetch --locked
   # Before the gate, which installs more than the README asks for.
-  for user in contributor root; do
-    step "dev-as-$user" .ci/isolate .ci/plain "$user" .ci/plain dev
-    step "tests-as-$user" .ci/isolate .ci/plain "$user" cargo test --workspace
-  done
+  step dev-as-contributor .ci/isolate .ci/plain contributor .ci/plain dev
+  step tests-as-contributor .ci/isolate .ci/plain contributor cargo test --workspace
+  step dev-as-root .ci/isolate .ci/plain root .ci/plain dev
+  # It runs the same tests as root.
   step gate .ci/plain root .ci/run
-}
-
-part_packages() {
-  build
-  step debian install_debian
-  step packages python3 tests/packaging/packages.py "$muster"
 }
 
 part_kubernetes() {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Sourced by .ci/run: installs the tools that the checks need besides Rust, with apt or into target/tools.
+# Sourced by .ci/run: the functions that a step can run. Most install tools that the checks need besides Rust, with apt or into target/tools.
 
 # A step cannot ask for a password: see `limited` in .ci/run.
 as_root() {
@@ -125,6 +125,11 @@ install_checkers() {
 install_mkdocs() {
   [ -x target/tools/bin/pip ] || python3 -m venv target/tools || return
   target/tools/bin/pip install --quiet mkdocs==1.6.1 pymdown-extensions==14.1 mdx-truly-sane-lists==1.3
+}
+
+# unpack_new_packages FOLDER: builds the packages, and unpacks the Debian package. After a failure, FOLDER does not exist.
+unpack_new_packages() {
+  rm -rf "$1" && cargo xtask dist --one-build && dpkg-deb --extract target/dist-packages/*.deb "$1"
 }
 
 # Creates a new Debian, in which the step packages installs the Debian package and builds the image. Without it, that step says what it

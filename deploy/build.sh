@@ -1,10 +1,11 @@
 #!/bin/sh
 # deploy/build.sh [FOLDER]: builds the program for production and writes `muster` and `muster.debug` to FOLDER.
 #
-# It builds the program twice. The first one counts what runs under deploy/train.sh, and the second one is optimised for these counts.
-# That needs llvm-profdata: `rustup component add llvm-tools`, or name one of rustc's LLVM version in LLVM_PROFDATA.
-# Without it, there is one build.
-# BUILD_PROFILE=release builds the program of `cargo install` instead, in a fraction of the time.
+# It is the program of `cargo install`, which `.ci/run --release` tests.
+#
+# BUILD_PROFILE=dist adds link-time and profile-guided optimisation, and builds the program twice. The first one counts what runs under
+# deploy/train.sh, and the second one is optimised for these counts. That needs llvm-profdata: `rustup component add llvm-tools`, or name one
+# of rustc's LLVM version in LLVM_PROFDATA. Without it, there is one build.
 #
 # `muster` has no symbols. Debuggers and backtraces find them in `muster.debug` if both are in the same folder.
 # CARGO_PROFILE_RELEASE_DEBUG=line-tables-only adds the numbers of the lines to that file.
@@ -16,13 +17,25 @@ cd "$(dirname "$0")/.."
 folder=${1:-target/muster}
 host=$(rustc --print host-tuple)
 target=${TARGET:-$host}
-profile=${BUILD_PROFILE:-dist}
-built=target/$target/$profile/muster
+profile=${BUILD_PROFILE:-release}
 profdata=${LLVM_PROFDATA:-$(rustc --print sysroot)/lib/rustlib/$host/bin/llvm-profdata}
+case $profile in
+  release | dist) ;;
+  *) echo "BUILD_PROFILE is release or dist, not $profile" >&2 && exit 2 ;;
+esac
 
-# With --target, the compiler's flags do not reach build scripts and macros, so both builds share them.
+if [ "$profile" = release ] && [ "$target" = "$host" ]; then
+  # In target/release, it shares its libraries with the benchmarks.
+  target_option=
+  built=target/release/muster
+else
+  # With --target, the compiler's flags do not reach build scripts and macros, so both builds of `dist` share them.
+  target_option=--target=$target
+  built=target/$target/$profile/muster
+fi
+
 build() {
-  cargo build --profile "$profile" --locked --package muster-server --target "$target"
+  cargo build --profile "$profile" --locked --package muster-server ${target_option:+"$target_option"}
 }
 
 # build_with FLAG: adds the flag to RUSTFLAGS, in the encoded form, which allows spaces in a path.

@@ -1,7 +1,7 @@
 #!/bin/sh
 # deploy/package.sh [PROGRAM] [FOLDER]: packs the program that deploy/build.sh has written, and writes to FOLDER: a .tar.gz, a package
 # for npm, a Python wheel, a .deb if dpkg-deb is installed, the container image if docker or podman runs, and the checksums of all files
-# there. `cargo xtask dist` calls both scripts. With another PROGRAM, there is no image, because deploy/Dockerfile builds its own program.
+# there. `cargo xtask dist` calls both scripts. If PROGRAM is named, there is no image, because deploy/Dockerfile builds its own program.
 set -eu
 umask 022
 cd "$(dirname "$0")/.."
@@ -98,7 +98,7 @@ for candidate in docker podman; do
 done
 if [ -n "$engine" ]; then
   # Builds the program again, because this machine may have a newer glibc than the image.
-  "$engine" build --file deploy/Dockerfile --build-arg BUILD_PROFILE=dist --build-arg "VERSION=$version" --tag "muster:$version" .
+  "$engine" build --file deploy/Dockerfile --build-arg "BUILD_PROFILE=${BUILD_PROFILE:-release}" --build-arg "VERSION=$version" --tag "muster:$version" .
   image=$folder/$name-image.tar
   "$engine" save --output "$image" "muster:$version"
   gzip --force "$image"

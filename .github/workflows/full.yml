@@ -1,8 +1,10 @@
-# Runs each part of the full run as a job of its own. Start it by hand before a release.
+# Runs each part of the full run, and the release check, as a job of its own.
 # This workflow is linted with actionlint, but has not run on GitHub yet.
 name: full
 
 on:
+  schedule:
+    - cron: "17 2 * * 6"
   workflow_dispatch:
 
 permissions:
@@ -50,3 +52,6 @@ jobs:
       - run: .ci/run --full "$PART"
         env:
           PART: ${{ matrix.part }}
+
+  release:
+    uses: ./.github/workflows/packages.yml

@@ -1,10 +1,12 @@
-# Builds the packages for a tag such as v1.2.3, and keeps them as an artifact of the run. It publishes nothing.
+# Runs the release check for a tag such as v1.2.3, and keeps the packages that have passed it as an artifact of the run. It publishes nothing.
 # This workflow is linted with actionlint, but has not run on GitHub yet.
 name: packages
 
 on:
   push:
     tags: ["v[0-9]*"]
+  # From full.yml.
+  workflow_call:
 
 permissions:
   contents: read
@@ -13,17 +15,26 @@ jobs:
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
-    # A program that is built on Debian 12 runs with its glibc and with newer ones. The container has no Docker, so no image is built.
-    container: rust:1.95-bookworm
+    # A program that is built on Debian 12 runs with its glibc and with newer ones. .ci/run needs privileges for network namespaces.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v7
         with:
+          # The tests of upgrades build earlier releases from the history.
+          fetch-depth: 0
           persist-credentials: false
-      - run: rustup component add llvm-tools
-      - run: cargo xtask dist
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - run: .ci/run --release
       - name: Check that the tag is the version of the program
+        if: github.ref_type == 'tag'
         run: test "$(target/muster/muster --version)" = "muster ${GITHUB_REF_NAME#v}"
       - uses: actions/upload-artifact@v7
+        if: github.ref_type == 'tag'
         with:
           name: muster-${{ github.ref_name }}
           path: |

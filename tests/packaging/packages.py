@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""packages.py PROGRAM: packs a program with package.sh, installs each package as a user does, and starts what was installed.
-Each package must contain the licence notices of the dependencies.
+"""packages.py PROGRAM [FOLDER]: installs each package of a program as a user does, and starts what was installed. Each package must contain
+the licence notices of the dependencies. FOLDER has the packages of `cargo xtask dist`. Without it, package.sh packs the program first.
 
-The Debian package and the image need root and a new Debian in target/tools/debian, which `.ci/run --full packages` creates. What cannot be
+The Debian package and the image need root and a new Debian in target/tools/debian, which `.ci/run --release packages` creates. What cannot be
 checked on this machine is skipped, and the output says why.
 """
 
@@ -159,17 +159,27 @@ def check_image(packages, version):
     return reason
 
 
+def pack(program: Path) -> Path:
+    """Returns the folder with new packages. Without debug information and with little compression, this takes seconds instead of minutes."""
+    packages = Path("packages").resolve()
+    run("strip", "-o", "muster", program)
+    os.environ["DPKG_DEB_COMPRESSOR_LEVEL"] = "1"
+    run(DEPLOY / "package.sh", Path("muster").resolve(), packages)
+    return packages
+
+
 def main():
     program = Path(sys.argv[1]).resolve()
+    packages = Path(sys.argv[2]).resolve() if len(sys.argv) > 2 else None
     # Not in /tmp, which may forbid programs and devices.
     with tempfile.TemporaryDirectory(prefix="packages-", dir=TARGET) as folder:
         os.chdir(folder)
-        packages = Path("packages").resolve()
-        # Without debug information and with little compression, this takes seconds instead of minutes.
-        run("strip", "-o", "muster", program)
-        os.environ["DPKG_DEB_COMPRESSOR_LEVEL"] = "1"
-        run(DEPLOY / "package.sh", Path("muster").resolve(), packages)
-        run("sh", "-c", "cd packages && sha256sum --check --quiet SHA256SUMS")
+        if packages:
+            # For the image.
+            shutil.copy(program, "muster")
+        else:
+            packages = pack(program)
+        run("sh", "-c", 'cd "$0" && sha256sum --check --quiet SHA256SUMS', packages)
         version = run(program, "--version")
         checks = {
             "the archive": check_archive,

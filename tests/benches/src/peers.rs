@@ -17,15 +17,15 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
-const PACKAGED_PROGRAM: &str = "target/muster/muster";
+const GUIDED_PROGRAM: &str = "target/guided/muster";
 const LOG: &str = "log";
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, ValueEnum)]
 pub enum Peer {
     /// muster, built with the same profile as the benchmark.
     Muster,
-    /// muster as its packages have it: `deploy/build.sh`.
-    Package,
+    /// muster with profile-guided optimisation: `BUILD_PROFILE=dist deploy/build.sh target/guided`.
+    Guided,
     /// Another program of muster, such as an earlier release: `--baseline`.
     Baseline,
     /// r-nacos, built as its releases are: `cargo install rnacos --locked`.
@@ -44,7 +44,7 @@ impl Peer {
     pub fn name(self) -> &'static str {
         match self {
             Self::Muster => "muster",
-            Self::Package => "muster, package",
+            Self::Guided => "muster, profile-guided",
             Self::Baseline => "baseline",
             Self::Etcd => "etcd",
             Self::Rnacos => "r-nacos",
@@ -237,9 +237,9 @@ impl Starts {
         for peer in peers {
             match peer {
                 Peer::Muster | Peer::Constant => {}
-                Peer::Package => drop(runs(
-                    Path::new(PACKAGED_PROGRAM),
-                    "the program that deploy/build.sh writes",
+                Peer::Guided => drop(runs(
+                    Path::new(GUIDED_PROGRAM),
+                    "the program that `BUILD_PROFILE=dist deploy/build.sh target/guided` writes",
                 )?),
                 Peer::Baseline => ensure!(self.baseline.is_some(), "--baseline names no program"),
                 Peer::Rnacos => drop(runs(
@@ -259,7 +259,7 @@ impl Starts {
     pub async fn start(&self, peer: Peer) -> Result<Running> {
         match peer {
             Peer::Muster => self.muster(None).await,
-            Peer::Package => self.muster(Some(&PACKAGED_PROGRAM.into())).await,
+            Peer::Guided => self.muster(Some(&GUIDED_PROGRAM.into())).await,
             Peer::Baseline => self.muster(self.baseline.as_ref()).await,
             Peer::Etcd => etcd::start(&self.etcd, self.nodes).await,
             Peer::Rnacos => self.rnacos().await,

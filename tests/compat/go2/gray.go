@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"regexp"
 	"strings"
@@ -21,7 +22,7 @@ var grayID = "gray-go2-" + os.Getenv("COMPAT_RUN")
 
 func callConfigs(method, path, query string) (string, error) {
 	if user := os.Getenv("COMPAT_USER"); user != "" {
-		query += "&username=" + user + "&password=" + os.Getenv("COMPAT_PASSWORD")
+		query += "&username=" + user + "&password=" + url.QueryEscape(os.Getenv("COMPAT_PASSWORD"))
 	}
 	url := fmt.Sprintf("http://%s/nacos/v1/cs/configs%s?dataId=%s&group=%s&%s", nodes[0], path, grayID, group, query)
 	request, err := http.NewRequest(method, url, nil)

@@ -16,12 +16,17 @@ pub(crate) const ENFORCED: &str = "access.mode=enforced";
 /// Creates the accounts. Returns the environment that lets the programs log in.
 pub(crate) fn create(nodes: &Nodes) -> Result<Vec<(String, String)>> {
     nodes.operate(&["login", login::ADMIN], login::PASSWORD)?;
-    nodes.operate(&["user", "create", USER], PASSWORD)?;
-    nodes.operate(&["role", "add", "services", USER], "")?;
-    nodes.operate(&["permission", "add", "services", ALL, "rw"], "")?;
+    create_by(|arguments, input| nodes.operate(arguments, input))
+}
+
+/// Does what [`create`] does, with a function that runs a command as the administrator.
+pub(crate) fn create_by(operate: impl Fn(&[&str], &str) -> Result<String>) -> Result<Vec<(String, String)>> {
+    operate(&["user", "create", USER], PASSWORD)?;
+    operate(&["role", "add", "services", USER], "")?;
+    operate(&["permission", "add", "services", ALL, "rw"], "")?;
     // For the maintainer client of Java, which also lists members and changes namespaces.
-    nodes.operate(&["permission", "add", "services", "cluster", "rw"], "")?;
-    let created = nodes.operate(
+    operate(&["permission", "add", "services", "cluster", "rw"], "")?;
+    let created = operate(
         &["client", "create", USER, "--role", "services", "--output", "json"],
         "",
     )?;

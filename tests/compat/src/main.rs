@@ -17,6 +17,7 @@ mod mixed;
 mod nodes;
 mod place;
 mod program;
+mod reference;
 mod report;
 mod scene;
 mod steps;
@@ -84,6 +85,10 @@ struct Options {
     /// Enforce access control, and let all clients log in
     #[arg(long, conflicts_with = "servers")]
     login: bool,
+    /// Use the reference deployment: all clients log in, and know only its nginx. It has the scenarios steps, config and mixed, and no
+    /// collector for Zipkin's clients
+    #[arg(long, conflicts_with_all = ["servers", "listen", "login"])]
+    reference: bool,
     /// Run only these scenarios
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
@@ -101,9 +106,14 @@ fn main() -> Result<()> {
         return compare(args);
     }
     let options = Options::parse();
-    let clients = chosen(&options.names)?;
+    let mut clients = chosen(&options.names)?;
+    if options.reference {
+        clients = on_reference(&options, clients)?;
+    }
     if options.inside.is_some() {
-        place::set_up(&cache())?;
+        if !options.reference {
+            place::set_up(&cache())?;
+        }
         return play(&options, &clients);
     }
     install(&clients)?;
@@ -121,7 +131,11 @@ fn main() -> Result<()> {
             .with_context(|| format!("no server at {}", bin.display()))?,
         None => muster()?.to_owned(),
     };
-    place::enter(args, &bin)
+    if options.reference {
+        reference::enter(args, &bin)
+    } else {
+        place::enter(args, &bin)
+    }
 }
 
 /// Sends the same requests to muster and to real Nacos and Eureka servers.
@@ -147,6 +161,19 @@ fn chosen(names: &[String]) -> Result<Vec<&'static Client>> {
         .collect())
 }
 
+/// Returns the clients that the reference deployment serves. Fails if the options name a client or a scenario that cannot run there.
+fn on_reference(options: &Options, mut clients: Vec<&'static Client>) -> Result<Vec<&'static Client>> {
+    for name in options.names.iter().chain(&options.only).map(String::as_str) {
+        let changes_nodes = SCENARIOS.contains(&name) && !reference::SCENARIOS.contains(&name);
+        ensure!(
+            !changes_nodes && !steps::needs_collector(name),
+            "{name} does not run with --reference; see --help"
+        );
+    }
+    clients.retain(|client| !steps::needs_collector(client.name));
+    Ok(clients)
+}
+
 fn install(clients: &[&Client]) -> Result<()> {
     let script = folder().join("install.sh");
     let mut names: Vec<_> = clients.iter().map(|client| client.install).collect();
@@ -166,6 +193,9 @@ fn install(clients: &[&Client]) -> Result<()> {
 /// Whether a scenario runs: those given by name or `--only`, otherwise all. `mixed` runs by default only with all clients, and `access`
 /// only with logins.
 fn wanted(options: &Options, scenario: &str, every_client: bool) -> bool {
+    if options.reference && !reference::SCENARIOS.contains(&scenario) {
+        return false;
+    }
     let named: Vec<_> = options
         .names
         .iter()
@@ -212,7 +242,7 @@ fn play(options: &Options, clients: &[&'static Client]) -> Result<()> {
 
 fn play_all(options: &Options, clients: &[&'static Client], report: &mut Report) -> Result<()> {
     let every_client = steps::clients()
-        .filter(|client| client.in_all())
+        .filter(|client| client.in_all() && client.mixed)
         .all(|client| clients.iter().any(|playing| playing.name == client.name));
     // The clients that have steps in the scenario.
     let taking_part = |scenario: &str, steps: fn(&Client) -> &'static [&'static str]| -> Vec<&'static Client> {
@@ -239,12 +269,7 @@ fn play_all(options: &Options, clients: &[&'static Client], report: &mut Report)
     let ending = endings.map(|ending| (taking_part(ending.scenario, ending.steps), ending));
     let mixed = wanted(options, "mixed", every_client);
     if mixed || !stepping.is_empty() || !configuring.is_empty() || ending.iter().any(|(group, _)| !group.is_empty()) {
-        let start = |bin: &PathBuf| Nodes::start(bin, plan(options)?);
-        let mut nodes = options.inside.as_ref().map(start).transpose()?;
-        let scene = match &nodes {
-            Some(nodes) => Scene::new(nodes.addresses(), login(options, nodes)?)?,
-            None => Scene::new(options.servers.clone(), Vec::new())?,
-        };
+        let (scene, mut nodes) = first_scene(options)?;
         let are_few = stepping.len() <= ONE_GROUP_MAX;
         let (first, second): (Vec<_>, Vec<_>) = stepping.iter().partition(|client| are_few || client.stop.is_empty());
         for group in [first, second] {
@@ -277,6 +302,18 @@ fn play_all(options: &Options, clients: &[&'static Client], report: &mut Report)
     }
     through_tls(options, bin, &taking_part("tls", |client| client.tls), report)?;
     migration(options, bin, &taking_part("migration", steps::migration), report)
+}
+
+/// Returns the scene of the scenarios that share a cluster, and its nodes if this command has started them.
+fn first_scene(options: &Options) -> Result<(Scene, Option<Nodes>)> {
+    match &options.inside {
+        None => Ok((Scene::new(options.servers.clone(), Vec::new())?, None)),
+        Some(bin) if options.reference => Ok((reference::scene(bin)?, None)),
+        Some(bin) => {
+            let nodes = Nodes::start(bin, plan(options)?)?;
+            Ok((Scene::new(nodes.addresses(), login(options, &nodes)?)?, Some(nodes)))
+        }
+    }
 }
 
 /// Returns what the programs need to log in, if they have to.

@@ -67,26 +67,10 @@ impl Nodes {
 
     /// Runs a command of operators against the first node, and returns what it prints. Logins are kept for the next command.
     pub(crate) fn operate(&self, arguments: &[&str], input: &str) -> Result<String> {
-        let mut process = Command::new(&self.bin)
-            .args(arguments)
-            .args(["--server", &self.cluster.address(1)])
-            .env("HOME", &self.folder)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn()
-            .with_context(|| format!("cannot start {}", self.bin.display()))?;
-        // Commands that ask nothing do not read it.
-        let _ = writeln!(process.stdin.take().context("the input is piped")?, "{input}");
-        let output = process.wait_with_output().context("cannot wait for a command")?;
-        let error = String::from_utf8_lossy(&output.stderr);
-        ensure!(
-            output.status.success(),
-            "muster {}: {}",
-            arguments.join(" "),
-            error.trim()
-        );
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        let mut muster = Command::new(&self.bin);
+        muster.env("MUSTER_SERVER", self.cluster.address(1));
+        muster.env("HOME", &self.folder);
+        operate(muster, arguments, input)
     }
 
     pub(crate) fn leader(&self) -> Result<u64> {
@@ -128,4 +112,26 @@ impl Drop for Nodes {
             }
         }
     }
+}
+
+/// Runs a command of operators with a line of input, and returns what it prints.
+pub(crate) fn operate(mut muster: Command, arguments: &[&str], input: &str) -> Result<String> {
+    let mut process = muster
+        .args(arguments)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .with_context(|| format!("cannot start {}", muster.get_program().display()))?;
+    // Commands that ask nothing do not read it.
+    let _ = writeln!(process.stdin.take().context("the input is piped")?, "{input}");
+    let output = process.wait_with_output().context("cannot wait for a command")?;
+    let error = String::from_utf8_lossy(&output.stderr);
+    ensure!(
+        output.status.success(),
+        "muster {}: {}",
+        arguments.join(" "),
+        error.trim()
+    );
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

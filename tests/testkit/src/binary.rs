@@ -31,6 +31,11 @@ pub fn muster() -> anyhow::Result<&'static Path> {
     found.as_deref().map_err(|error| anyhow::anyhow!("{error}"))
 }
 
+/// Whether [`muster`] returns an unoptimised program. One that `MUSTER_BIN` names counts as optimised, whatever the profile of the test.
+pub fn is_debug_server() -> bool {
+    cfg!(debug_assertions) && variable("MUSTER_BIN").is_none()
+}
+
 /// Builds the targets that `selection` tells cargo, with the profile of the running program. Returns the folder they are in.
 ///
 /// # Errors

@@ -45,7 +45,7 @@ mod wait;
 mod writer;
 
 pub use bad_link::{BadLink, LinkFault};
-pub use binary::{build, muster};
+pub use binary::{build, is_debug_server, muster};
 pub use closed_port::{Closed, ClosedPort};
 pub use cluster::{Cluster, cluster, cluster_at, cluster_prepared, cluster_prepared_at, cluster_staggered};
 pub use exit_code::exit_code;

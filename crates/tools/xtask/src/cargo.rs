@@ -71,7 +71,7 @@ pub(crate) fn items(array: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// Returns the server that the variable `MUSTER_BIN` names. Every suite then tests this one, and builds none.
-fn named_server() -> Option<PathBuf> {
+pub(crate) fn named_server() -> Option<PathBuf> {
     let server = std::path::absolute(std::env::var_os("MUSTER_BIN")?).ok()?;
     eprintln!("MUSTER_BIN names the server {}", server.display());
     Some(server)

@@ -2,22 +2,49 @@
 
 use crate::cargo::{command, metadata};
 use crate::root;
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
+use clap::Parser;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Writes the packages, the list of the crates in the program, and the checksums to `target/dist-packages`. With `--static`,
-/// the program is linked with musl, and needs no libraries of the system.
+/// Builds the program for production, and packs it in target/dist-packages
+#[derive(Parser)]
+#[command(name = "cargo xtask dist", no_binary_name = true)]
+struct Options {
+    /// Link with musl, so that the program runs on every Linux. This needs musl-gcc, and the musl target of rustup
+    #[arg(long = "static")]
+    is_static: bool,
+    /// Add link-time and profile-guided optimisation. This takes several times as long, and needs `rustup component add llvm-tools`
+    #[arg(long)]
+    profile_guided: bool,
+    /// Leave out the image and the archives for Windows and ARM. Each needs another build, and is made if its tools are installed
+    #[arg(long)]
+    one_build: bool,
+}
+
+impl Options {
+    fn profile(&self) -> &'static str {
+        if self.profile_guided { "dist" } else { "release" }
+    }
+
+    /// Returns the scripts with their arguments. The last one writes the checksums.
+    fn scripts(&self) -> Vec<(&'static str, Vec<&'static str>)> {
+        let build = ("deploy/build.sh", vec![]);
+        if self.one_build {
+            return vec![build, ("deploy/package.sh", vec!["target/muster/muster"])];
+        }
+        let cross = ("deploy/cross.sh", vec![self.profile(), "target/dist-packages"]);
+        vec![build, cross, ("deploy/package.sh", vec![])]
+    }
+}
+
+/// Writes the packages, the list of the crates in the program, and the checksums to `target/dist-packages`.
 ///
 /// # Errors
 /// Fails if the program cannot be built or packed.
 pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
+    let options = Options::parse_from(arguments);
     let musl = format!("{}-unknown-linux-musl", std::env::consts::ARCH);
-    let target = match arguments {
-        [] => None,
-        [option] if option == "--static" => Some(&*musl),
-        _ => bail!("dist takes only --static"),
-    };
     let folder = root().join("target/dist-packages");
     // The checksums would contain the packages of an earlier version.
     if folder.exists() {
@@ -26,15 +53,10 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     std::fs::create_dir_all(&folder).context("target/dist-packages")?;
     let bill = bill_of_materials(&metadata_of_program()?)?;
     std::fs::write(folder.join("muster.cdx.json"), format!("{bill:#}\n")).context("muster.cdx.json")?;
-    // The last one writes the checksums.
-    for (script, arguments) in [
-        ("deploy/build.sh", &[][..]),
-        ("deploy/cross.sh", &["dist", "target/dist-packages"]),
-        ("deploy/package.sh", &[]),
-    ] {
+    for (script, arguments) in options.scripts() {
         let mut running = command(root().join(script));
-        running.args(arguments);
-        running.envs(target.map(|target| ("TARGET", target)));
+        running.args(arguments).env("BUILD_PROFILE", options.profile());
+        running.envs(options.is_static.then_some(("TARGET", &musl)));
         let status = running.status().context(script)?;
         ensure!(status.success(), "{script}: {status}");
     }

@@ -22,6 +22,8 @@ mod overload;
 mod power;
 mod proof;
 mod protobuf;
+#[cfg(test)]
+mod release_check;
 mod sim;
 mod steps;
 mod suites;
@@ -80,9 +82,8 @@ Release:
   upgrade VERSION --record COMMIT
                             records the interfaces, files and scripts of a release in tests/upgrade/releases
   upgrade --record-sdk      records only the items of the SDK again, for all releases
-  dist [--static]           builds the program for production, and packs it in target/dist-packages; with --static it runs
-                            on every Linux, and the build needs musl-gcc and the musl target of rustup. It also builds for
-                            Windows and ARM if their tools are installed
+  dist                      builds the program for production, and packs it in target/dist-packages; --help lists the options,
+                            such as --static and --profile-guided
 
 Benchmarks:
   bench [NAME]              runs a benchmark; without a name it lists them
@@ -189,8 +190,9 @@ fn fix() -> Vec<Step> {
 /// Suites in `tests/guarantees/cluster` with thousands of clients or instances, or with two clusters.
 const BUSY: [&str; 3] = ["crowds::", "convergence::", "sites::"];
 
-/// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time. The tests in
-/// [`BUSY`] run alone, and so do tests that are chosen by name.
+/// Each test starts a cluster, and the machine may have two cores. Most tests mostly wait, so two run at a time, or three with
+/// the server of `MUSTER_BIN`, which is expected to be optimised. The tests in [`BUSY`] run alone, and so do tests that are
+/// chosen by name.
 fn cluster(arguments: &[String]) -> Vec<Step> {
     let (release, rest): (Vec<String>, Vec<String>) =
         arguments.iter().cloned().partition(|argument| argument == "--release");
@@ -202,8 +204,9 @@ fn cluster(arguments: &[String]) -> Vec<Step> {
         return vec![step("cluster", "--test-threads=1 --nocapture").with(&rest)];
     }
     let others: String = BUSY.iter().map(|suite| format!(" --skip {suite}")).collect();
+    let threads = if cargo::named_server().is_some() { 3 } else { 2 };
     vec![
-        step("cluster", &format!("--test-threads=2{others}")),
+        step("cluster", &format!("--test-threads={threads}{others}")),
         step(
             "busy clusters",
             &format!("--test-threads=1 --nocapture {}", BUSY.join(" ")),

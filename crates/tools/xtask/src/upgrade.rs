@@ -23,6 +23,9 @@ struct Arguments {
     /// Records only the items of the SDK again, from the source code of these versions
     #[arg(long, conflicts_with = "record")]
     record_sdk: bool,
+    /// Only builds the missing programs of these versions
+    #[arg(long, conflicts_with_all = ["record", "record_sdk"])]
+    only_build: bool,
 }
 
 /// # Errors
@@ -40,14 +43,16 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     let records = arguments.record.is_some();
     ensure!(!records || arguments.versions.len() == 1, "--record takes one version");
     let programs = std::path::absolute(arguments.programs.unwrap_or_else(cache))?;
+    if arguments.only_build {
+        return build_missing(&arguments.versions, &programs);
+    }
     let (built, server) = (build("dev", &["releases"])?, server("dev")?);
     let mut failed = Vec::new();
     for version in &arguments.versions {
         println!("==> {version}");
-        let commit_file = recorded().join(version).join("commit");
         let commit = match &arguments.record {
             Some(commit) => commit.clone(),
-            None => fs::read_to_string(&commit_file).with_context(|| format!("no release is called {version}"))?,
+            None => commit_of(version)?,
         };
         let commit = commit.trim();
         let program = programs.join(commit).join("muster");
@@ -61,7 +66,7 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
         let mut releases = isolated(&built.join("releases"));
         releases.env("MUSTER_BIN", &server);
         if records {
-            fs::write(&commit_file, format!("{commit}\n"))?;
+            fs::write(commit_file(version), format!("{commit}\n"))?;
             releases.args(["record", version]).arg(program).arg(export(commit)?);
         } else if arguments.record_sdk {
             releases.arg("sdk").arg(export(commit)?).arg(recorded().join(version));
@@ -78,6 +83,27 @@ pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
     }
     ensure!(failed.is_empty(), "failed for {}", failed.join(", "));
     Ok(())
+}
+
+fn build_missing(versions: &[String], programs: &Path) -> anyhow::Result<()> {
+    for version in versions {
+        let commit = commit_of(version)?;
+        let program = programs.join(&commit).join("muster");
+        if !program.exists() {
+            build_release(&commit, &program)?;
+        }
+    }
+    Ok(())
+}
+
+fn commit_of(version: &str) -> anyhow::Result<String> {
+    let commit = fs::read_to_string(commit_file(version));
+    let commit = commit.with_context(|| format!("no release is called {version}"))?;
+    Ok(commit.trim().to_owned())
+}
+
+fn commit_file(version: &str) -> PathBuf {
+    recorded().join(version).join("commit")
 }
 
 /// Runs the scripts of a release with its own program. With `records`, a release without scripts gets today's.

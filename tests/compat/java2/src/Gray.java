@@ -2,9 +2,11 @@ import com.alibaba.nacos.api.NacosFactory;
 import com.alibaba.nacos.api.config.listener.AbstractListener;
 import com.alibaba.nacos.common.utils.MD5Utils;
 import java.net.URI;
+import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -20,7 +22,7 @@ final class Gray {
 
     private static String call(String method, String path, String query) throws Exception {
         String user = System.getenv("COMPAT_USER");
-        String login = user == null ? "" : "&username=" + user + "&password=" + System.getenv("COMPAT_PASSWORD");
+        String login = user == null ? "" : "&username=" + user + "&password=" + URLEncoder.encode(System.getenv("COMPAT_PASSWORD"), StandardCharsets.UTF_8);
         URI uri = URI.create("http://" + Clients.NODES[0] + "/nacos/v1/cs/configs" + path + "?dataId=" + ID + "&group=" + Clients.GROUP + login + "&" + query);
         HttpRequest request = HttpRequest.newBuilder(uri).version(HttpClient.Version.HTTP_1_1).method(method, HttpRequest.BodyPublishers.noBody()).build();
         HttpResponse<String> answer = HTTP.send(request, HttpResponse.BodyHandlers.ofString());

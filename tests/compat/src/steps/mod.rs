@@ -110,6 +110,11 @@ pub(super) fn clients() -> impl Iterator<Item = &'static Client> {
     every.into_iter().flatten()
 }
 
+/// Whether the client with this name sends spans, which a node takes only with `collector.enabled`.
+pub(super) fn needs_collector(name: &str) -> bool {
+    zipkin::CLIENTS.iter().any(|client| client.name == name)
+}
+
 /// Runs `client.py` or `client.js` in the folder of clients for the same protocol, such as `eureka` for `eureka-node`.
 fn script(folder: &Path, client: &Client) -> Command {
     let cache = Client::cache(folder).join(client.name);

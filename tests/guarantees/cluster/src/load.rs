@@ -1,8 +1,8 @@
 //! Whether the machine was too busy for the nodes.
 
 use crate::metric;
-use muster_testkit::Cluster;
 use muster_testkit::log_lines::{CPU_STARVED, SLOW_DISK};
+use muster_testkit::{Cluster, is_debug_server};
 
 /// A node with one of these faults does not keep its promises about time.
 const FAULTS: [&str; 2] = [CPU_STARVED, SLOW_DISK];
@@ -36,8 +36,8 @@ impl Load {
         Ok(Self { warnings, has_fault })
     }
 
-    /// Whether the step may allow for slow nodes: they are unoptimised, and were busy in it. So the part `optimized` makes no exception.
+    /// Whether the step may allow for slow nodes: they are unoptimised, and were busy in it. So the release check makes no exception.
     pub fn excuses(&self, cluster: &Cluster) -> bool {
-        cfg!(debug_assertions) && (self.has_fault || warnings(cluster) > self.warnings)
+        is_debug_server() && (self.has_fault || warnings(cluster) > self.warnings)
     }
 }

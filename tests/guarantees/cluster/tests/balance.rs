@@ -3,7 +3,7 @@
 use crate::connections::{client, lists, soon_lists};
 use crate::operators::muster;
 use anyhow::ensure;
-use muster_cluster::{Load, metric};
+use muster_cluster::metric;
 use muster_testkit::{Cluster, GrpcClient, PATIENCE, Place, always, cluster_at, eventually, free_port, naming_setup};
 use serde_json::json;
 use std::net::Ipv4Addr;
@@ -184,7 +184,6 @@ async fn become_even_after_a_rolling_restart(count: u16) {
     let mean = u64::from(count) / 3;
     let before = counts(&cluster).await;
     assert!(before[2] < mean / 2, "{before:?}");
-    let load = Load::now(&cluster).await.unwrap();
     let are_even = || async {
         let counts = counts(&cluster).await;
         ensure!(
@@ -196,10 +195,6 @@ async fn become_even_after_a_rolling_restart(count: u16) {
     // The tests of the balancer's rules check how long this takes.
     let even = eventually(3 * PATIENCE, "the connections are even", || async {
         sleep(Duration::from_secs(1)).await;
-        // While a member reports a fault, the nodes move clients only for an operator.
-        if load.excuses(&cluster) {
-            muster(&cluster, &["cluster", "balance"]).await;
-        }
         always(Duration::from_secs(10), "they stay even", are_even).await
     });
     tokio::select! {

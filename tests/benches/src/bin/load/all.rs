@@ -328,16 +328,16 @@ const PARTS: &[Part] = &[
         ],
         plot: None,
     },
-    // The package takes long to build, so no other table needs it.
+    // The profile-guided build takes long, so no other table needs it.
     Part {
-        name: "package-calls",
+        name: "guided-calls",
         runs: &[
-            ("heartbeat", "beside beat --peers muster,package,rnacos,constant"),
-            ("list", "beside list --peers muster,package,rnacos,constant"),
-            ("register", "beside register --peers muster,package,rnacos,constant"),
+            ("heartbeat", "beside beat --peers muster,guided,rnacos,constant"),
+            ("list", "beside list --peers muster,guided,rnacos,constant"),
+            ("register", "beside register --peers muster,guided,rnacos,constant"),
             (
                 "list, gRPC",
-                "beside list --protocol grpc --peers muster,package,rnacos,constant",
+                "beside list --protocol grpc --peers muster,guided,rnacos,constant",
             ),
         ],
         label: "call",
@@ -346,15 +346,15 @@ const PARTS: &[Part] = &[
         plot: None,
     },
     Part {
-        name: "package-configs",
-        runs: &[("", "config-speed --peers muster,package,rnacos")],
+        name: "guided-configs",
+        runs: &[("", "config-speed --peers muster,guided,rnacos")],
         label: "",
         columns: CONFIGURATIONS,
         plot: None,
     },
     Part {
-        name: "package-java",
-        runs: &[("", "java --peers muster,package,rnacos")],
+        name: "guided-java",
+        runs: &[("", "java --peers muster,guided,rnacos")],
         label: "",
         columns: JAVA_CLIENTS,
         plot: None,

@@ -1,21 +1,21 @@
-//! G7: "A subscriber converges on the newest list; a lost datagram is repaired within 3 s."
+//! G7: "If a UDP push is lost or arrives out of order, the subscriber has the newest list within 3 s."
 //!
 //! A subscriber that its server has answered, over a sound link and from a node that answers, holds a list no older than
 //! the one that the node had a while ago:
 //!
-//! - 2 s, where no datagram is lost, and over connections (changes of a storm merge for half a second, a busy stream is tried
-//!   again within a second);
-//! - 12 s, where datagrams are lost: tries follow after 1 and 3 s, and the next poll comes after 10. So it is where they are lost
-//!   at random, and for as long after the link to the subscriber was bad: a try that was lost on it is followed by another 3 s
-//!   later, and after three of them the node waits for the poll; and what a connection has not carried is sent again after as
-//!   long a wait as the link was bad. So it is, too, where the node was restarted since the subscriber asked it: it has
-//!   forgotten its subscribers, and they ask again within 10 s. The same holds for a node that has lost its majority lately, which
-//!   sends datagrams only to those that have polled it since.
+//! | case | the while | G7 says |
+//! | --- | --- | --- |
+//! | nothing is lost | 2 s | |
+//! | one UDP push has no ack | 3 s | 3 s |
+//! | two in a row | 4 s, and 0.5 s each for merging the changes and for the network | the repair takes 4 s |
+//! | more, or UDP was blocked, or the node has restarted or lost its majority | 10 s, and 0.5 s for the network | the next poll, within 10 s |
+//! | a connection whose link was bad, or whose node has restarted | 12 s | no time, because TCP and the client decide it |
 //!
 //! From 15 s after the calm began it holds that very list, whatever its stamp. The exception is a list whose time was still in the
 //! future at the subscription. No node knows that time after all have restarted with their clocks set back.
 
 use super::{Invariant, Violation};
+use crate::clients::{Held, PATIENCE_MS};
 use crate::listeners::listed_by;
 use crate::names::Service;
 use crate::network::Place;
@@ -24,10 +24,18 @@ use crate::world::{WALL_START_MS, World};
 use muster_model::MemberId;
 use std::collections::{BTreeMap, VecDeque};
 
+/// Changes of a storm merge for half a second, and a busy stream is tried again within a second.
 const PROMPT_MS: u64 = 2_000;
-const REPAIRED_MS: u64 = 12_000;
-/// How long a node waits for the ack of its third datagram. It pushes again only after the poll that follows.
-const LAST_ACK_MS: u64 = 10_000;
+const ONE_LOST_MS: u64 = 3_000;
+const TWO_LOST_MS: u64 = MERGED_MS + 4_000 + NETWORK_MS;
+const NEXT_POLL_MS: u64 = 10_000 + NETWORK_MS;
+const RECONNECTED_MS: u64 = 12_000;
+/// By then a node that has its majority back has caught up, and each subscriber has polled it since.
+const POLLED_AGAIN_MS: u64 = 12_000;
+/// From a change to its first push.
+const MERGED_MS: u64 = 500;
+/// The simulated network delays a datagram by up to 440 ms.
+const NETWORK_MS: u64 = 500;
 const CALM_MS: u64 = 15_000;
 const REMEMBERED: usize = 700;
 
@@ -36,6 +44,42 @@ pub(super) struct SubscribersConverge {
     /// Stamps of a node's lists and when they were first seen, oldest first.
     stamps: BTreeMap<(MemberId, u32, Service), VecDeque<(u64, u64)>>,
     differ_since_ms: BTreeMap<usize, u64>,
+}
+
+/// What may delay a list on its way to a subscriber.
+struct Path {
+    by_datagram: bool,
+    unacked_pushes: u32,
+    /// Since when the link has worked. 0 if it always has.
+    sound_ms: u64,
+    /// The node has started after it answered the subscriber, and so does not know it.
+    is_forgotten: bool,
+    was_without_majority: bool,
+}
+
+impl Path {
+    /// Returns the while of the table above.
+    fn allowed_ms(&self, held: &Held, now_ms: u64) -> u64 {
+        let was_bad = self.sound_ms > 0;
+        if !self.by_datagram {
+            let is_resending = was_bad && now_ms < self.sound_ms + RECONNECTED_MS;
+            return match is_resending || self.is_forgotten {
+                true => RECONNECTED_MS,
+                false => PROMPT_MS,
+            };
+        }
+        // The last poll may have begun while the link was bad.
+        let was_blocked = was_bad && held.since_ms < self.sound_ms + PATIENCE_MS;
+        if was_blocked || self.is_forgotten || self.was_without_majority {
+            return NEXT_POLL_MS;
+        }
+        match self.unacked_pushes {
+            0 => PROMPT_MS,
+            1 => ONE_LOST_MS,
+            2 => TWO_LOST_MS,
+            _ => NEXT_POLL_MS,
+        }
+    }
 }
 
 impl SubscribersConverge {
@@ -87,17 +131,15 @@ impl Invariant for SubscribersConverge {
                 .max(held.since_ms)
                 .max(node.changed_ms)
                 .max(running.opened_ms.unwrap_or(now_ms));
-            let by_datagram = client.name().starts_with("subscriber");
-            let restarted = running.opened_ms.is_none_or(|opened_ms| held.since_ms < opened_ms);
-            let was_bad = sound_ms > 0 && now_ms < sound_ms + REPAIRED_MS + if by_datagram { LAST_ACK_MS } else { 0 };
-            let lossy = by_datagram && world.plan().datagrams_lost_per_mille > 0;
-            let was_alone = !world
-                .field
-                .with_a_majority_since(node, now_ms.saturating_sub(REPAIRED_MS));
-            let limit_ms = match lossy || was_bad || restarted || by_datagram && was_alone {
-                true => REPAIRED_MS,
-                false => PROMPT_MS,
+            let lately_ms = now_ms.saturating_sub(POLLED_AGAIN_MS);
+            let path = Path {
+                by_datagram: client.name().starts_with("subscriber"),
+                unacked_pushes: world.unacked_pushes(running.run, index),
+                sound_ms,
+                is_forgotten: running.opened_ms.is_none_or(|opened_ms| held.since_ms < opened_ms),
+                was_without_majority: !world.field.with_a_majority_since(node, lately_ms),
             };
+            let limit_ms = path.allowed_ms(&held, now_ms);
             let violation = |what: String| Violation {
                 promise: "G7 a subscriber converges on the newest list",
                 what,

@@ -136,6 +136,11 @@ impl World {
         &self.plan
     }
 
+    /// Returns how many UDP pushes in a row a client has not acknowledged to this node.
+    pub fn unacked_pushes(&self, from: Run, client: usize) -> u32 {
+        self.traffic.unacked.in_a_row(from, client)
+    }
+
     pub fn clients(&self) -> &[Box<dyn Client>] {
         &self.clients
     }

@@ -105,6 +105,10 @@ impl World {
             Arrival::Ack { to, token, target } => {
                 let node = self.field.node(to.member);
                 if let Some(running) = node.and_then(Node::moves).filter(|running| running.run == to) {
+                    if let Target::Udp(address) = target {
+                        let client = crate::clients::subscriber_of(address.port());
+                        self.traffic.unacked.acked(to, client, token);
+                    }
                     running.serve_ack(token, target);
                 }
             }

@@ -4,6 +4,7 @@ mod arrivals;
 mod lanes;
 mod sending;
 mod streams;
+mod unacked;
 
 use crate::clients::PushedList;
 use crate::facts::Run;
@@ -17,6 +18,7 @@ use muster_push::Target;
 use muster_transport::{Error, Route};
 use std::collections::BTreeMap;
 use streams::{Stream, Way};
+use unacked::UnackedPushes;
 
 /// Something that arrives.
 enum Arrival {
@@ -115,6 +117,7 @@ pub(super) struct Traffic {
     waiting: BTreeMap<MemberId, Vec<Arrival>>,
     /// The faults of datagrams: lost, repeated or late.
     datagrams: Random,
+    pub(super) unacked: UnackedPushes,
 }
 
 impl Traffic {
@@ -130,6 +133,7 @@ impl Traffic {
             waiting: BTreeMap::new(),
             lanes: Lanes::new(Random::new(seed, "lanes")),
             datagrams: Random::new(seed, "datagrams"),
+            unacked: UnackedPushes::default(),
         }
     }
 }

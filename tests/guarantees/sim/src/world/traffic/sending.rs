@@ -248,6 +248,7 @@ impl World {
             let (from, pushed) = (run.member, Box::new(pushed));
             return self.stream(way, Arrival::Pushed { from, client, pushed });
         }
+        self.traffic.unacked.sent(run, client, pushed.token);
         for _ in 0..copies {
             let fate = self.field.links.fate(Place::Member(run.member), Place::Client(client));
             let Fate::Arrives { after_ms, .. } = fate else { continue };
