@@ -85,7 +85,7 @@ struct Options {
     /// Enforce access control, and let all clients log in
     #[arg(long, conflicts_with = "servers")]
     login: bool,
-    /// Use the reference deployment: all clients log in, and know only its nginx. It has the scenarios steps, config and mixed, and no
+    /// Use the reference deployment: all clients log in, and go through its nginx. It has the scenarios steps, config and mixed, and no
     /// collector for Zipkin's clients
     #[arg(long, conflicts_with_all = ["servers", "listen", "login"])]
     reference: bool,

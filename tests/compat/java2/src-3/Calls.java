@@ -27,7 +27,7 @@ final class Calls {
 
     /** Asks one node, because each has clients of its own. The service has this instance, which must be ephemeral. */
     static String play(Service service, Instance instance) throws Exception {
-        NamingMaintainerService maintainer = NamingMaintainerFactory.createNamingMaintainerService(Clients.properties(Clients.NODES[2]));
+        NamingMaintainerService maintainer = NamingMaintainerFactory.createNamingMaintainerService(Clients.properties(Clients.MEMBERS[2]));
         Calls calls = new Calls();
         calls.node(maintainer);
         calls.service(maintainer, service, instance);
@@ -51,7 +51,7 @@ final class Calls {
     private void node(NamingMaintainerService maintainer) {
         call("getServerState", () -> !maintainer.getServerState().isEmpty());
         call("liveness", maintainer::liveness);
-        call("listClusterNodes", () -> maintainer.listClusterNodes("", "").size() == Clients.NODES.length);
+        call("listClusterNodes", () -> maintainer.listClusterNodes("", "").size() == Clients.MEMBERS.length);
         call("updateLogLevel", () -> {
             maintainer.updateLogLevel("core", "info");
             return true;

@@ -14,7 +14,7 @@ final class Extra {
     static void steps(NamingService publisher, NamingService subscriber, NamingService third) throws Exception {
         Batch.steps(publisher, third);
         Fuzzy.steps(publisher, subscriber);
-        Maintainer.steps(third);
+        Maintainer.steps();
     }
 
     /** Watches by pattern of the clients that may have to move: they go on as subscriptions do. */

@@ -16,9 +16,11 @@ final class Maintainer {
 
     private Maintainer() {}
 
-    static void steps(NamingService third) throws Exception {
+    /** Some calls tell only of the clients of the node that is asked, so none of these steps goes through a proxy. */
+    static void steps() throws Exception {
+        NamingService third = Clients.connect(Clients.MEMBERS[2]);
         String name = "compat-maintained-" + Clients.RUN;
-        NamingMaintainerService maintainer = NamingMaintainerFactory.createNamingMaintainerService(Clients.properties(Clients.NODES));
+        NamingMaintainerService maintainer = NamingMaintainerFactory.createNamingMaintainerService(Clients.properties(Clients.MEMBERS));
         Service service = new Service();
         service.setNamespaceId(NAMESPACE);
         service.setGroupName(Clients.GROUP);
@@ -68,6 +70,7 @@ final class Maintainer {
         });
         selector(maintainer, made);
         operations(maintainer);
+        third.shutDown();
     }
 
     /** A selector of labels has no effect, but it is kept and shown. */

@@ -13,6 +13,8 @@ import java.util.Properties;
 /** Connections and instances, as all scenarios make them, and the settings that come in the environment. */
 final class Clients {
     static final String[] NODES = System.getenv("COMPAT_NODES").split(",");
+    /** The nodes' own addresses, also where NODES names a proxy. */
+    static final String[] MEMBERS = System.getenv().getOrDefault("COMPAT_MEMBERS", System.getenv("COMPAT_NODES")).split(",");
     static final String VERSION = System.getenv("COMPAT_VERSION");
     /** In every name, so that neither a former run nor another version is in the way. */
     static final String RUN = VERSION.replaceAll("\\D.*", "") + VERSION.replaceAll("\\W", "") + "-" + System.getenv("COMPAT_RUN");
