@@ -38,7 +38,8 @@ final class Extra {
             for (int number = 0; number < LARGE; number++) {
                 String query = "serviceName=" + Clients.GROUP + "@@" + service + "&ip=10.77." + number / 250 + "." + (1 + number % 250) + "&port=80";
                 Callable<Integer> post = () -> {
-                    URL url = new URL("http://" + Clients.NODES[0] + "/nacos/v1/ns/instance?" + query);
+                    // Not through nginx, which makes a TLS handshake for each write. These instances send no beats, and expire soon.
+                    URL url = new URL("http://" + Clients.MEMBERS[0] + "/nacos/v1/ns/instance?" + query);
                     HttpURLConnection call = (HttpURLConnection) url.openConnection();
                     call.setRequestMethod("POST");
                     call.setRequestProperty("Authorization", "Bearer " + token);
