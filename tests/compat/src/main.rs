@@ -44,6 +44,9 @@ const PORTS: &[u16] = &[8848, 8858, 8868];
 /// Up to this many clients take their steps in one group. More run in two groups, because they would slow each other down on two cores.
 const ONE_GROUP_MAX: usize = 5;
 
+/// On the reference deployment, nginx and TLS need CPU time too. So the second group, which has most of the JVMs, runs in parts.
+const REFERENCE_GROUP_MAX: usize = 3;
+
 /// In the order in which they run.
 const SCENARIOS: [&str; 9] = [
     "steps",
@@ -270,12 +273,8 @@ fn play_all(options: &Options, clients: &[&'static Client], report: &mut Report)
     let mixed = wanted(options, "mixed", every_client);
     if mixed || !stepping.is_empty() || !configuring.is_empty() || ending.iter().any(|(group, _)| !group.is_empty()) {
         let (scene, mut nodes) = first_scene(options)?;
-        let are_few = stepping.len() <= ONE_GROUP_MAX;
-        let (first, second): (Vec<_>, Vec<_>) = stepping.iter().partition(|client| are_few || client.stop.is_empty());
-        for group in [first, second] {
-            if !group.is_empty() {
-                scene.steps(&group, report)?;
-            }
+        for group in groups(options, &stepping) {
+            scene.steps(&group, report)?;
         }
         if !configuring.is_empty() {
             scene.independent("config", &configuring, report, |client| client.config)?;
@@ -302,6 +301,21 @@ fn play_all(options: &Options, clients: &[&'static Client], report: &mut Report)
     }
     through_tls(options, bin, &taking_part("tls", |client| client.tls), report)?;
     migration(options, bin, &taking_part("migration", steps::migration), report)
+}
+
+/// Returns the groups of clients that take their steps at the same time.
+fn groups(options: &Options, clients: &[&'static Client]) -> Vec<Vec<&'static Client>> {
+    let are_few = clients.len() <= ONE_GROUP_MAX;
+    let (first, second): (Vec<_>, Vec<_>) = clients.iter().partition(|client| are_few || client.stop.is_empty());
+    let size = if options.reference {
+        REFERENCE_GROUP_MAX
+    } else {
+        usize::MAX
+    };
+    let mut groups = vec![first];
+    groups.extend(second.chunks(size).map(<[_]>::to_vec));
+    groups.retain(|group| !group.is_empty());
+    groups
 }
 
 /// Returns the scene of the scenarios that share a cluster, and its nodes if this command has started them.
