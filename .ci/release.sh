@@ -129,7 +129,7 @@ release_clients() {
   step_with_server suite cargo xtask compat all --reference
 }
 
-# The simulation has its own clock, so idle priority changes no result.
+# The simulation has its own clock, so idle priority only makes it slower.
 release_sim() {
   step worlds .ci/isolate chrt --idle 0 cargo xtask sim --world each --seeds 10
   step repairs .ci/isolate chrt --idle 0 cargo xtask sim --world repairs --from 11 --seeds 200

@@ -35,7 +35,7 @@ else
 fi
 
 build() {
-  cargo build --profile "$profile" --locked --package muster-server ${target_option:+"$target_option"}
+  cargo build --profile "$profile" --locked --target-dir target --package muster-server ${target_option:+"$target_option"}
 }
 
 # build_with FLAG: adds the flag to RUSTFLAGS, in the encoded form, which allows spaces in a path.

@@ -51,6 +51,10 @@ class NameServers:
         for server in self.servers:
             server.start()
 
+    def give_host_name_to(self, machine: Machine) -> None:
+        """Lets the name of this host, which all machines share, lead to one of them. Java takes that address for its own."""
+        (self.folder / "hosts").write_text(f"127.0.0.1 localhost\n{machine.ip} {socket.gethostname()}\n")
+
     def replace(self, path: str, text: str) -> None:
         """Replaces a file of the system, only for this test."""
         own = self.folder / Path(path).name

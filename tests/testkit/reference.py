@@ -165,6 +165,7 @@ def main() -> None:
     given = parser.parse_args()
     contain()
     with reference(given.muster) as deployment:
+        deployment.names.give_host_name_to(deployment.clients)
         environment = os.environ | deployment.environment | {"PATH": f"{given.muster.parent}:{os.environ['PATH']}"}
         status = subprocess.run(deployment.clients.inside(*given.command or ["sh"]), env=environment, check=False).returncode
         if status:

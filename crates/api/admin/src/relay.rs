@@ -336,12 +336,15 @@ async fn try_write(admin: &Admin, wait: Duration) -> Option<String> {
     written.err().map(|error| error.to_string())
 }
 
+/// The digests of a member's secrets, by their settings.
+type Digests = BTreeMap<String, Vec<u8>>;
+
 /// Leaves out the members that do not answer, or do not tell.
 async fn compare_secrets(admin: &Admin) -> Vec<SecretComparison> {
     let Some(own) = admin.settings.digests.as_ref().filter(|own| !own.is_empty()) else {
         return Vec::new();
     };
-    let compare = |(id, theirs): (MemberId, Result<Option<BTreeMap<String, Vec<u8>>>, Absence>)| {
+    let compare = |(id, theirs): (MemberId, Result<Option<Digests>, Absence>)| {
         let theirs = theirs.ok()??;
         let differs = |key: &&String| theirs.get(*key).is_some_and(|digest| *digest != own[*key]);
         Some(SecretComparison::new(

@@ -85,7 +85,7 @@ fn run() -> anyhow::Result<ExitCode> {
     let arguments = arguments()?;
     if arguments.worlds {
         for (name, what_for) in worlds().chain([link::WORLD, sites::WORLD, twins::WORLD, repairs::WORLD]) {
-            println!("{name:<10}{what_for}");
+            println!("{name:<15} {what_for}");
         }
         return Ok(ExitCode::SUCCESS);
     }
