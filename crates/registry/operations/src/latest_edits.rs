@@ -2,12 +2,13 @@
 //!
 //! Only the member that has made an edit remembers it. The console asks all members, and takes the [`newest`] answer.
 
-use crate::ask_members::Answers;
-use muster_model::{Instance, InstanceEdit, InstanceKey, Kind, MetadataEdit, ServiceKey, ServiceSnapshot, Weight};
+use muster_model::{
+    Instance, InstanceEdit, InstanceKey, Kind, MemberId, MetadataEdit, ServiceKey, ServiceSnapshot, Weight,
+};
 use muster_runtime::Clock;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -83,7 +84,7 @@ impl Reversal {
 }
 
 /// Returns the newest edit that the members know, if it can be taken back. An older one at another member does not take its place.
-pub fn newest(answers: Answers<Option<LatestEdit>>) -> Option<LatestEdit> {
+pub fn newest<E>(answers: BTreeMap<MemberId, Result<Option<LatestEdit>, E>>) -> Option<LatestEdit> {
     let known = answers.into_values().flatten().flatten();
     known
         .max_by_key(|edit| edit.at_ms)
@@ -165,8 +166,6 @@ impl LatestEdits {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ask_members::Absence;
-    use muster_model::MemberId;
 
     #[test]
     fn only_the_newest_edit_of_all_members_can_be_taken_back() {
@@ -184,6 +183,6 @@ mod tests {
         let of = |answers: [_; 3]| newest((1..).map(MemberId).zip(answers).collect()).map(|edit| edit.at_ms);
         assert_eq!(of([edit(5, 1), edit(7, 1), Ok(None)]), Some(7));
         assert_eq!(of([edit(5, 1), edit(7, 0), Ok(None)]), None);
-        assert_eq!(of([Err(Absence::OlderVersion), Ok(None), edit(5, 1)]), Some(5));
+        assert_eq!(of([Err("no answer"), Ok(None), edit(5, 1)]), Some(5));
     }
 }

@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 57c6f4cc245407c6
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: a077897be62db520
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
