@@ -202,7 +202,7 @@ impl Auth {
             Ok(right.is_none())
         };
         let wait = deadline.saturating_duration_since(inner.clock.now());
-        inner.hashing.run(wait, known, compare).await.map_err(|Busy| {
+        inner.hashing.check(proof, wait, known, compare).await.map_err(|Busy| {
             count("busy");
             LoginError::Busy
         })?

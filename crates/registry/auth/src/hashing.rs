@@ -2,10 +2,14 @@
 //!
 //! The threads take one job after the other from a queue. No async task runs between two jobs, because on an overloaded node a task
 //! can wait a second until it is polled. A job records its result itself, because its client may have left.
+//!
+//! All instances of a service send the same password. Their jobs share one turn in the queue: the first job computes the hash, and the
+//! others find its result. So a login waits only for the different passwords that came before its own, however many clients log in.
 
+use crate::password::random;
 use muster_runtime::{Clock, TaskKind, Tasks, blocking, catch_panic, keeps_to_one_thread, lower_priority};
 use parking_lot::Mutex;
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
@@ -14,6 +18,8 @@ use tokio::time::timeout;
 
 /// One in this number of cores hashes, and at least one does.
 const CORES_PER_THREAD: usize = 2;
+/// Up to this many cores all hash, unless many passwords are wrong. A right password is hashed only once, so that work soon ends.
+const CORES_ALL_USED: usize = 4;
 /// The most passwords that wait.
 const WAITING_MAX: usize = 10_000;
 /// After this many wrong passwords in a period, hashing has a low priority for the rest of it. One hash can then take seconds on a busy
@@ -25,6 +31,9 @@ const PERIOD: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Busy;
 
+/// Stands for a user with a password: see [`Auth::proof`](crate::Auth::proof).
+type Proof = [u8; 32];
+
 struct Job {
     /// Alive while the caller waits.
     caller: Weak<()>,
@@ -35,13 +44,72 @@ impl Job {
     fn is_awaited(&self) -> bool {
         self.caller.strong_count() > 0
     }
+
+    fn run_if_awaited(self) {
+        if self.is_awaited() && catch_panic(self.run).is_err() {
+            tracing::error!("the hashing of a password panicked");
+        }
+    }
 }
 
+/// Invariant: each key of `jobs` is either in `turns` once, or has its turn on one thread.
 #[derive(Default)]
 struct Queue {
-    jobs: VecDeque<Job>,
+    turns: VecDeque<Proof>,
+    jobs: HashMap<Proof, VecDeque<Job>>,
+    /// The number of jobs of all turns.
+    waiting: usize,
     /// Invariant: at least one while a job waits.
     threads: usize,
+}
+
+impl Queue {
+    fn push(&mut self, proof: Proof, job: Job) -> Result<(), Busy> {
+        if self.waiting >= WAITING_MAX {
+            self.drop_abandoned();
+        }
+        if self.waiting >= WAITING_MAX {
+            return Err(Busy);
+        }
+        if !self.jobs.contains_key(&proof) {
+            self.turns.push_back(proof);
+        }
+        self.jobs.entry(proof).or_default().push_back(job);
+        self.waiting += 1;
+        Ok(())
+    }
+
+    fn drop_abandoned(&mut self) {
+        for jobs in self.jobs.values_mut() {
+            jobs.retain(Job::is_awaited);
+        }
+        self.turns.retain(|proof| {
+            let is_awaited = !self.jobs[proof].is_empty();
+            if !is_awaited {
+                self.jobs.remove(proof);
+            }
+            is_awaited
+        });
+        self.waiting = self.jobs.values().map(VecDeque::len).sum();
+    }
+
+    /// Takes the first job of a turn whose caller still waits. Further jobs can join the turn while that one runs.
+    fn take_first(&mut self, proof: &Proof) -> Option<Job> {
+        loop {
+            let job = self.jobs.get_mut(proof)?.pop_front()?;
+            self.waiting -= 1;
+            if job.is_awaited() {
+                return Some(job);
+            }
+        }
+    }
+
+    /// Takes the other jobs of a turn. Later jobs get a new turn, so that one password cannot keep a thread for ever.
+    fn end_turn(&mut self, proof: &Proof) -> VecDeque<Job> {
+        let rest = self.jobs.remove(proof).unwrap_or_default();
+        self.waiting -= rest.len();
+        rest
+    }
 }
 
 /// The wrong passwords of the current period.
@@ -66,20 +134,20 @@ impl WrongPasswords {
     }
 }
 
+#[derive(Clone)]
 pub(crate) struct HashPool {
     queue: Arc<Mutex<Queue>>,
-    threads_max: usize,
+    cores: usize,
     wrong: Arc<WrongPasswords>,
     tasks: Tasks,
 }
 
 impl HashPool {
     pub(crate) fn new(clock: Clock, tasks: &Tasks) -> Self {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let period = Mutex::new((clock.now(), 0));
         Self {
             queue: Arc::default(),
-            threads_max: cores.div_ceil(CORES_PER_THREAD),
+            cores: std::thread::available_parallelism().map_or(1, usize::from),
             wrong: Arc::new(WrongPasswords { clock, period }),
             tasks: tasks.clone(),
         }
@@ -90,9 +158,19 @@ impl HashPool {
         self.wrong.add();
     }
 
-    /// Runs `work` when its turn has come, unless `known` has an answer by then or the caller has left.
+    /// Runs `work` in a turn of its own, unless the caller has left by then.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
+        wait: Duration,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Busy> {
+        self.check(random(), wait, || None, work).await
+    }
+
+    /// Runs `work` in the turn of `proof`, unless `known` has an answer by then or the caller has left.
+    pub(crate) async fn check<T: Send + 'static>(
+        &self,
+        proof: Proof,
         wait: Duration,
         known: impl FnOnce() -> Option<T> + Send + 'static,
         work: impl FnOnce() -> T + Send + 'static,
@@ -108,7 +186,7 @@ impl HashPool {
         });
         let waiting = Arc::new(());
         let caller = Arc::downgrade(&waiting);
-        self.add(Job { caller, run })?;
+        self.add(proof, Job { caller, run })?;
         timeout(wait, told)
             .await
             .ok()
@@ -117,39 +195,47 @@ impl HashPool {
             .ok_or(Busy)
     }
 
-    fn add(&self, job: Job) -> Result<(), Busy> {
+    fn threads_max(&self) -> usize {
+        let share = self.cores.div_ceil(CORES_PER_THREAD);
+        if self.wrong.are_many() {
+            return share;
+        }
+        share.max(self.cores.min(CORES_ALL_USED))
+    }
+
+    fn add(&self, proof: Proof, job: Job) -> Result<(), Busy> {
         let mut queue = self.queue.lock();
-        if queue.jobs.len() >= WAITING_MAX {
-            queue.jobs.retain(Job::is_awaited);
-        }
-        if queue.jobs.len() >= WAITING_MAX {
-            return Err(Busy);
-        }
-        queue.jobs.push_back(job);
-        if queue.threads < self.threads_max {
+        queue.push(proof, job)?;
+        if !queue.turns.is_empty() && queue.threads < self.threads_max() {
             queue.threads += 1;
-            let queue = Arc::clone(&self.queue);
+            let pool = self.clone();
             self.tasks.spawn("hashing", TaskKind::Contained, async move {
                 // It fails only when the runtime ends.
-                let _ = blocking(move || run_all(&queue)).await;
+                let _ = blocking(move || pool.run_turns()).await;
             });
         }
         Ok(())
     }
-}
 
-/// Runs jobs until none waits.
-fn run_all(queue: &Mutex<Queue>) {
-    loop {
-        let mut waiting = queue.lock();
-        let Some(job) = waiting.jobs.pop_front() else {
-            waiting.threads -= 1;
-            return;
-        };
-        drop(waiting);
-        if job.is_awaited() && catch_panic(job.run).is_err() {
-            tracing::error!("the hashing of a password panicked");
+    fn run_turns(&self) {
+        while let Some(proof) = self.next_turn() {
+            let first = self.queue.lock().take_first(&proof);
+            if let Some(first) = first {
+                first.run_if_awaited();
+            }
+            let rest = self.queue.lock().end_turn(&proof);
+            rest.into_iter().for_each(Job::run_if_awaited);
         }
+    }
+
+    /// Returns `None` if the calling thread has to end.
+    fn next_turn(&self) -> Option<Proof> {
+        let mut queue = self.queue.lock();
+        if queue.turns.is_empty() || queue.threads > self.threads_max() {
+            queue.threads -= 1;
+            return None;
+        }
+        queue.turns.pop_front()
     }
 }
 
@@ -177,7 +263,7 @@ mod tests {
 
     fn pool() -> HashPool {
         HashPool {
-            threads_max: 1,
+            cores: 1,
             ..HashPool::new(Clock::manual(0), &Tasks::new(Shutdown::new()))
         }
     }
@@ -188,13 +274,13 @@ mod tests {
         let is_low = || std::thread::current().name() == Some("muster-later");
         for _ in 0..WRONG_MAX {
             for _ in 0..3 {
-                assert_eq!(hashing.run(PERIOD, || None, is_low).await, Ok(false));
+                assert_eq!(hashing.run(PERIOD, is_low).await, Ok(false));
             }
             hashing.count_wrong();
         }
-        assert_eq!(hashing.run(PERIOD, || None, is_low).await, Ok(true));
+        assert_eq!(hashing.run(PERIOD, is_low).await, Ok(true));
         tokio::time::advance(PERIOD).await;
-        assert_eq!(hashing.run(PERIOD, || None, is_low).await, Ok(false));
+        assert_eq!(hashing.run(PERIOD, is_low).await, Ok(false));
     }
 
     #[tokio::test]
@@ -202,7 +288,7 @@ mod tests {
         let (hashing, (done, heard)) = (pool(), mpsc::channel());
         let begin = |number: u8| {
             let done = done.clone();
-            let mut call = Box::pin(hashing.run(Duration::MAX, || None, move || done.send(number)));
+            let mut call = Box::pin(hashing.run(Duration::MAX, move || done.send(number)));
             assert!((&mut call).now_or_never().is_none());
             call
         };
@@ -216,16 +302,79 @@ mod tests {
     async fn callers_that_have_left_do_not_fill_the_queue() {
         let hashing = pool();
         for _ in 0..WAITING_MAX {
-            assert_eq!(hashing.run(Duration::MAX, || None, || 0).now_or_never(), None);
+            assert_eq!(hashing.run(Duration::MAX, || 0).now_or_never(), None);
         }
-        assert_eq!(hashing.run(Duration::MAX, || None, || 1).await, Ok(1));
+        assert_eq!(hashing.run(Duration::MAX, || 1).await, Ok(1));
     }
 
     #[tokio::test]
     async fn a_job_that_panics_does_not_stop_the_next_one() {
         let hashing = pool();
-        let failed = hashing.run::<u8>(Duration::MAX, || None, || panic!("no luck"));
+        let failed = hashing.run::<u8>(Duration::MAX, || panic!("no luck"));
         assert_eq!(failed.await, Err(Busy));
-        assert_eq!(hashing.run(Duration::MAX, || None, || 1).await, Ok(1));
+        assert_eq!(hashing.run(Duration::MAX, || 1).await, Ok(1));
+    }
+
+    /// Adds a job, and returns its caller, who waits until it is dropped.
+    fn enqueue(hashing: &HashPool, password: u8, work: impl FnOnce() + Send + 'static) -> impl Sized {
+        let mut call = Box::pin(hashing.check([password; 32], Duration::MAX, || None, work));
+        assert!((&mut call).now_or_never().is_none());
+        call
+    }
+
+    #[tokio::test]
+    async fn logins_with_one_password_share_the_turn_of_the_first_also_if_that_one_has_left() {
+        let (hashing, (done, heard)) = (pool(), mpsc::channel());
+        let login = |password: u8| {
+            let done = done.clone();
+            enqueue(&hashing, password, move || done.send(password).unwrap())
+        };
+        let mut callers = Vec::from([1, 2, 3, 1, 2, 3, 1, 2].map(login));
+        drop(callers.remove(0));
+        let order = blocking(move || heard.iter().take(7).collect::<Vec<_>>()).await;
+        assert_eq!(order.unwrap(), [1, 1, 2, 2, 2, 3, 3]);
+    }
+
+    #[tokio::test]
+    async fn a_login_joins_the_turn_that_is_running_and_leaves_the_other_threads_to_other_passwords() {
+        let hashing = HashPool { cores: 2, ..pool() };
+        let ((done, heard), (open, gate)) = (mpsc::channel(), mpsc::channel::<()>());
+        let (tell_begun, begun) = oneshot::channel();
+        let _first = enqueue(&hashing, 1, move || {
+            tell_begun.send(()).unwrap();
+            gate.recv().unwrap();
+        });
+        begun.await.unwrap();
+        let _same = enqueue(&hashing, 1, move || done.send(()).unwrap());
+        assert_eq!(hashing.run(Duration::MAX, || 2).await, Ok(2));
+        assert!(heard.try_recv().is_err(), "a second thread has taken the same password");
+        open.send(()).unwrap();
+        blocking(move || heard.recv()).await.unwrap().unwrap();
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_half_of_the_cores_hash_in_a_period_with_many_wrong_passwords() {
+        let hashing = pool();
+        let threads = || {
+            [1, 2, 4, 6, 16].map(|cores| {
+                HashPool {
+                    cores,
+                    ..hashing.clone()
+                }
+                .threads_max()
+            })
+        };
+        assert_eq!(threads(), [1, 2, 4, 4, 8]);
+        (0..WRONG_MAX).for_each(|_| hashing.count_wrong());
+        assert_eq!(threads(), [1, 1, 2, 3, 8]);
+    }
+
+    #[tokio::test]
+    async fn logins_with_one_password_count_for_the_limit_of_the_queue() {
+        let hashing = pool();
+        let callers: Vec<_> = (0..WAITING_MAX).map(|_| enqueue(&hashing, 1, || ())).collect();
+        assert_eq!(hashing.run(Duration::MAX, || 1).await, Err(Busy));
+        drop(callers);
+        assert_eq!(hashing.run(Duration::MAX, || 1).await, Ok(1));
     }
 }

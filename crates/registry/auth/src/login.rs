@@ -231,7 +231,7 @@ impl Auth {
         password::check(password)?;
         let wait = deadline.saturating_duration_since(self.inner.clock.now());
         let password = password.to_owned();
-        let hashed = self.inner.hashing.run(wait, || None, move || password::hash(&password));
+        let hashed = self.inner.hashing.run(wait, move || password::hash(&password));
         hashed.await.map_err(|Busy| AccountError::Busy)
     }
 

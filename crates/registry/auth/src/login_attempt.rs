@@ -78,7 +78,8 @@ impl LoginAttempt {
         let work = move || hashed.upgrade()?.compare_by_hash(&hashed_valid);
         let inner = &self.auth.inner;
         let wait = deadline.saturating_duration_since(inner.clock.now());
-        inner.hashing.run(wait, known, work).await
+        let proof = self.auth.proof(&self.user, &self.password);
+        inner.hashing.check(proof, wait, known, work).await
     }
 
     /// Returns the result of the comparison if it needs no hash. Many clients with the same password log in at once, and the first one

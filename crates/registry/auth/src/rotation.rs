@@ -161,7 +161,7 @@ impl Auth {
         inner.accounts.persistent.request_barrier(deadline).await?;
         let (sent, valid) = (password.to_owned(), inner.accounts.valid_passwords(name));
         let wait = deadline.saturating_duration_since(inner.clock.now());
-        let same_as = inner.hashing.run(wait, || None, move || find(&sent, &valid)).await;
+        let same_as = inner.hashing.run(wait, move || find(&sent, &valid)).await;
         Ok(NewPassword {
             hash,
             set_ms: inner.clock.trusted_ms(),

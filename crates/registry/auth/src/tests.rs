@@ -430,11 +430,29 @@ async fn block_hashing(auth: &Auth) -> impl Sized {
     for _ in 0..std::thread::available_parallelism().unwrap().get() {
         let gate = gate.clone();
         let wait = move || drop(gate.blocking_lock());
-        let mut blocker = Box::pin(auth.inner.hashing.run(Duration::MAX, || None, wait));
+        let mut blocker = Box::pin(auth.inner.hashing.run(Duration::MAX, wait));
         assert!((&mut blocker).now_or_never().is_none());
         blockers.push(blocker);
     }
     (closed, blockers)
+}
+
+#[tokio::test]
+async fn the_instances_of_a_service_do_not_wait_for_passwords_that_came_after_their_first_login() {
+    let member = Member::with_admin(Config::default()).await;
+    member.user("ann").await;
+    let auth = &member.auth;
+    let login = || {
+        let mut login = Box::pin(auth.login("ann", "pw", source(), member.deadline()));
+        assert!((&mut login).now_or_never().is_none());
+        login
+    };
+    let earlier_passwords = block_hashing(auth).await;
+    let first = login();
+    let _later_passwords = block_hashing(auth).await;
+    let second = login();
+    drop(earlier_passwords);
+    assert!(first.await.is_ok() && second.await.is_ok());
 }
 
 #[tokio::test]
