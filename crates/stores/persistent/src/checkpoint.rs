@@ -33,10 +33,9 @@ const SEAL_VERSION: u32 = 1;
 /// A checkpoint with more bytes is written in parts. After a crash between them, the state comes from the snapshot and the log.
 const PART_BYTES: usize = 2 << 20;
 
-/// sled's file keeps growing while keys come and go. So a table is compacted when it has this factor times the size that it had when it
-/// was new, plus [`SPARE_BYTES`].
-const GROWTH_FACTOR: u64 = 2;
-const SPARE_BYTES: u64 = 32 << 20;
+/// sled's file keeps growing while keys come and go. So a table is compacted when it has grown by half of the size that it had when it
+/// was new, and by at least this.
+const GROWTH_BYTES_MIN: u64 = 32 << 20;
 /// After a start, the size of a new table is estimated as this factor times the bytes of its records.
 const OVERHEAD_FACTOR: u64 = 2;
 
@@ -123,10 +122,11 @@ impl Checkpointer {
         work: &CheckpointWork,
     ) -> Result<Box<dyn StateTable>, TableError> {
         let seal = seal(&work.state, &work.applied);
+        let bytes_max = self.compact_bytes + (self.compact_bytes / 2).max(GROWTH_BYTES_MIN);
         let (mut table, fresh) = match table {
             // The old table goes first, because a second copy could fill the disk. After a crash before the new one is complete, the
             // state comes from the snapshot and the log.
-            Some(table) if table.disk_bytes() > GROWTH_FACTOR * self.compact_bytes + SPARE_BYTES => {
+            Some(table) if table.disk_bytes() > bytes_max => {
                 drop(table);
                 (self.tables.discard(&self.config)?, true)
             }

@@ -99,7 +99,11 @@ impl HistoryIndex {
             branch: gray.map_or(Branch::Main, |gray| Branch::Gray(crc32fast::hash(gray.name.as_bytes()))),
             is_removal: record.is_none_or(|record| record.removed),
         };
-        self.change_rows(key, |rows| rows.insert(rows.partition_point(|it| it.key < *key), row));
+        self.change_rows(key, |rows| {
+            // The budget does not count spare capacity.
+            rows.reserve_exact(1);
+            rows.insert(rows.partition_point(|it| it.key < *key), row);
+        });
     }
 
     pub(crate) fn remove(&mut self, key: &Arc<str>, revision: u64, bytes: u64) {
@@ -111,8 +115,7 @@ impl HistoryIndex {
         }
         self.change_rows(key, |rows| {
             rows.remove(rows.partition_point(|it| it.key < *key));
-            // The budget counts only the rows that are left.
-            rows.shrink_to(2 * rows.len());
+            rows.shrink_to_fit();
         });
     }
 

@@ -1,7 +1,10 @@
 //! Snapshots that operators save. A saved state has the format of [`snapshot`], compressed with gzip.
 
 use crate::configs::NUMBERS;
+use crate::record::DecodeError;
+use crate::snapshot::Item;
 use crate::state::ReplicatedState;
+use crate::state_hash::{self, Sum};
 use crate::{Persistent, level, snapshot, unfinished};
 use flate2::Compression;
 use flate2::read::GzDecoder;
@@ -75,12 +78,40 @@ impl SavedState {
     ///
     /// # Errors
     /// Also those of `input`.
-    pub fn read_from(mut input: impl BufRead) -> io::Result<Self> {
-        if input.fill_buf()?.starts_with(snapshot::MAGIC) {
-            return snapshot::read(&mut input).map(Self::of);
-        }
-        let decompressed = GzDecoder::new(input).take(STATE_BYTES_MAX);
-        snapshot::read(&mut BufReader::new(decompressed)).map(Self::of)
+    pub fn read_from(input: impl BufRead) -> io::Result<Self> {
+        read_decompressed(input, snapshot::read).map(Self::of)
+    }
+
+    /// Decodes what [`SavedState::write`] has returned, and gives its [hash](SavedState::hash) and its summary. It holds only one service
+    /// or record at a time, where [`SavedState::read`] needs the memory of the whole state.
+    ///
+    /// # Errors
+    /// It is damaged, incomplete or of a later version.
+    pub fn verify(bytes: &[u8]) -> io::Result<(u64, Summary)> {
+        let (mut hash, mut services, mut instances, mut records) = (Sum::default(), 0, 0, BTreeMap::new());
+        let mut count = |_: &mut ReplicatedState, item: Item| -> Result<(), DecodeError> {
+            match item {
+                Item::Service(key, service) => {
+                    hash += service.hash(&key);
+                    services += 1;
+                    instances += service.instances.len() as u64;
+                }
+                Item::KeyValue(key, held) => {
+                    hash += state_hash::of_key_value(&key, &held.value, held.revision);
+                    *records.entry(kind_of(&key)).or_default() += 1;
+                }
+            }
+            Ok(())
+        };
+        let rest = read_decompressed(bytes, |source| snapshot::read_items(source, &mut count))?;
+        let summary = Summary {
+            stamp: rest.stamp,
+            services,
+            instances,
+            switches: rest.switches.len(),
+            records,
+        };
+        Ok((hash.0.wrapping_add(rest.hash()), summary))
     }
 
     /// Whether `bytes` begin as a saved state.
@@ -130,6 +161,13 @@ impl SavedState {
     }
 }
 
+fn read_decompressed<T>(mut input: impl BufRead, read: impl FnOnce(&mut dyn Read) -> io::Result<T>) -> io::Result<T> {
+    if input.fill_buf()?.starts_with(snapshot::MAGIC) {
+        return read(&mut input);
+    }
+    read(&mut BufReader::new(GzDecoder::new(input).take(STATE_BYTES_MAX)))
+}
+
 fn kind_of(key: &str) -> String {
     let parts = if key.starts_with(ACCOUNTS) { 2 } else { 1 };
     key.split('/').take(parts).collect::<Vec<_>>().join("/")
@@ -139,5 +177,11 @@ impl Persistent {
     /// Returns the state of this member. It contains everything up to one position of the log.
     pub fn saved(&self) -> SavedState {
         SavedState::of(self.store().state())
+    }
+
+    /// Returns the numbers of stored services and of persistent instances.
+    pub fn services_and_instances(&self) -> (u64, u64) {
+        let state = self.store().state();
+        (state.services_count(), state.instances_count())
     }
 }

@@ -12,7 +12,7 @@
 //! because ignoring it would lose state.
 
 use crate::PersistentService;
-use crate::key_values::KeyValueRecord;
+use crate::key_values::{KeyValue, KeyValueRecord};
 use crate::proto::{EndFrame, HeadFrame, ServiceFrame};
 use crate::record::{DecodeError, InstanceRecord, ServiceRecord, SettingsRecord, SwitchesRecord, present};
 use crate::state::ReplicatedState;
@@ -72,8 +72,34 @@ pub(crate) fn write(state: &ReplicatedState, sink: &mut dyn Write) -> io::Result
     frames.finish()
 }
 
+/// The parts of a state of which there can be millions.
+pub(crate) enum Item {
+    Service(ServiceKey, PersistentService),
+    KeyValue(Arc<str>, KeyValue),
+}
+
+/// Gets each item of a snapshot, and the state into which it may insert the item.
+pub(crate) type TakeItem<'a> = dyn FnMut(&mut ReplicatedState, Item) -> Result<(), DecodeError> + 'a;
+
 /// Reads a snapshot that [`write()`] has written.
 pub(crate) fn read(source: &mut dyn Read) -> io::Result<ReplicatedState> {
+    read_items(source, &mut |state, item| {
+        match item {
+            Item::Service(key, _) if state.service(&key).is_some() => {
+                return Err(DecodeError(format!("service {key} comes twice")));
+            }
+            Item::KeyValue(key, _) if state.key_values.get(&key).is_some() => {
+                return Err(DecodeError(format!("key {key} comes twice")));
+            }
+            Item::Service(key, service) => state.insert(key, service),
+            Item::KeyValue(key, value) => state.key_values.insert(key, value),
+        }
+        Ok(())
+    })
+}
+
+/// Decodes and checks all frames. The returned state has only the items that `take` has inserted.
+pub(crate) fn read_items(source: &mut dyn Read, take: &mut TakeItem<'_>) -> io::Result<ReplicatedState> {
     let mut start = [0; 10];
     source.read_exact(&mut start)?;
     if &start[..8] != MAGIC {
@@ -90,12 +116,12 @@ pub(crate) fn read(source: &mut dyn Read) -> io::Result<ReplicatedState> {
         let (kind, payload) = read_frame(source)?;
         if kind == END {
             let end: EndFrame = decode(&payload, "end")?;
-            return reading.finish(end.frames).map_err(invalid);
+            return reading.finish(end.frames, take).map_err(invalid);
         }
         if !(HEAD..=KEY_VALUE).contains(&kind) {
             return Err(unsupported(format!("frame {kind} is not known")));
         }
-        reading.add(kind, payload).map_err(invalid)?;
+        reading.add(kind, payload, take).map_err(invalid)?;
     }
 }
 
@@ -127,12 +153,12 @@ struct Reading {
 }
 
 impl Reading {
-    fn add(&mut self, kind: u8, payload: Vec<u8>) -> Result<(), DecodeError> {
+    fn add(&mut self, kind: u8, payload: Vec<u8>, take: &mut TakeItem<'_>) -> Result<(), DecodeError> {
         self.frames += 1;
         match kind {
             HEAD => self.head = Some(decode(&payload, "head")?),
             SERVICE => {
-                self.end_service()?;
+                self.end_service(take)?;
                 let frame: ServiceFrame = decode(&payload, "service")?;
                 let key = present(frame.key, "service key")?.try_into()?;
                 self.current = Some((key, service_of(present(frame.service, "service")?)?));
@@ -148,10 +174,7 @@ impl Reading {
             SWITCHES => self.state.switches = Arc::new(decode::<SwitchesRecord>(&payload, "switches")?.values),
             KEY_VALUE => {
                 let (key, value) = decode::<KeyValueRecord>(&payload, "key and value")?.into_pair();
-                if self.state.key_values.get(&key).is_some() {
-                    return Err(DecodeError(format!("key {key} comes twice")));
-                }
-                self.state.key_values.insert(key, value);
+                take(&mut self.state, Item::KeyValue(key, value))?;
             }
             // A snapshot has 32 of them.
             ANSWERS if self.answers.len() as u64 == CAPACITY / BLOCK => {
@@ -163,18 +186,15 @@ impl Reading {
         Ok(())
     }
 
-    fn end_service(&mut self) -> Result<(), DecodeError> {
-        if let Some((key, service)) = self.current.take() {
-            if self.state.service(&key).is_some() {
-                return Err(DecodeError(format!("service {key} comes twice")));
-            }
-            self.state.insert(key, service);
+    fn end_service(&mut self, take: &mut TakeItem<'_>) -> Result<(), DecodeError> {
+        match self.current.take() {
+            Some((key, service)) => take(&mut self.state, Item::Service(key, service)),
+            None => Ok(()),
         }
-        Ok(())
     }
 
-    fn finish(mut self, frames: u64) -> Result<ReplicatedState, DecodeError> {
-        self.end_service()?;
+    fn finish(mut self, frames: u64, take: &mut TakeItem<'_>) -> Result<ReplicatedState, DecodeError> {
+        self.end_service(take)?;
         let head = present(self.head, "head")?;
         if frames != self.frames {
             return Err(DecodeError(format!("{} frames of {frames}", self.frames)));

@@ -111,6 +111,7 @@ async fn a_saved_state_is_restored_completely_also_after_an_interruption() {
     let summary = saved.summary();
     assert_eq!((summary.services, summary.instances, summary.switches), (2, 1_000, 1));
     assert_eq!(summary.records, [("auth/user".to_owned(), 5)].into());
+    assert_eq!(SavedState::verify(&bytes).unwrap(), (saved.hash(), summary));
 
     let (_dir, after, group) = group([]);
     group.refuse_with(Some(ProposeError::Stopped("for a test".to_owned())));
@@ -142,6 +143,7 @@ async fn a_saved_state_that_is_cut_anywhere_is_refused() {
     // The last bytes repeat the checksum and the length.
     for at in 0..bytes.len() - 16 {
         assert!(SavedState::read(&bytes[..at]).is_err(), "cut at {at}");
+        assert!(SavedState::verify(&bytes[..at]).is_err(), "cut at {at}");
     }
 }
 

@@ -17,7 +17,9 @@
 //! calls catch panics. For these reasons a table never holds the only copy of anything.
 //!
 //! Sled does not keep its cache within the limit: it evicts pages only after 64 accesses to one of 256 shards, and keeps a page in
-//! each. So the table counts what passes through sled, and closes and opens it when that exceeds the limit.
+//! each. So the table counts what passes through sled, and closes and opens it when that exceeds the limit. Nothing reads the table
+//! between two checkpoints, and an open sled has buffers and a page table besides its cache. So after much work, sled stays closed
+//! until the next checkpoint.
 
 mod panics;
 mod records;
@@ -57,6 +59,10 @@ const SLED_LOCK_ATTEMPTS: u32 = 250;
 const SLED_LOCK_PAUSE: Duration = Duration::from_millis(20);
 /// Opening sled takes a few syncs, so it is never done for less.
 const CACHE_BYTES_MIN: u64 = 1 << 20;
+/// Opening sled also takes a time that grows with its file. So it stays open until this part of the file's size has passed through it.
+const FILE_SHARE: u64 = 64;
+/// Each round frees up to 512 objects that sled has retired.
+const COLLECTION_ROUNDS: usize = 64;
 /// A write loads a whole page with about ten records. That is counted for values from this size on. With smaller ones, sled's own
 /// eviction is enough.
 const LARGE_VALUE_BYTES: usize = 512;
@@ -118,6 +124,10 @@ struct SledTable {
     cache_bytes_max: u64,
     /// An estimate of what sled has read and written since it was opened.
     cached_bytes: u64,
+    /// The same estimate for the time since the last rest, in which sled may have been opened several times.
+    earlier_bytes: u64,
+    /// The seal of the table while sled is closed between two checkpoints.
+    resting_at: Option<Vec<u8>>,
     /// The records of other generations are not valid.
     generation: u32,
     _lock: File,
@@ -191,6 +201,8 @@ impl SledTable {
             db: GuardedDb(Some(db)),
             cache_bytes_max,
             cached_bytes: 0,
+            earlier_bytes: 0,
+            resting_at: None,
             generation: 0,
             _lock: lock,
         };
@@ -211,11 +223,42 @@ impl SledTable {
     /// Frees the memory of sled if it has more than it may.
     fn limit_cache(&mut self) -> Result<(), TableError> {
         if self.is_cache_full() {
-            // When sled is opened it writes an index of its file, which must not point to anything that a crash can lose.
-            self.sync()?;
-            self.db = GuardedDb(None);
+            self.close()?;
             self.db = GuardedDb(Some(open_when_free(&self.dir, self.cache_bytes_max)?));
-            self.cached_bytes = 0;
+        }
+        Ok(())
+    }
+
+    fn close(&mut self) -> Result<(), TableError> {
+        // When sled is opened it writes an index of its file, which must not point to anything that a crash can lose.
+        self.sync()?;
+        self.db = GuardedDb(None);
+        self.earlier_bytes += std::mem::take(&mut self.cached_bytes);
+        // Sled frees replaced pages and buffers only while somebody uses it.
+        (0..COLLECTION_ROUNDS).for_each(|_| sled::crossbeam_pin().flush());
+        Ok(())
+    }
+
+    /// Closes sled after a complete checkpoint, if it has done enough work to be worth opening again.
+    fn rest(&mut self, seal: &[u8]) -> Result<(), TableError> {
+        let worth_bytes = (self.disk_bytes() / FILE_SHARE).max(CACHE_BYTES_MIN);
+        if seal != NO_CHECKPOINT && self.earlier_bytes + self.cached_bytes >= worth_bytes {
+            self.close()?;
+            self.earlier_bytes = 0;
+            self.resting_at = Some(seal.to_vec());
+        }
+        Ok(())
+    }
+
+    /// Opens sled after a rest.
+    fn wake(&mut self) -> Result<(), TableError> {
+        let Some(seal) = self.resting_at.take() else {
+            return Ok(());
+        };
+        self.db = GuardedDb(Some(open_when_free(&self.dir, self.cache_bytes_max)?));
+        // After damage, sled silently goes back to an earlier batch. The next changes must not be added to that one.
+        if self.read_seal(|found| found.caller != seal)? {
+            return Err(damaged(&self.dir, "the last checkpoint is missing".to_owned()));
         }
         Ok(())
     }
@@ -266,7 +309,9 @@ impl SledTable {
 
     /// Syncs everything that was written.
     fn sync(&self) -> Result<(), TableError> {
-        guarded(&self.dir, || self.db.flush())?;
+        if self.resting_at.is_none() {
+            guarded(&self.dir, || self.db.flush())?;
+        }
         let synced = system::sync_file(&self.dir.join("db")).and_then(|()| system::sync_folder(&self.dir));
         synced.map_err(|source| io_error(&self.dir, source))
     }
@@ -287,6 +332,7 @@ fn reload_files(dir: &Path) -> Result<(), TableError> {
 
 impl StateTable for SledTable {
     fn load(&mut self, visit: &mut VisitRecord<'_>) -> Result<Option<Vec<u8>>, TableError> {
+        self.wake()?;
         let seal = self.read_seal(|seal| seal.caller.to_vec())?;
         let mut value: Option<PartialValue> = None;
         let prefix = generation_prefix(self.generation);
@@ -311,10 +357,13 @@ impl StateTable for SledTable {
         if value.is_some() {
             return Err(damaged(&self.dir, "the last record is incomplete".to_owned()));
         }
+        drop(chunks);
+        self.rest(&seal)?;
         Ok((seal != NO_CHECKPOINT).then_some(seal))
     }
 
     fn checkpoint(&mut self, changes: &TableChanges, seal: &[u8]) -> Result<(), TableError> {
+        self.wake()?;
         let is_atomic = changes.put.len() + changes.remove.len() <= ATOMIC_CHANGES_MAX;
         let generation = self.generation;
         if !is_atomic {
@@ -328,10 +377,12 @@ impl StateTable for SledTable {
         for key in &changes.remove {
             writer.remove(key)?;
         }
-        writer.finish(seal)
+        writer.finish(seal)?;
+        self.rest(seal)
     }
 
     fn replace(&mut self, records: &mut dyn Iterator<Item = TableRecord>, seal: &[u8]) -> Result<(), TableError> {
+        self.wake()?;
         let next = self.generation.wrapping_add(1);
         self.clear(next)?;
         let mut writer = Writer::new(self, next, false);
@@ -340,11 +391,12 @@ impl StateTable for SledTable {
         }
         writer.finish(seal)?;
         let previous = std::mem::replace(&mut self.generation, next);
-        self.clear(previous)
+        self.clear(previous)?;
+        self.rest(seal)
     }
 
     fn disk_bytes(&self) -> u64 {
-        guarded(&self.dir, || self.db.size_on_disk()).unwrap_or(0)
+        fs::metadata(self.dir.join("db")).map_or(0, |file| file.len())
     }
 }
 

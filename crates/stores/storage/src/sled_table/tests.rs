@@ -124,6 +124,42 @@ fn sled_is_opened_again_whenever_more_than_its_cache_has_passed_through_it() {
 }
 
 #[test]
+fn sled_stays_closed_between_checkpoints_only_after_much_work() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut table = SledTable::open(&config(&dir)).unwrap();
+    let large = vec![7; CACHE_BYTES_MIN as usize];
+    table.checkpoint(&put(b"a", b"small"), b"one").unwrap();
+    assert!(table.db.0.is_some());
+    table.checkpoint(&put(b"b", &large), NO_CHECKPOINT).unwrap();
+    assert!(table.db.0.is_some(), "the next part follows at once");
+    table.checkpoint(&put(b"c", b"small"), b"two").unwrap();
+    assert!(table.db.0.is_none());
+    assert!(table.disk_bytes() >= CACHE_BYTES_MIN);
+    assert!(matches!(SledTable::open(&config(&dir)), Err(TableError::InUse { .. })));
+
+    table.checkpoint(&put(b"a", b"changed"), b"three").unwrap();
+    assert!(table.db.0.is_some());
+    let (seal, found) = contents(&mut table).unwrap();
+    assert!(table.db.0.is_none());
+    assert_eq!((seal.unwrap(), found.len()), (b"three".to_vec(), 3));
+    assert!(found[&b"a"[..]] == b"changed" && found[&b"b"[..]] == large);
+}
+
+#[test]
+fn no_checkpoint_is_added_to_files_that_went_back_while_sled_was_closed() {
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let [own, older] = dirs.each_ref().map(config);
+    let large = put(b"a", &vec![7; CACHE_BYTES_MIN as usize]);
+    SledTable::open(&older).unwrap().checkpoint(&large, b"one").unwrap();
+    let mut table = SledTable::open(&own).unwrap();
+    table.checkpoint(&large, b"two").unwrap();
+    fs::remove_dir_all(&own.dir).unwrap();
+    fs::rename(&older.dir, &own.dir).unwrap();
+    let refused = table.checkpoint(&put(b"b", b"small"), b"three");
+    assert!(matches!(refused, Err(TableError::Damaged { .. })), "{refused:?}");
+}
+
+#[test]
 fn a_checkpoint_in_parts_counts_only_with_its_last_part() {
     let dir = tempfile::tempdir().unwrap();
     let disk = crate::testing::FaultyDisk::new(1);
