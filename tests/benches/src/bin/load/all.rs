@@ -158,10 +158,10 @@ const PARTS: &[Part] = &[
     Part {
         name: "config-memory",
         runs: &[
-            ("1,000 of 100 KB", "configs --peers muster,rnacos"),
+            ("1,000 of 100 KB", "configs --peers muster,baseline,rnacos"),
             (
                 "100,000 of 2 KB",
-                "configs --configs 100000 --bytes 2000 --peers muster,rnacos",
+                "configs --configs 100000 --bytes 2000 --peers muster,baseline,rnacos",
             ),
             ("1,000 of 1 KB", "configs --bytes 1000 --rounds 1000"),
         ],
@@ -209,11 +209,14 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "week",
-        runs: &[("", "week --writes 1209600")],
+        runs: &[("", "week --writes 1209600 --rest-seconds 780 --peers muster,baseline")],
         label: "",
         columns: &[
+            SERVER,
+            ("phase", "/phase"),
             ("writes so far", "/writes"),
             ("MiB", "/mib"),
+            ("peak MiB", "/peak_mib"),
             ("of these, program", "/program_mib"),
             ("history", "/history_mib"),
             ("tombstones", "/tombstones"),
@@ -225,12 +228,16 @@ const PARTS: &[Part] = &[
     Part {
         name: "storm",
         runs: &[
-            ("10", "storm --nodes 3 --logins"),
+            ("10", "storm --nodes 3 --logins --peers muster,baseline"),
             ("120", "storm --nodes 3 --logins --only-start --start-seconds 120"),
-            ("10", "storm --nodes 3 --logins --only-start --clients 1000"),
+            (
+                "10",
+                "storm --nodes 3 --logins --only-start --clients 1000 --peers muster,baseline",
+            ),
         ],
         label: "start within, s",
         columns: &[
+            SERVER,
             ("clients", "/clients"),
             ("phase", "/phase"),
             ("duration, s", "/seconds"),
@@ -415,6 +422,9 @@ impl All {
                 .arg(etcd)
                 .arg("--eureka")
                 .arg(eureka);
+            if let Some(baseline) = &self.started.baseline {
+                command.arg("--baseline").arg(baseline);
+            }
             if self.started.warming != WARMING_SECONDS {
                 command.args(["--warming", &self.started.warming.to_string()]);
             }
