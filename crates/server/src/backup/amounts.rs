@@ -3,7 +3,7 @@
 //! The first data, a restore and an import all make the newest backup nearly worthless. What they have in common is that one kind of
 //! data at least doubles.
 
-use muster_persistent::SavedState;
+use muster_persistent::{Persistent, SavedState, Summary};
 
 /// The starts of the keys. They are part of the stored format.
 const USERS: &str = "auth/user/";
@@ -18,6 +18,24 @@ impl Amounts {
         let count = |prefix| state.values(prefix).count() as u64;
         let (services, instances) = state.services_and_instances();
         Self([count(USERS), count(CONFIGS), services, instances])
+    }
+
+    /// For the data of the running node. [`Persistent::saved`] would be too slow for a look each second.
+    pub(super) fn current(persistent: &Persistent) -> Self {
+        let table = persistent.table();
+        let count = |prefix| table.starting_with(prefix).count() as u64;
+        let (services, instances) = persistent.services_and_instances();
+        Self([count(USERS), count(CONFIGS), services, instances])
+    }
+
+    pub(super) fn in_summary(summary: &Summary) -> Self {
+        let count = |prefix: &str| {
+            summary
+                .records
+                .get(prefix.trim_end_matches('/'))
+                .map_or(0, |count| *count as u64)
+        };
+        Self([count(USERS), count(CONFIGS), summary.services, summary.instances])
     }
 
     pub(super) fn items(self) -> u64 {
@@ -46,5 +64,23 @@ mod tests {
         ] {
             assert_eq!(Amounts(now).outgrow(Amounts(saved)), expected, "{saved:?} to {now:?}");
         }
+    }
+
+    #[test]
+    fn a_summary_counts_users_and_configurations_without_their_neighbours() {
+        let records = [
+            ("auth/user", 1),
+            ("auth/key", 20),
+            ("config", 2),
+            ("config-history", 30),
+        ];
+        let summary = Summary {
+            stamp: muster_model::Stamp::default(),
+            services: 3,
+            instances: 4,
+            switches: 5,
+            records: records.map(|(kind, count)| (kind.to_owned(), count)).into(),
+        };
+        assert_eq!(Amounts::in_summary(&summary), Amounts([1, 2, 3, 4]));
     }
 }

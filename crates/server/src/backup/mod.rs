@@ -140,7 +140,7 @@ async fn until_outgrown(core: &Core, saved: Amounts) {
     let (mut amounts, mut growing_looks) = (saved, 0);
     loop {
         tokio::time::sleep(LOOK_EVERY + Duration::from_millis(amounts.items() / ITEMS_PER_MS)).await;
-        let before = std::mem::replace(&mut amounts, Amounts::of(&core.persistent.saved()));
+        let before = std::mem::replace(&mut amounts, Amounts::current(&core.persistent));
         if !amounts.outgrow(saved) || !core.persistent.table().unfinished_restores().is_empty() {
             continue;
         }

@@ -123,11 +123,11 @@ impl Series {
             let path = self.folder.join(name.to_string());
             match self.read(&path) {
                 Ok(file) if checksum(&file) == name.checksum => {
-                    let state = state_in(file, key).ok();
-                    if state.is_none() {
+                    let found = verify(file, key).ok();
+                    if found.is_none() {
                         tracing::warn!("backup.key_file has changed; keep copies of the old and the new key");
                     }
-                    return Ok(state.map(|state| (state.hash(), Amounts::of(&state))));
+                    return Ok(found);
                 }
                 Ok(_) => {
                     tracing::error!(file = %path.display(), "a backup is damaged; check its disk");
@@ -180,7 +180,7 @@ impl Series {
         file.sync()?;
         drop((file, content));
         let found = self.read(path)?;
-        let is_same = checksum(&found) == written && state_in(found, key)?.hash() == state.hash();
+        let is_same = checksum(&found) == written && verify(found, key)?.0 == state.hash();
         ensure!(is_same, "the file does not contain what was written");
         Ok(written)
     }
@@ -203,10 +203,11 @@ impl Series {
     }
 }
 
-/// Reads a backup as a restore does. With a key, a plain file is an error.
-fn state_in(mut file: Vec<u8>, key: Option<&SealKey>) -> anyhow::Result<SavedState> {
+/// Decodes a backup as a restore does, and returns the hash and the amounts of its state. With a key, a plain file is an error.
+fn verify(mut file: Vec<u8>, key: Option<&SealKey>) -> anyhow::Result<(u64, Amounts)> {
     if let Some(key) = key {
         file = key.open(&file)?;
     }
-    Ok(SavedState::read(&file)?)
+    let (hash, summary) = SavedState::verify(&file)?;
+    Ok((hash, Amounts::in_summary(&summary)))
 }

@@ -10,7 +10,7 @@ section! {
         /// its disk. If the folder cannot be written, the node serves and reports that. Unset: this node writes no backups.
         dir: Option<PathBuf> = None,
         /// The time between two backups. If nothing has changed, the node only reads the newest one again. Reading a backup needs
-        /// memory for the file and a second copy of the persistent data.
+        /// memory for two copies of its file.
         interval_ms: u64 = 3_600_000,
         /// The number of backups that this node keeps. If it finds the newest one damaged, it renames it to `*.damaged`, and does not
         /// count it.
