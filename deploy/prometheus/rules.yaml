@@ -122,6 +122,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ if eq $labels.scope \"source\" }}one address has {{ humanizePercentage $value }} of its share{{ else }}clients have {{ humanizePercentage $value }}{{ end }} of the limit {{ $labels.limit }} at {{ $labels.instance }}"
+      - alert: MusterMemoryNear
+        expr: muster_memory_used_bytes / (muster_memory_limit_bytes > 0) >= 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ humanizePercentage $value }} of the memory limit at which it is killed"
       - alert: MusterLoginsEnded
         expr: muster_auth_clients{login="ended"} > 0
         for: 2m

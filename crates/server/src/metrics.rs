@@ -37,6 +37,14 @@ metric!(pub(crate) OPEN_FILES_MAX: IntGauge = register_int_gauge!(
     "muster_open_files_max",
     "The limit of open files and sockets of the process"
 ));
+metric!(pub(crate) MEMORY_LIMIT: IntGauge = register_int_gauge!(
+    "muster_memory_limit_bytes",
+    "The memory limit of the node's cgroup, or of the fullest cgroup above it. 0 without a limit"
+));
+metric!(pub(crate) MEMORY_USED: IntGauge = register_int_gauge!(
+    "muster_memory_used_bytes",
+    "What all processes use of that limit, without the caches that the kernel can drop. 0 without a limit"
+));
 metric!(pub(crate) LIMIT_USED: GaugeVec = register_gauge_vec!(
     "muster_limit_used_ratio",
     "The used part of a limit, by limit (its setting, if it has one) and scope: total, or source for the address that uses most of its share. At 1, requests are refused",
@@ -100,6 +108,8 @@ pub(crate) fn register() {
     for gauge in [&LOG_BLOCKED, &NAMES_TROUBLED, &HIDDEN_FROM_MEMBERS] {
         LazyLock::force(gauge);
     }
+    LazyLock::force(&MEMORY_LIMIT);
+    LazyLock::force(&MEMORY_USED);
     UNUSABLE_FILES.with_label_values(&["", ""]);
     AWAITING_RESTART.with_label_values(&[""]);
     for gauge in [

@@ -31,6 +31,8 @@ tests:
       - { series: 'muster_grpc_connections', values: 950x30 }
       - { series: 'muster_connections_max{listener="grpc"}', values: 1000x30 }
       - { series: 'muster_limit_used_ratio', values: 0.8x30 }
+      - { series: 'muster_memory_used_bytes', values: 900x30 }
+      - { series: 'muster_memory_limit_bytes', values: 1000x30 }
       - { series: 'muster_auth_clients{login="ended"}', values: 1x30 }
       - { series: 'muster_auth_old_logins_end_timestamp_seconds', values: 50000x30 }
       - { series: 'muster_tls_certificate_end_seconds', values: 100000x30 }
@@ -70,6 +72,7 @@ tests:
           - { labels: '{alertname="MusterRemovalsHeld"}', value: 1 }
           - { labels: '{alertname="MusterConnectionsMax"}', value: 1 }
           - { labels: '{alertname="MusterLimitNear"}', value: 1 }
+          - { labels: '{alertname="MusterMemoryNear"}', value: 1 }
           - { labels: '{alertname="MusterLoginsEnded"}', value: 1 }
           - { labels: '{alertname="MusterOldLoginsEnd"}', value: 1 }
           - { labels: '{alertname="MusterCertificateEnds"}', value: 1 }

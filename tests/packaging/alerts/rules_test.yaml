@@ -98,6 +98,29 @@ tests:
             exp_annotations:
               summary: clients have 100% of the limit long_polls at b
 
+  - name: memory fires from 80 % of a limit on, and neither for a short peak nor without a limit
+    interval: 15s
+    input_series:
+      - series: muster_memory_used_bytes{instance="full"}
+        values: 800x40
+      - series: muster_memory_limit_bytes{instance="full"}
+        values: 1000x40
+      - series: muster_memory_used_bytes{instance="peak"}
+        values: 790x10 950x2 790x26
+      - series: muster_memory_limit_bytes{instance="peak"}
+        values: 1000x40
+      - series: muster_memory_used_bytes{instance="unlimited"}
+        values: 800x40
+      - series: muster_memory_limit_bytes{instance="unlimited"}
+        values: 0x40
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: MusterMemoryNear
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: full }
+            exp_annotations:
+              summary: full uses 80% of the memory limit at which it is killed
+
   - name: ended logins fire, and old ones only on their last day
     interval: 15s
     input_series:

@@ -163,7 +163,10 @@ impl Given {
         if BTreeSet::from_iter(ids).len() < 2 {
             return;
         }
-        let reports = samples(time.end_of_early_reports(), async || self.client.quick_report(None).await).await;
+        let reports = samples(time.end_of_early_reports(), async || {
+            self.client.quick_report(None).await
+        })
+        .await;
         let reports = reports.into_iter().map(NodeReport::from);
         if let Some(largest) = reports.max_by_key(|told| told.members().len()) {
             self.seen.told = Ok(largest);

@@ -285,6 +285,7 @@ impl Node {
         };
         let states = States::new(http.state(), parts);
         crate::utilization::report(core.clone(), self.clock.clone(), tasks);
+        crate::memory_limit::watch(self.clock.clone(), tasks);
         http.open(naming.clone(), auth.clone(), states.apis());
         loaded.open();
         let operations = states.operations;

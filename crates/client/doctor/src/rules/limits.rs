@@ -1,8 +1,9 @@
 //! Finds the limits that are nearly reached.
 
+use crate::report::NodeReport;
 use std::collections::BTreeMap;
 
-/// The used part of a limit from which operators are warned, as in the alert `MusterLimitNear`.
+/// The used part of a limit from which operators are warned, as in the alerts `MusterLimitNear` and `MusterMemoryNear`.
 pub const LIMIT_WARN_FROM: f64 = 0.8;
 
 /// Returns a sentence for each limit of member `id` that will soon refuse requests.
@@ -27,4 +28,20 @@ pub(super) fn nearly_reached(id: u64, metrics: &BTreeMap<String, f64>) -> Vec<St
     };
     let high = metrics.iter().filter(|(_, ratio)| **ratio >= LIMIT_WARN_FROM);
     high.filter_map(sentence).collect()
+}
+
+/// Returns a sentence if a member is close to the memory limit of its cgroup.
+pub(super) fn memory_nearly_full(told: &NodeReport) -> Option<String> {
+    const MIB: f64 = 1_048_576.0;
+    let used = told.metric("muster_memory_used_bytes");
+    let limit = told.metric("muster_memory_limit_bytes");
+    (limit > 0.0 && used / limit >= LIMIT_WARN_FROM).then(|| {
+        format!(
+            "the cgroup of member {} uses {:.0} MiB of its memory limit of {:.0} MiB, at which the node is killed: raise the limit, which \
+             is resources.limits.memory in Kubernetes and MemoryMax in systemd",
+            told.id(),
+            used / MIB,
+            limit / MIB
+        )
+    })
 }

@@ -326,3 +326,17 @@ fn each_gap_fails_only_its_own_check_for_production_unless_that_is_waived() {
         assert_eq!(cluster.verdict(&Goal::Health).problems, [""; 0], "{check:?}");
     }
 }
+
+#[test]
+fn a_member_is_named_from_80_percent_of_its_memory_limit_on() {
+    let problems = |used_mib: u64, limit_mib: u64| {
+        let cluster = Cluster::new().metric(&[2], "muster_memory_used_bytes", used_mib << 20);
+        let cluster = cluster.metric(&[2], "muster_memory_limit_bytes", limit_mib << 20);
+        cluster.verdict(&Goal::Health).problems
+    };
+    let found = problems(400, 500);
+    let words = "member 2 uses 400 MiB of its memory limit of 500 MiB";
+    assert!(found.len() == 1 && found[0].contains(words), "{found:?}");
+    assert_eq!(problems(399, 500), [""; 0]);
+    assert_eq!(problems(400, 0), [""; 0]);
+}
