@@ -27,6 +27,9 @@ const REFUSED_ATTEMPTS: u32 = 2;
 /// The time in which a client of Nacos makes all attempts of a call. It is shorter than the intervals of beats and polls.
 const NACOS_CALL: Duration = Duration::from_secs(3);
 
+/// Between two attempts of one call, a proxy can wait for the machines of all other nodes, several times.
+const ATTEMPTS_APART_MAX: Duration = Duration::from_secs(12);
+
 /// The time in which a client of Eureka makes all attempts of a call. It tries the same node again before it takes the next one.
 const EUREKA_CALL: Duration = Duration::from_secs(5);
 
@@ -55,7 +58,6 @@ impl Dispensable {
             pause_first,
             short_pauses: 1,
             pause_max,
-            visits_min: 1,
             // Longer than every pause, and shorter than the 10 minutes after which Eureka's client can choose this node again.
             forgotten_after: Duration::from_secs(300),
         };
@@ -63,10 +65,11 @@ impl Dispensable {
         let each_call = pauses(NACOS_CALL, NACOS_CALL);
         match self {
             Self::Beat => (each_call, Withheld::FirstAttempts),
-            // Java reports the server as DOWN if all attempts of a poll are refused, however slow they are.
+            // Java reports the server as DOWN if all attempts of a poll are refused, however slow they are. So no poll may meet two
+            // rounds, not even if another client at its address has begun the first one.
             Self::LongPoll => (
                 Pace {
-                    visits_min: REFUSED_ATTEMPTS + 1,
+                    pause_first: NACOS_CALL + ATTEMPTS_APART_MAX,
                     ..Pace::QUICK
                 },
                 Withheld::FirstAttempts,
@@ -183,8 +186,21 @@ mod tests {
 
     #[test]
     fn the_third_attempt_at_a_single_address_is_answered() {
-        for answer in [Dispensable::Beat, Dispensable::LongPoll] {
-            assert_eq!(withheld(answer, [0, 1, 2, 7, 8, 9]), [0, 1, 7, 8], "{answer:?}");
+        assert_eq!(withheld(Dispensable::Beat, [0, 1, 2, 7, 8, 9]), [0, 1, 7, 8]);
+        assert_eq!(withheld(Dispensable::LongPoll, [0, 1, 2, 30, 31, 32]), [0, 1, 30, 31]);
+    }
+
+    #[test]
+    fn no_long_poll_is_refused_in_two_rounds_however_the_clients_at_its_address_take_turns() {
+        // Each bit says whether some client is seen in that second.
+        for pattern in 0..1_u32 << 12 {
+            let seconds = (0..60).filter(|second| pattern >> (second % 12) & 1 == 1);
+            let refused = withheld(Dispensable::LongPoll, seconds);
+            let is_in_one_call = |three: &[u64]| three[2] - three[0] <= ATTEMPTS_APART_MAX.as_secs();
+            let is_slow_call =
+                |two: &[u64]| (NACOS_CALL.as_secs()..=ATTEMPTS_APART_MAX.as_secs()).contains(&(two[1] - two[0]));
+            assert!(!refused.windows(3).any(is_in_one_call), "{refused:?}");
+            assert!(!refused.windows(2).any(is_slow_call), "{refused:?}");
         }
     }
 

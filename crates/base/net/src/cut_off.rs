@@ -25,9 +25,6 @@ use std::time::{Duration, Instant};
 /// Limit on the clients that are remembered. Further ones are served and not asked, because their return would not be recognized.
 const CLIENTS_MAX: usize = 200_000;
 
-/// Between two attempts of one call, a proxy can wait for the machines of all other nodes, several times.
-const ATTEMPTS_APART_MAX: Duration = Duration::from_secs(12);
-
 /// How often one kind of client is asked.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
@@ -36,8 +33,6 @@ pub struct Pace {
     /// So many pauses have that length. Each later one is twice as long as the one before.
     pub short_pauses: u32,
     pub pause_max: Duration,
-    /// A round with fewer visits goes on after its pause, as long as the client's attempts follow each other.
-    pub visits_min: u32,
     /// A client that was not seen for this time has used another node. It is forgotten, so its pauses begin again.
     pub forgotten_after: Duration,
 }
@@ -49,7 +44,6 @@ impl Pace {
         // Behind a Service of Kubernetes, one of three attempts leads back to this node.
         short_pauses: 4,
         pause_max: Duration::from_secs(20),
-        visits_min: 1,
         forgotten_after: Duration::from_secs(45),
     };
 
@@ -107,10 +101,9 @@ impl Client {
 
     fn visit(&mut self, pace: &Pace, now: Instant) -> Round {
         let is_pause_over = now >= self.round.began + pace.pause_after(self.round.number);
-        let is_same_call = self.round.visits < pace.visits_min && now < self.seen + ATTEMPTS_APART_MAX;
         if self.is_forgotten(pace, now) {
             self.round = Round::begin(1, now);
-        } else if is_pause_over && !is_same_call {
+        } else if is_pause_over {
             self.round = Round::begin(self.round.number.saturating_add(1), now);
         } else {
             self.round.visits = self.round.visits.saturating_add(1);
