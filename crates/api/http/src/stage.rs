@@ -7,6 +7,7 @@ use crate::document::Document;
 use crate::failure::Failure;
 use crate::listings::Listings;
 use crate::redirects::Redirects;
+use hyper::header::{HeaderMap, HeaderValue};
 use muster_auth::Auth;
 use muster_naming::{Naming, Readiness};
 use muster_runtime::{Clock, Shutdown};
@@ -44,9 +45,15 @@ impl ServerState {
         }
     }
 
-    /// The scheme of the URLs of this node.
-    pub fn scheme(&self) -> &'static str {
-        if self.config.tls.is_some() { "https" } else { "http" }
+    /// The scheme of the URL that the sender of a request has used. A proxy can add TLS, or remove it. Like `Host`, its header needs no
+    /// trust, because it only shapes the answer to this request.
+    pub fn scheme(&self, headers: &HeaderMap) -> &'static str {
+        match headers.get("x-forwarded-proto").map(HeaderValue::as_bytes) {
+            Some(b"http") => "http",
+            Some(b"https") => "https",
+            _ if self.config.tls.is_some() => "https",
+            _ => "http",
+        }
     }
 }
 

@@ -23,7 +23,7 @@ pub(crate) fn url(oauth: &OAuth, headers: &HeaderMap) -> Result<String, Failure>
     }
     let host = headers.get(HOST).and_then(|host| host.to_str().ok());
     match host.filter(|host| host.len() <= HOST_BYTES_MAX) {
-        Some(host) => Ok(format!("{}://{host}", oauth.server.scheme())),
+        Some(host) => Ok(format!("{}://{host}", oauth.server.scheme(headers))),
         None => Err(Refusal::Text("the header Host is missing or too long".to_owned()).into()),
     }
 }

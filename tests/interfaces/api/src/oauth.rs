@@ -359,6 +359,20 @@ async fn introspection_returns_the_claims_of_a_token_until_it_is_revoked() {
 }
 
 #[tokio::test]
+async fn the_issuer_has_the_scheme_that_the_client_has_used_at_a_proxy() {
+    let rig = Rig::enforced().await;
+    for (forwarded, issuer) in [
+        ("https", "https://front"),
+        ("http", "http://front"),
+        ("javascript", "http://front"),
+    ] {
+        let head = format!("Host: front\r\nX-Forwarded-Proto: {forwarded}");
+        let request = format!("GET /.well-known/openid-configuration HTTP/1.1\r\n{head}\r\n\r\n");
+        assert_eq!(rig.raw(request.as_bytes()).await.json()["issuer"], issuer);
+    }
+}
+
+#[tokio::test]
 async fn the_metadata_leads_to_the_endpoints_and_the_keys_to_the_tokens() {
     let (rig, basic) = furnished().await;
     let get = |path: &str| {

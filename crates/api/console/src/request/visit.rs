@@ -126,7 +126,11 @@ pub(super) fn page_name(call: &Visit) -> &str {
 
 /// The URL of this node, with the host and the port that the browser has used.
 pub(crate) fn own_address(call: &Visit) -> String {
-    format!("{}://{}", call.server.scheme(), call.header("host").unwrap_or_default())
+    format!(
+        "{}://{}",
+        call.server.scheme(&call.headers),
+        call.header("host").unwrap_or_default()
+    )
 }
 
 /// The address of this page, relative to the folder of the console.
