@@ -17,7 +17,7 @@ udp = socket.socket(type=socket.SOCK_DGRAM)
 udp.bind(("", 0))
 query = urlencode({"serviceName": sys.argv[1], "udpPort": udp.getsockname()[1], "udpId": os.urandom(16).hex()})
 login = {"Authorization": f"Bearer {token}"} if (token := os.getenv("MUSTER_TOKEN")) else {}
-request = Request(f"http://{sys.argv[2]}/nacos/v1/ns/instance/list?{query}", headers={"Accept-Encoding": "gzip", **login})
+url = f"http://{sys.argv[2]}/nacos/v1/ns/instance/list?{query}"
 held: Any = {"lastRefTime": -1, "checksum": None, "hosts": None}
 hellos: dict[tuple[str, int], str] = {}
 poll_at = 0.0
@@ -36,7 +36,8 @@ def take(source: str, service: Any) -> None:
 
 def poll(notice: Any = None) -> float:
     """Fetches the list and renews the subscription. Returns the time of the next poll."""
-    service = decode(urlopen(request, timeout=10).read())
+    announced = "&" + urlencode({"udpNotice": json.dumps(notice)}) if notice else ""
+    service = decode(urlopen(Request(url + announced, headers={"Accept-Encoding": "gzip", **login}), timeout=10).read())
     if node := service.get("udp"):
         hellos[node["host"], node["port"]] = node["hello"]
     for address, hello in hellos.items():

@@ -184,13 +184,14 @@ impl Client {
 
     /// Returns the list and the server that answered. That server then pushes changes to `push_to`, which is the address
     /// and the id of a socket. Lists of subscribers show the
-    /// name `application`, if it is not empty.
+    /// name `application`, if it is not empty. A server that lags waits briefly for the `announced` list.
     pub(crate) async fn subscribe(
         &self,
         service: &ServiceKey,
         clusters: &str,
         application: &str,
         push_to: Option<(std::net::SocketAddr, &str)>,
+        announced: Option<&crate::notice::Announcement>,
     ) -> Result<Subscribed, Error> {
         let mut parameters = service_parameters(service);
         parameters.push(("clusters", clusters.to_owned()));
@@ -200,6 +201,9 @@ impl Client {
             parameters.push(("clientIP", address.ip().to_string()));
             parameters.push(("udpPort", address.port().to_string()));
             parameters.push(("udpId", id.to_owned()));
+        }
+        if let Some(announced) = announced {
+            parameters.push(("udpNotice", serde_json::json!(announced).to_string()));
         }
         let call = Call {
             method: Method::GET,

@@ -2,7 +2,7 @@
 
 use crate::naming::Listed;
 use crate::service_info::ServiceInfo;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// The largest list that is decompressed. Real lists that fit into a datagram have a tenth of this size.
 const UNPACKED_BYTES_MAX: u64 = 16 << 20;
@@ -27,7 +27,7 @@ pub(crate) struct Notice {
 }
 
 /// The content of a datagram of the type `notice`: the server has a list that is too large for a datagram.
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Announcement {
     pub(crate) last_ref_time: u64,

@@ -216,11 +216,16 @@ impl Watch {
     }
 
     async fn subscribe(&self) -> Result<Subscribed, Error> {
+        let announced = self
+            .awaited
+            .values()
+            .map(|it| &it.list)
+            .max_by_key(|it| it.last_ref_time);
         let push_to = self.socket.as_ref().and_then(|socket| socket.local_addr().ok());
         let push_to = push_to.map(|address| (address, self.id.as_str()));
         let subscribed = self
             .client
-            .subscribe(&self.service, &self.clusters, &self.application, push_to);
+            .subscribe(&self.service, &self.clusters, &self.application, push_to, announced);
         subscribed.await
     }
 

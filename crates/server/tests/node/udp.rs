@@ -194,6 +194,7 @@ fn an_incomplete_opt_in_is_refused_by_name() {
         ("udpPort=9&udpId=a&udpMaxBytes=511", "from 512 to 65507"),
         ("udpPort=9&udpId=a&udpMaxBytes=-1", "from 512 to 65507"),
         ("udpPort=9&udpId=a&udpMaxBytes=abc", "udpMaxBytes must be"),
+        ("udpPort=9&udpId=a&udpNotice=abc", "udpNotice must be"),
     ] {
         let (head, body) = query(&node, parameters, "");
         assert!(

@@ -63,6 +63,10 @@ const LIST: &[Parameter] = &[
         "udpMaxBytes",
         "with udpId, the largest datagram: 512 to 65507; 1200 if absent",
     ),
+    Parameter::json(
+        "udpNotice",
+        "the data of a notice; a node that lacks its list waits up to 100 ms for it",
+    ),
     APP,
 ];
 const BATCH: &[Parameter] = &[
@@ -146,7 +150,7 @@ static NAMING: &[Endpoint] = &[
         ])
         .answers(Json(derived::<v1::BeatAnswer>))
         .responds(&[(500, Also("for a beat that is not JSON"))]),
-    Endpoint::get("/v1/ns/instance/list", READ, Sync(lists::list))
+    Endpoint::get("/v1/ns/instance/list", READ, future!(lists::list))
         .named(
             "instance_list",
             "Lists the instances of a service, and subscribes to it",

@@ -1,5 +1,6 @@
 //! `GET /v1/ns/instance/list`: queries a service, and subscribes to it.
 
+use super::notice::Notice;
 use super::opt_in::{Hello, OptIn};
 use super::poll_only::PollOnly;
 use crate::state::Call;
@@ -55,7 +56,7 @@ struct Listed<'a> {
 
 /// Lists the instances of a service. A client that names a port for pushes is also subscribed. An unknown service has
 /// an empty list, and a client can subscribe to it.
-pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
+pub(crate) async fn list(call: &Call<'_>) -> Result<Reply, Failure> {
     if let Some(redirect) = call.redirect_read() {
         return Ok(redirect);
     }
@@ -73,6 +74,11 @@ pub(crate) fn list(call: &Call<'_>) -> Result<Reply, Failure> {
         push_port,
         opt_in: OptIn::read(&call.form, push_port.is_some())?,
     };
+    if let Some(notice) = Notice::read(&call.form)? {
+        notice
+            .wait_for_list(call, &query.service, clusters, query.bare_names)
+            .await?;
+    }
     // Before the list is taken, so that each later list has a later time.
     let before_ms = push_port.map(|_| call.naming.before_next_list_ms());
     let listed = listed(call, query)?;

@@ -13,6 +13,7 @@ pub(crate) mod instance;
 pub(crate) mod list;
 pub(crate) mod metadata;
 pub(crate) mod namespaces;
+mod notice;
 pub(crate) mod operator;
 mod opt_in;
 mod poll_only;

@@ -176,7 +176,12 @@ impl Subscriber {
     fn poll(&mut self, notice: &Value) -> Result<()> {
         self.polls += 1;
         let turn = self.polls % self.nodes.len();
-        let text = self.nodes[turn].get_compressed(&self.path)?;
+        let mut path = self.path.clone();
+        if !notice.is_null() {
+            let encoded: String = notice.to_string().bytes().map(|byte| format!("%{byte:02x}")).collect();
+            path = format!("{path}&udpNotice={encoded}");
+        }
+        let text = self.nodes[turn].get_compressed(&path)?;
         let list: Value = serde_json::from_slice(&text)?;
         let is_announced = notice["checksum"] == list["checksum"];
         self.take(
