@@ -23,6 +23,7 @@ mod protect;
 mod publish;
 mod rollback;
 mod rollback_goal;
+mod rollback_plan;
 mod source;
 mod target;
 mod versions;

@@ -1,8 +1,8 @@
 //! The commands about the versions of one configuration.
 
 use super::command::{MaskArgs, Sides};
-use super::rollback::Plan;
 use super::rollback_goal::row_of;
+use super::rollback_plan::Plan;
 use super::target::{NO_HISTORY, Target, content_of, read_content, show_diff};
 use crate::Format;
 use crate::clock_face::{past_time, time_of_day};
