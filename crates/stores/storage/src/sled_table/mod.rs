@@ -25,6 +25,7 @@ mod panics;
 mod records;
 #[cfg(test)]
 mod tests;
+mod writer;
 
 use crate::disk::{Disk, RealDisk, Space, lock_file};
 use crate::tables::{
@@ -38,6 +39,7 @@ use std::io;
 use std::ops::{Bound, Deref};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use writer::Writer;
 
 /// Largest chunk of a value. Sled splits a leaf above 16 records and an index above 256 keys, and it moves a page to a
 /// blob file above a quarter of the segment (1 MiB). 17 chunks of 16 KiB and 257 keys of 3 KiB are both smaller.
@@ -239,15 +241,16 @@ impl SledTable {
         Ok(())
     }
 
-    /// Closes sled after a complete checkpoint, if it has done enough work to be worth opening again.
+    /// Closes sled after a complete checkpoint, if it has done enough work to be worth opening again. Otherwise it only limits the cache.
     fn rest(&mut self, seal: &[u8]) -> Result<(), TableError> {
         let worth_bytes = (self.disk_bytes() / FILE_SHARE).max(CACHE_BYTES_MIN);
         if seal != NO_CHECKPOINT && self.earlier_bytes + self.cached_bytes >= worth_bytes {
             self.close()?;
             self.earlier_bytes = 0;
             self.resting_at = Some(seal.to_vec());
+            return Ok(());
         }
-        Ok(())
+        self.limit_cache()
     }
 
     /// Opens sled after a rest.
@@ -397,92 +400,6 @@ impl StateTable for SledTable {
 
     fn disk_bytes(&self) -> u64 {
         fs::metadata(self.dir.join("db")).map_or(0, |file| file.len())
-    }
-}
-
-/// Writes records, and the seal at the end.
-struct Writer<'a> {
-    table: &'a mut SledTable,
-    generation: u32,
-    /// Whether everything is written as one batch.
-    is_atomic: bool,
-    batch: Batch,
-    /// Number of chunks in `batch`.
-    chunks: usize,
-    /// Size of the values in `batch`.
-    bytes: u64,
-}
-
-impl<'a> Writer<'a> {
-    fn new(table: &'a mut SledTable, generation: u32, is_atomic: bool) -> Self {
-        Self {
-            table,
-            generation,
-            is_atomic,
-            batch: Batch::default(),
-            chunks: 0,
-            bytes: 0,
-        }
-    }
-
-    fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), TableError> {
-        let chunks = value.len().div_ceil(CHUNK_BYTES_MAX).max(1);
-        if key.len() > KEY_BYTES_MAX || chunks > usize::from(u16::MAX) {
-            let reason = format!("a record of {} + {} bytes is too large", key.len(), value.len());
-            let refused = io::Error::new(io::ErrorKind::InvalidInput, reason);
-            return Err(io_error(&self.table.dir, refused));
-        }
-        self.bytes += value.len() as u64;
-        let factor = if value.len() >= LARGE_VALUE_BYTES {
-            LARGE_VALUE_FACTOR
-        } else {
-            1
-        };
-        self.table.cached_bytes += (key.len() + factor * value.len()) as u64;
-        let chunks = chunks as u16;
-        let crc = crc32fast::hash(value);
-        for number in 0..chunks {
-            let start = usize::from(number) * CHUNK_BYTES_MAX;
-            let part = &value[start..value.len().min(start + CHUNK_BYTES_MAX)];
-            self.batch.insert(
-                chunk_key(self.generation, key, number),
-                Chunk::encode(number, chunks, crc, part),
-            );
-        }
-        let stored = self.table.chunks_of(self.generation, key)?;
-        for surplus in chunks..stored {
-            self.batch.remove(chunk_key(self.generation, key, surplus));
-        }
-        self.added(chunks.max(stored))
-    }
-
-    fn remove(&mut self, key: &[u8]) -> Result<(), TableError> {
-        let stored = self.table.chunks_of(self.generation, key)?;
-        self.table.cached_bytes += (key.len() + usize::from(stored.saturating_sub(1)) * CHUNK_BYTES_MAX) as u64;
-        for chunk in 0..stored {
-            self.batch.remove(chunk_key(self.generation, key, chunk));
-        }
-        self.added(stored)
-    }
-
-    /// Writes the batch if it is full.
-    fn added(&mut self, chunks: u16) -> Result<(), TableError> {
-        self.chunks += usize::from(chunks);
-        if !self.is_atomic && (self.chunks >= BATCH_CHUNKS || self.bytes >= BATCH_BYTES) {
-            self.chunks = 0;
-            self.table
-                .write(std::mem::take(&mut self.batch), std::mem::take(&mut self.bytes))?;
-            self.table.limit_cache()?;
-        }
-        Ok(())
-    }
-
-    /// Writes the rest together with the seal, and syncs.
-    fn finish(mut self, seal: &[u8]) -> Result<(), TableError> {
-        self.batch.insert(SEAL_KEY, Seal::encode(self.generation, seal));
-        self.table.write(self.batch, self.bytes)?;
-        self.table.sync()?;
-        self.table.limit_cache()
     }
 }
 
