@@ -1,10 +1,12 @@
 //! Finds the limits that are nearly reached.
 
+use crate::finding::{Findings, Stage};
 use crate::report::NodeReport;
 use std::collections::BTreeMap;
 
 /// The used part of a limit from which operators are warned, as in the alerts `MusterLimitNear` and `MusterMemoryNear`.
 pub const LIMIT_WARN_FROM: f64 = 0.8;
+const MEMORY_FULL_FROM: f64 = 0.95;
 
 /// Returns a sentence for each limit of member `id` that will soon refuse requests.
 pub(super) fn nearly_reached(id: u64, metrics: &BTreeMap<String, f64>) -> Vec<String> {
@@ -30,18 +32,24 @@ pub(super) fn nearly_reached(id: u64, metrics: &BTreeMap<String, f64>) -> Vec<St
     high.filter_map(sentence).collect()
 }
 
-/// Returns a sentence if a member is close to the memory limit of its cgroup.
-pub(super) fn memory_nearly_full(told: &NodeReport) -> Option<String> {
+/// A node that is close to the memory limit of its cgroup still works. Scripts wait for `doctor` to pass between the restarts that raise
+/// the limit, so it is a problem only when the kill is near.
+pub(super) fn judge_memory(told: &NodeReport, found: &mut Findings) {
     const MIB: f64 = 1_048_576.0;
     let used = told.metric("muster_memory_used_bytes");
     let limit = told.metric("muster_memory_limit_bytes");
-    (limit > 0.0 && used / limit >= LIMIT_WARN_FROM).then(|| {
-        format!(
-            "the cgroup of member {} uses {:.0} MiB of its memory limit of {:.0} MiB, at which the node is killed: raise the limit, which \
-             is resources.limits.memory in Kubernetes and MemoryMax in systemd",
-            told.id(),
-            used / MIB,
-            limit / MIB
-        )
-    })
+    if limit <= 0.0 || used / limit < LIMIT_WARN_FROM {
+        return;
+    }
+    let sentence = format!(
+        "member {} and the other processes in its cgroup use {:.0} MiB of a memory limit of {:.0} MiB, at which the kernel kills one of \
+         them: raise the limit, which is resources.limits.memory in Kubernetes, and MemoryMax of the unit or its slice in systemd",
+        told.id(),
+        used / MIB,
+        limit / MIB
+    );
+    match used / limit >= MEMORY_FULL_FROM {
+        true => found.add(Stage::Upkeep, sentence),
+        false => found.note([sentence]),
+    }
 }

@@ -65,7 +65,7 @@ pub(super) fn judge(facts: &Facts, found: &mut Findings) {
         }
         own_faults(told, found);
         found.extend(Stage::Upkeep, super::limits::nearly_reached(id, &told.metrics));
-        found.extend(Stage::Upkeep, super::limits::memory_nearly_full(told));
+        super::limits::judge_memory(told, found);
         found.extend(Stage::Upkeep, missed_events(told));
         let files = told.raised("muster_unusable_files").filter(|_| !told.is_out_of_files());
         found.extend(Stage::Upkeep, files.filter_map(|labels| unusable_file(id, labels)));

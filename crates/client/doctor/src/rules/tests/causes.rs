@@ -328,15 +328,16 @@ fn each_gap_fails_only_its_own_check_for_production_unless_that_is_waived() {
 }
 
 #[test]
-fn a_member_is_named_from_80_percent_of_its_memory_limit_on() {
-    let problems = |used_mib: u64, limit_mib: u64| {
+fn memory_is_a_note_from_80_percent_of_the_limit_on_and_a_problem_from_95() {
+    let named = |used_mib: u64, limit_mib: u64| {
         let cluster = Cluster::new().metric(&[2], "muster_memory_used_bytes", used_mib << 20);
         let cluster = cluster.metric(&[2], "muster_memory_limit_bytes", limit_mib << 20);
-        cluster.verdict(&Goal::Health).problems
+        let verdict = cluster.verdict(&Goal::Health);
+        let words = format!("member 2 and the other processes in its cgroup use {used_mib} MiB of a memory limit");
+        [verdict.notes, verdict.problems].map(|found| found.iter().any(|it| it.contains(&words)))
     };
-    let found = problems(400, 500);
-    let words = "member 2 uses 400 MiB of its memory limit of 500 MiB";
-    assert!(found.len() == 1 && found[0].contains(words), "{found:?}");
-    assert_eq!(problems(399, 500), [""; 0]);
-    assert_eq!(problems(400, 0), [""; 0]);
+    assert_eq!(named(399, 500), [false, false]);
+    assert_eq!(named(400, 500), [true, false]);
+    assert_eq!(named(475, 500), [false, true]);
+    assert_eq!(named(400, 0), [false, false]);
 }

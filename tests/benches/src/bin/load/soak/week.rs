@@ -56,7 +56,7 @@ impl Sample {
 
 impl Week {
     pub(crate) async fn run(mut self) -> Result<()> {
-        let is_muster = |peer: &Peer| matches!(peer, Peer::Muster | Peer::Package | Peer::Baseline);
+        let is_muster = |peer: &Peer| matches!(peer, Peer::Muster | Peer::Guided | Peer::Baseline);
         ensure!(self.peers.iter().all(is_muster), "week works only with muster");
         self.started.check(&self.peers)?;
         let folder = tempfile::tempdir()?;
