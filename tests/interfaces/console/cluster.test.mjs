@@ -91,8 +91,8 @@ async function picture(t, name, paths) {
 // What a page says at one node, without what depends on the moment or on the address in the request.
 async function textAt(tab, server, path) {
   assert.equal((await tab.goto(`${server}/ui/${path}`)).status(), 200, `${server} ${path}`)
-  // Each node makes its own examinations, and says when.
-  await tab.evaluate(() => document.querySelector('#findings')?.remove())
+  // Findings count seconds.
+  await tab.evaluate(() => document.querySelectorAll('#findings li').forEach(it => { it.textContent = it.textContent.replace(/\d+ s\b/g, 'N s') }))
   const text = await tab.locator('#pages, #cluster, main').allInnerTexts()
   return text.join('\n').replace(/(node-\d|registry)\.muster\.test/g, 'HOST')
     .replace(/\b(now|\d+ (s|min) ago)\b/g, 'AGO').replace(/-?\d+ ms\b/g, 'MS')
@@ -341,6 +341,20 @@ test('with one node down, each page names the missing part and is the same at th
   await setWeight(tab, PROXY, '10.9.0.3:80', '5')
   await press(tab, 'Undo')
   await row(tab, '10.9.0.3:80').getByRole('cell', { name: '1', exact: true }).waitFor()
+})
+
+test('a node that has restarted shows when services have changed, and no node goes back to the findings from before the repair', async t => {
+  const tab = await open(t, 'nodes', { javaScriptEnabled: false })
+  await watchNodes(tab, page => page.down === 0 && page.findings.includes('No problem found'))
+  await fault('kill/3')
+  for (const server of NODES.slice(0, 2)) await until('the findings name a problem', async () => (await tab.goto(`${server}/ui/nodes`), tab.locator('#findings li').count()))
+  await fault('restore')
+  await watchNodes(tab, page => page.findings.includes('No problem found'))
+  for (const server of NODES) assert.match(await textAt(tab, server, 'nodes'), /No problem found/, server)
+  const exported = server => tab.request.get(`${server}/ui/export?format=json`).then(answer => answer.json())
+  const times = async server => JSON.stringify((await exported(server)).map(it => [it.name, it.changed]).sort())
+  await until('all nodes have the same times', async () => new Set(await Promise.all(NODES.map(times))).size === 1)
+  assert.match(await times(NODES[2]), /"ledger","\d{4}-/)
 })
 
 test('with two nodes down, every page loads and names the missing parts, and a persistent change is refused with its reason', async t => {

@@ -8,6 +8,8 @@ use muster_model::ServiceKey;
 use muster_operations::activity::Activity;
 use muster_operations::ask_members::{Absence, Answers, answering};
 use muster_operations::latest_edits::LatestEdit;
+use muster_operations::member_status::Outline;
+use muster_operations::verdicts::{LatestVerdict, SentVerdict};
 use serde::de::DeserializeOwned;
 
 impl Admin {
@@ -21,6 +23,22 @@ impl Admin {
     pub async fn activity_of_members(&self) -> Answers<Activity> {
         let own = Activity::of_this_node(&self.operations);
         self.with_others(own, &Query::Activity).await
+    }
+
+    pub fn verdict(&self) -> &LatestVerdict {
+        &self.operations.verdict
+    }
+
+    /// Makes [`Self::verdict`] that of the latest examination at any member. A verdict about another outline of the cluster would
+    /// contradict what this node shows beside it.
+    pub async fn collect_verdicts(&self) {
+        let asked = self.server.clock.now();
+        let answers: Answers<Option<SentVerdict>> = self.with_others(None, &Query::Verdict).await;
+        let outline = Outline::current(&self.naming);
+        let received = answers.into_values().filter_map(|answer| answer.ok()??.received(asked));
+        for dated in received.filter(|dated| dated.verdict.outline == outline) {
+            self.verdict().offer(dated);
+        }
     }
 
     /// The latest edit of a service that the person `by` has made at each member.

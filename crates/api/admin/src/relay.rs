@@ -113,6 +113,7 @@ pub(crate) enum Query {
     /// With the name of a user.
     Logins(Option<String>),
     Activity,
+    Verdict,
     /// The latest edit of a service that this person has made in the console.
     LatestEdit {
         by: String,
@@ -294,6 +295,11 @@ async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
         Query::Report => to_json(&own_report(admin, WRITE_WAIT).await?),
         Query::QuickReport => to_json(&own_report(admin, quick_write_wait(admin)).await?),
         Query::Secrets => to_json(&admin.settings.digests),
+        Query::Verdict => {
+            // A node that is behind has examined old data.
+            let verdict = admin.operations.verdict.to_send(admin.server.clock.now());
+            to_json(&verdict.filter(|_| admin.naming.conduct().authorizes))
+        }
     }
 }
 

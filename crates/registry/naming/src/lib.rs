@@ -101,7 +101,7 @@ pub use muster_persistent::{Lagged, RestorePolicy, SavedState, Summary, Unfinish
 pub use name_pattern::{NamePattern, PatternError};
 pub use namespaces::{Namespace, random_namespace_id};
 pub use naming::Naming;
-pub use overview::{Overview, OverviewQuery, ServiceOverview, SubscriptionCounts};
+pub use overview::{ChangeTimes, MemberFacts, Overview, OverviewQuery, ServiceOverview, SubscriptionCounts};
 pub use pod_gate::{PodEffect, PodState, PodVerdict, PodWatches, Pods, is_by_pod};
 pub use polls::{POLL, Poller, Pollers};
 pub use probe_targets::ProbeTargets;

@@ -13,6 +13,25 @@ use std::sync::Arc;
 /// The number of subscriptions of each service that has one.
 pub type SubscriptionCounts = HashMap<ServiceKey, usize>;
 
+/// When each service has changed last, in milliseconds since the Unix epoch. A member knows only the changes since its start.
+pub type ChangeTimes = HashMap<ServiceKey, u64>;
+
+/// What members know of services beside the replicated data.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct MemberFacts {
+    pub subscribers: SubscriptionCounts,
+    pub changed_ms: Arc<ChangeTimes>,
+}
+
+impl From<SubscriptionCounts> for MemberFacts {
+    fn from(subscribers: SubscriptionCounts) -> Self {
+        Self {
+            subscribers,
+            changed_ms: Arc::default(),
+        }
+    }
+}
+
 /// Selects services for an [`Overview`].
 #[derive(Clone, Debug)]
 pub struct OverviewQuery {
@@ -32,6 +51,8 @@ pub struct ServiceOverview {
     pub state: ServiceState,
     pub instances: InstanceCounts,
     pub subscribers: usize,
+    /// When the service changed last, in milliseconds since the Unix epoch, if a member knows that.
+    pub changed_ms: Option<u64>,
 }
 
 /// One page of services with their states.
@@ -50,42 +71,39 @@ impl ServiceOverview {
         Self {
             state: ServiceState::of(instances, &snapshot.settings, subscribers),
             instances,
+            changed_ms: snapshot.trace.map(|trace| trace.stamp.millis()),
             snapshot,
             subscribers,
         }
-    }
-
-    /// When the service changed last, in milliseconds since the Unix epoch. `None` if it has not changed since this node started.
-    pub fn changed_ms(&self) -> Option<u64> {
-        self.snapshot.trace.map(|trace| trace.stamp.millis())
     }
 }
 
 impl Naming {
     /// Returns the state of the services in a namespace. Services that do not exist are included if somebody subscribes to them.
-    /// `subscribers` can contain those of other members.
+    /// `members` has the subscribers of all members, and the times that the others know.
     ///
     /// The first call reads every service of the namespace, so call it from `long_work`. While somebody looks at a namespace, further
     /// calls read only the services that have changed.
     ///
     /// # Errors
     /// [`Error::Denied`] if the caller may read nothing in the namespace.
-    pub fn overview(
-        &self,
-        context: &Context,
-        query: &OverviewQuery,
-        subscribers: SubscriptionCounts,
-    ) -> Result<Overview, Error> {
+    pub fn overview(&self, context: &Context, query: &OverviewQuery, members: MemberFacts) -> Result<Overview, Error> {
         let checked = self.check_read(context, Resource::Namespace(&query.namespace));
-        let answer = checked.map(|()| self.overview_of(context, query, subscribers));
+        let answer = checked.map(|()| self.overview_of(context, query, members));
         REQUESTS.list_services.count(answer)
     }
 
-    fn overview_of(&self, context: &Context, query: &OverviewQuery, mut subscribers: SubscriptionCounts) -> Overview {
-        let (model, visible) = (self.model(), self.visible(context));
+    /// Returns the times that this node knows. It costs as much as an [overview](Self::overview), and checks no permission.
+    pub fn change_times(&self, namespace: &NamespaceId) -> ChangeTimes {
+        let time = |(ByName(key), summary): (&ByName, &Summary)| Some((key.clone(), summary.changed_ms?));
+        self.with_summaries(namespace, |services| services.iter().filter_map(time).collect())
+    }
+
+    fn with_summaries<T>(&self, namespace: &NamespaceId, look: impl FnOnce(&Services) -> T) -> T {
+        let model = self.model();
         let listed = || {
             let filter = ServiceFilter {
-                namespace: query.namespace.clone(),
+                namespace: namespace.clone(),
                 group: None,
             };
             model.fold_all();
@@ -96,6 +114,14 @@ impl Naming {
             page.services
         };
         let newest = |service: &ServiceKey| model.snapshot(service);
+        model
+            .summaries
+            .look(namespace, &model.feeds.change_readers, listed, newest, look)
+    }
+
+    fn overview_of(&self, context: &Context, query: &OverviewQuery, members: MemberFacts) -> Overview {
+        let (mut subscribers, visible) = (members.subscribers, self.visible(context));
+        let newest = |service: &ServiceKey| self.model().snapshot(service);
         let is_wanted = |service: &ServiceKey| !query.search.excludes(service) && visible.contains(service);
         let look = |services: &Services| {
             let mut found = Vec::with_capacity(services.len() + subscribers.len());
@@ -118,11 +144,13 @@ impl Naming {
                 let list = || newest(found.service);
                 query.search.matches(found.service, found.state, list)
             });
+            for found in &mut found {
+                // The latest time that any member knows, so that all of them show the same.
+                found.changed_ms = found.changed_ms.max(members.changed_ms.get(found.service).copied());
+            }
             page(found, query, newest)
         };
-        model
-            .summaries
-            .look(&query.namespace, &model.feeds.change_readers, listed, newest, look)
+        self.with_summaries(&query.namespace, look)
     }
 
     /// For each missing service, finds one with the same name in another group or namespace, because clients often use the wrong
@@ -183,7 +211,10 @@ fn page(
     sort(&mut found, query.order);
     overview.total = found.len();
     let shown = found.iter().skip(query.offset).take(query.limit);
-    let read = |found: &SearchHit<'_>| ServiceOverview::new(newest(found.service), found.subscribers);
+    let read = |found: &SearchHit<'_>| ServiceOverview {
+        changed_ms: found.changed_ms,
+        ..ServiceOverview::new(newest(found.service), found.subscribers)
+    };
     overview.services = shown.map(read).collect();
     overview
 }
@@ -238,10 +269,32 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_service_has_the_latest_time_that_any_member_knows() {
+        let bed = furnished().await;
+        let own = bed.naming.change_times(&NamespaceId::public());
+        let later = own[&service("c-off")] + 1;
+        let members = MemberFacts {
+            changed_ms: Arc::new(ChangeTimes::from([(service("b-well"), later), (service("c-off"), 1)])),
+            ..MemberFacts::default()
+        };
+        let newest_first = OverviewQuery {
+            order: ServiceOrder::Changed,
+            ..query()
+        };
+        let overview = bed.naming.overview(&bed.context(), &newest_first, members).unwrap();
+        assert_eq!(names(&overview)[0], "b-well");
+        let times = overview.services[..2].iter().map(|row| row.changed_ms);
+        assert_eq!(Vec::from_iter(times), [Some(later), Some(later - 1)]);
+    }
+
+    #[tokio::test]
     async fn the_worst_services_come_first_and_those_that_only_have_subscribers_before_all() {
         let bed = furnished().await;
         let wanted = HashMap::from([(service("z-missing"), 3), (service("b-well"), 1)]);
-        let overview = bed.naming.overview(&bed.context(), &query(), wanted.clone()).unwrap();
+        let overview = bed
+            .naming
+            .overview(&bed.context(), &query(), wanted.clone().into())
+            .unwrap();
         assert_eq!(names(&overview), ["z-missing", "a-down", "c-off", "b-well"]);
         assert_eq!(overview.services[0].state, ServiceState::Missing);
         assert_eq!(
@@ -255,7 +308,7 @@ mod tests {
             limit: 2,
             ..query()
         };
-        let overview = bed.naming.overview(&bed.context(), &by_name, wanted).unwrap();
+        let overview = bed.naming.overview(&bed.context(), &by_name, wanted.into()).unwrap();
         assert_eq!((names(&overview), overview.total), (vec!["b-well", "c-off"], 4));
     }
 
@@ -266,7 +319,10 @@ mod tests {
             state: Some(ServiceState::Down),
             ..query()
         };
-        let overview = bed.naming.overview(&bed.context(), &down, HashMap::new()).unwrap();
+        let overview = bed
+            .naming
+            .overview(&bed.context(), &down, MemberFacts::default())
+            .unwrap();
         assert_eq!((names(&overview), overview.total), (vec!["a-down"], 1));
         assert_eq!(overview.by_state.values().sum::<usize>(), 3);
     }

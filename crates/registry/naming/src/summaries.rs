@@ -126,7 +126,7 @@ impl SummaryCache {
 mod tests {
     use super::*;
     use crate::testing::{Testbed, key, service};
-    use crate::{OverviewQuery, ServiceSearch, SubscriptionCounts};
+    use crate::{MemberFacts, OverviewQuery, ServiceSearch};
     use muster_model::{Kind, ServiceOrder};
     use std::time::Duration;
 
@@ -140,7 +140,7 @@ mod tests {
             offset: 0,
             limit: 10,
         };
-        let overview = bed.naming.overview(&bed.context(), &query, SubscriptionCounts::new());
+        let overview = bed.naming.overview(&bed.context(), &query, MemberFacts::default());
         let services = overview.unwrap().services.into_iter();
         services
             .map(|service| service.snapshot.key.name().to_string())

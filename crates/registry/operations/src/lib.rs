@@ -4,7 +4,8 @@
 //!   replicated, by asking every member. [`ask_members`] sends their requests, and [`peers`] answers them.
 //! - [`why`] says whether clients use an instance. [`selection`] finds the instances that an operator names.
 //! - [`drains`] says when disabled instances can be stopped, and [`latest_edits`] takes an edit back.
-//! - [`members`] changes the members of the cluster, and [`member_status`] and [`activity`] show them.
+//! - [`members`] changes the members of the cluster, and [`member_status`] and [`activity`] show them. [`verdicts`] keeps what an
+//!   examination has found.
 //! - [`balance`] spreads the gRPC connections evenly over the members, and [`moves`] moves clients at once when an operator asks for it.
 //! - [`config_listeners`] says which clients have which version of a configuration.
 //! - [`webhook`] posts the changes of instances.
@@ -41,6 +42,7 @@ pub mod shared_answers;
 pub mod subscriber_counts;
 pub mod subscribers;
 pub mod switches;
+pub mod verdicts;
 pub mod webhook;
 pub mod why;
 mod withdrawn_list;

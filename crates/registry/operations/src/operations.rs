@@ -7,6 +7,7 @@ use crate::latest_edits::LatestEdits;
 use crate::lost_clients::LostClients;
 use crate::metrics;
 use crate::peer_counts::{PEER_COUNTS_KEPT, PeerCountsCache};
+use crate::verdicts::LatestVerdict;
 use muster_config::Store;
 use muster_model::{InstanceKey, ServiceKey};
 use muster_runtime::Clock;
@@ -59,6 +60,7 @@ pub struct Operations {
     pub last_hour: LastHour,
     pub lost_clients: LostClients,
     pub parts: Parts,
+    pub verdict: LatestVerdict,
     pub(crate) confirmation_times: ConfirmationTimes,
     pub(crate) peer_counts: PeerCountsCache,
 }
@@ -71,6 +73,7 @@ impl Operations {
             last_hour: LastHour::default(),
             lost_clients: LostClients::default(),
             parts,
+            verdict: LatestVerdict::default(),
             confirmation_times: ConfirmationTimes::default(),
             peer_counts: PeerCountsCache::new(PEER_COUNTS_KEPT),
         }

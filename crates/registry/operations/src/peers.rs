@@ -13,12 +13,16 @@ pub fn serve(operations: &Arc<Operations>) {
     let current = move || weak.upgrade().ok_or(HandlerError::NotReady);
     let peers = &*operations.parts.transport;
     answer(peers, &subscribers::RPC, current.clone(), subscribers::respond);
-    answer(
-        peers,
-        &subscriber_counts::RPC,
-        current.clone(),
-        subscriber_counts::respond,
-    );
+    let for_counts = current.clone();
+    subscriber_counts::RPC.serve(peers, move |_, query| {
+        let operations = for_counts();
+        async move {
+            let naming = operations?.parts.naming.clone();
+            let facts = muster_runtime::blocking(move || subscriber_counts::respond(&naming, &query)).await;
+            let facts = facts.map_err(|error| HandlerError::Failed(error.to_string()))?;
+            facts.map_err(HandlerError::Failed)
+        }
+    });
     answer(peers, &recent_changes::RPC, current.clone(), recent_changes::respond);
     answer(peers, &change_progress::RPC, current.clone(), change_progress::respond);
     answer(

@@ -192,6 +192,8 @@ pub struct PushRecord {
 pub struct CountsQuery {
     #[prost(string, tag = "1")]
     pub namespace: ::prost::alloc::string::String,
+    #[prost(bool, tag = "2")]
+    pub with_times: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct CountRecord {
@@ -201,6 +203,9 @@ pub struct CountRecord {
     pub name: ::prost::alloc::string::String,
     #[prost(uint64, tag = "3")]
     pub subscribers: u64,
+    /// When the service has changed last, for a query with_times.
+    #[prost(uint64, optional, tag = "4")]
+    pub changed_ms: ::core::option::Option<u64>,
 }
 /// Selects changes.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

@@ -1,6 +1,7 @@
 //! Collects the facts of `muster doctor` from inside a node, for the console.
 //!
-//! An examination can take seconds, and open pages ask every second. So it runs as a task, only while a page asks, and all pages share it.
+//! An examination can take seconds, and open pages ask every second. So it runs as a task, only while a page asks, and the pages at all
+//! nodes share its verdict.
 
 use futures_util::future::{BoxFuture, join_all};
 use muster_admin::Admin;
@@ -12,12 +13,13 @@ use muster_doctor::{
 use muster_model::MemberId;
 use muster_naming::{Context, Naming, ServiceFilter};
 use muster_operations::member_status::Outline;
+use muster_operations::verdicts::{DatedVerdict, Verdict};
 use muster_runtime::{Clock, TaskKind, Tasks};
 use muster_sdk::answers::MemberStatus;
 use muster_sites::Sites;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
-use tokio::sync::{Semaphore, watch};
+use std::time::Duration;
+use tokio::sync::Semaphore;
 
 /// The pause between two examinations. Each makes a write at every member, and asks the LDAP directory.
 const PAUSE: Duration = Duration::from_secs(5);
@@ -30,7 +32,7 @@ const PAGE_WAIT: Duration = Duration::from_millis(1_500);
 /// The services that are read before other tasks get their turn.
 const SERVICES_AT_ONCE: usize = 1_000;
 
-/// Examines the cluster on behalf of the console. Clones share the verdict.
+/// Examines the cluster on behalf of the console.
 #[derive(Clone)]
 pub(crate) struct Examiner {
     admin: Arc<Admin>,
@@ -39,40 +41,34 @@ pub(crate) struct Examiner {
     sites: Arc<Sites>,
     clock: Clock,
     tasks: Tasks,
-    latest: watch::Sender<Option<Examined>>,
     turn: Arc<Semaphore>,
-}
-
-struct Examined {
-    at: Instant,
-    at_ms: u64,
-    outline: Outline,
-    problems: Vec<String>,
-    problems_without_names: Vec<String>,
 }
 
 impl Findings for Examiner {
     fn latest(&self, audience: Audience) -> BoxFuture<'_, Option<Examination>> {
         Box::pin(async move {
-            let has_age_below = |examined: &Option<Examined>, age| {
-                let at = examined.as_ref().map(|examined| examined.at);
-                at.is_some_and(|at| self.clock.now() < at + age)
+            let has_age_below = |dated: &Option<DatedVerdict>, age| {
+                dated.as_ref().is_some_and(|dated| self.clock.now() < dated.ended + age)
             };
-            let mut latest = self.latest.subscribe();
+            let page_end = tokio::time::Instant::now() + PAGE_WAIT;
+            self.admin.collect_verdicts().await;
+            let mut latest = self.admin.verdict().subscribe();
             let outline = Outline::current(&self.naming);
-            let has_changed = latest.borrow().as_ref().is_some_and(|it| it.outline != outline);
+            let has_changed = latest.borrow().as_ref().is_some_and(|it| it.verdict.outline != outline);
             let pause = if has_changed { PAUSE_AFTER_CHANGE } else { PAUSE };
             if !has_age_below(&latest.borrow(), pause) {
                 self.start();
             }
-            let waiting = latest.wait_for(|examined| has_age_below(examined, OUTDATED_AFTER));
-            let examined = tokio::time::timeout(PAGE_WAIT, waiting).await.ok()?.ok()?;
-            examined.as_ref().map(|examined| Examination {
-                at_ms: examined.at_ms,
-                outline: examined.outline.clone(),
+            let waiting = latest.wait_for(|dated| has_age_below(dated, OUTDATED_AFTER));
+            let DatedVerdict { verdict, ended, .. } =
+                tokio::time::timeout_at(page_end, waiting).await.ok()?.ok()?.clone()?;
+            let age = self.clock.now().saturating_duration_since(ended);
+            Some(Examination {
+                at_ms: self.clock.wall_ms().saturating_sub(age.as_millis() as u64),
+                outline: verdict.outline,
                 problems: match audience {
-                    Audience::Administrator => examined.problems.clone(),
-                    Audience::Operator => examined.problems_without_names.clone(),
+                    Audience::Administrator => verdict.problems,
+                    Audience::Operator => verdict.problems_without_names,
                 },
             })
         })
@@ -95,7 +91,6 @@ impl Examiner {
             sites,
             clock,
             tasks,
-            latest: watch::Sender::default(),
             turn: Arc::new(Semaphore::new(1)),
         }
     }
@@ -108,19 +103,19 @@ impl Examiner {
         let examiner = self.clone();
         self.tasks
             .spawn_until_shutdown("doctor", TaskKind::Contained, async move {
-                let examined = examiner.examine().await;
-                examiner.latest.send_replace(Some(examined));
+                let dated = examiner.examine().await;
+                examiner.admin.verdict().offer(dated);
                 drop(turn);
             });
     }
 
-    async fn examine(&self) -> Examined {
+    async fn examine(&self) -> DatedVerdict {
         let (time, goal) = (Time::begin(), Goal::Health);
         // From before the look, so that a change during it outdates the verdict.
-        let mut outline = Outline::current(&self.naming);
+        let (mut outline, mut looked) = (Outline::current(&self.naming), self.clock.now());
         let mut survey = self.look(time.end_of_look(&Survey::default())).await;
         while is_unsettled(&survey, &goal) && time.next_look().await {
-            outline = Outline::current(&self.naming);
+            (outline, looked) = (Outline::current(&self.naming), self.clock.now());
             survey = self.look(time.end_of_look(&survey)).await;
         }
         let data = self.data(&survey).await;
@@ -129,12 +124,15 @@ impl Examiner {
         let problems = judge(&facts, &goal).problems;
         facts.data = facts.data.without_names();
         let problems_without_names = with_hidden_counted(judge(&facts, &goal).problems, problems.len());
-        Examined {
-            at: self.clock.now(),
-            at_ms: now_ms,
+        let verdict = Verdict {
             outline,
             problems,
             problems_without_names,
+        };
+        DatedVerdict {
+            verdict,
+            looked,
+            ended: self.clock.now(),
         }
     }
 

@@ -11,6 +11,7 @@ mod decisions;
 mod difference;
 mod editor;
 mod environments;
+mod export;
 mod history;
 mod key_page;
 mod key_rows;

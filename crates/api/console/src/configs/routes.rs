@@ -1,8 +1,8 @@
 //! The routes of the pages in this folder, with their permissions. A form that only proposes needs no permission to write.
 
 use super::{
-    acts, compare, decisions, editor, environments, list, listening, one, proposal, proposals, propose_again, protect,
-    transfer, undo_proposal,
+    acts, compare, decisions, editor, environments, export, list, listening, one, proposal, proposals, propose_again,
+    protect, transfer, undo_proposal,
 };
 use crate::request::state::Console;
 use muster_http::budget::Work::{Edit, Inspection};
@@ -101,7 +101,7 @@ fn config_routes() -> Routes<Console> {
                 .named("ui_configs_delete", "Deletes configurations"),
         )
         .route(
-            Endpoint::get("/ui/export-configs", READ, transfer::export)
+            Endpoint::get("/ui/export-configs", READ, export::zip)
                 .named("ui_configs_export", "Returns configurations as a zip file")
                 .within(IMPORT_WAIT),
         )

@@ -1,4 +1,4 @@
-//! Exports, imports and clones configurations. An import and a clone show their plan before they write.
+//! Imports and clones configurations. Both show their plan before they write.
 
 use super::difference::{difference, draft_of, reveal_button};
 use super::keys::{KeyPage, link_to_export_keys};
@@ -18,12 +18,9 @@ use crate::request::key::namespace;
 use crate::request::visit::{Visit, may};
 use bytes::Bytes;
 use hyper::StatusCode;
-use hyper::header::{self, HeaderValue};
 use maud::{Markup, html};
 use muster_config::{Effect, Error, Plan, Policy, Step, Store};
-use muster_config_files::{
-    Bundle, Dialect, Item, Limits, Namespace, Skipped, ZipFormat, check_masks, read_as, write_zip,
-};
+use muster_config_files::{Bundle, Dialect, Item, Limits, Namespace, Skipped, check_masks, read_as};
 use muster_http::budget::Work;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::extract::Params;
@@ -92,26 +89,6 @@ enum Source<'a> {
 
 fn refusal(error: impl HasKind) -> Refusal {
     Refusal::Rule(error.to_message())
-}
-
-pub(crate) async fn export(call: Visit) -> Result<Reply, Failure> {
-    let namespace = namespace(&call.form)?;
-    let pack = || {
-        let items = selected(&call, &namespace)?
-            .into_iter()
-            .map(|(key, entry)| Item::new(key, entry.draft()));
-        Ok(write_zip(items, ZipFormat::New).map_err(refusal)?)
-    };
-    let zip = call.server.budget.export(&call.context, pack).await?;
-    let name: String = namespace
-        .as_str()
-        .chars()
-        .filter(|it| it.is_ascii_alphanumeric() || "-_".contains(*it))
-        .collect();
-    let file = HeaderValue::try_from(format!("attachment; filename=\"configs-{name}.zip\""))
-        .map_err(|error| Refusal::Text(error.to_string()))?;
-    let reply = Reply::of_type("application/zip", zip);
-    Ok(reply.with_header(header::CONTENT_DISPOSITION, file).not_cached())
 }
 
 pub(crate) async fn ask_import(call: Visit, Params(target): Params<TransferParams>) -> Result<Reply, Failure> {

@@ -70,7 +70,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         for key in subscribers.keys() {
             *counts.entry(key.service.clone()).or_default() += 1;
         }
-        let overview = call.naming.overview(&call.context, &everything, counts)?;
+        let overview = call.naming.overview(&call.context, &everything, counts.into())?;
         let mut graph = Graph::declared(&overview.services, subscribers);
         if let Some((links, services)) = observed {
             graph.observe(&links, services);

@@ -8,7 +8,7 @@ use crate::html::{Texts, bars};
 use crate::request::frame::frame;
 use crate::request::key::{group_note, service_link};
 use crate::request::visit::{Visit, page};
-use crate::service::view::state_of;
+use crate::service::instance_row::state_of;
 use futures_util::future::join_all;
 use maud::{Markup, html};
 use muster_http::failure::Failure;

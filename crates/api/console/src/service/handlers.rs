@@ -1,8 +1,9 @@
 //! Handles the page of a service, and its forms.
 
+use super::instance_row::InstanceRow;
 use super::metadata;
 use super::subscribers::SubscriberRow;
-use super::view::{InstanceRow, ServicePage, SettingsView, Tab, delete_service};
+use super::view::{ServicePage, SettingsView, Tab, delete_service};
 use crate::changes::deliveries::{SubscriberReport, delivery, distinct_subscribers};
 use crate::changes::rows::{SHOWN, list};
 use crate::html::Texts;

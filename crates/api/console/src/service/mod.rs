@@ -3,6 +3,7 @@
 pub(crate) mod basis;
 pub(crate) mod checks;
 pub(crate) mod handlers;
+pub(crate) mod instance_row;
 pub(crate) mod metadata;
 pub(crate) mod routes;
 mod subscribers;

@@ -1,5 +1,6 @@
 //! The page of a service: its instances, subscribers, changes and settings.
 
+use super::instance_row::{InstanceRow, PAIRS_SHOWN, folded_columns, instance_fields, instance_link, kind_of, pairs};
 use super::subscribers::{self, SubscriberRow};
 use super::target::{BatchAction, Target};
 use super::{basis, metadata};
@@ -14,9 +15,8 @@ use crate::html::{Texts, bars};
 use crate::request::key::{key_fields, link_about, namespace_parameter, service_link};
 use crate::request::service_list::{Cause, ServiceRow};
 use maud::{Markup, html};
-use muster_model::{GroupName, Kind, ServiceKey, ServiceState, SiteRule};
+use muster_model::{GroupName, ServiceKey, ServiceState, SiteRule};
 use muster_operations::latest_edits::LatestEdit;
-use muster_operations::why::Basis;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) enum Tab {
@@ -43,40 +43,6 @@ impl Tab {
     pub(crate) fn parse(text: &str) -> Self {
         let found = Self::ALL.into_iter().find(|tab| tab.as_str() == text);
         found.unwrap_or_default()
-    }
-}
-
-#[derive(Clone, PartialEq, Debug)]
-pub(crate) struct InstanceRow {
-    pub address: String,
-    pub cluster: String,
-    pub weight: f64,
-    pub kind: Kind,
-    /// The protocol with which it was registered, if that is known.
-    pub registered_by: Option<&'static str>,
-    /// A copy is changed at its origin.
-    pub is_copy: bool,
-    /// `None` for a copy from a silent site.
-    pub healthy: Option<bool>,
-    pub enabled: bool,
-    /// Why clients do not get it although it is enabled. The text names its pod.
-    pub withheld: Option<String>,
-    pub metadata: Vec<(String, String)>,
-    /// Who has changed it since its client registered it, and when.
-    pub edited: Option<(String, u64)>,
-    /// What keeps it listed and healthy. Only the list of a service shows it.
-    pub lives_by: Option<Basis>,
-    /// When it was registered or edited, or when its health has changed. Only known of ephemeral instances.
-    pub changed_ms: Option<u64>,
-}
-
-impl InstanceRow {
-    /// As [`state_of`].
-    pub(crate) fn state(&self, texts: Texts) -> (&'static str, &'static str, &'static str) {
-        match self.withheld {
-            Some(_) => ("off", "draining", texts.withheld()),
-            None => state_of(texts, self.healthy, self.enabled),
-        }
     }
 }
 
@@ -428,78 +394,6 @@ fn site_fields(texts: Texts, [rule, minimum]: &[String; 2]) -> Markup {
     }
 }
 
-/// The colour, the icon and the name of the state of an instance.
-pub(crate) fn state_of(
-    texts: Texts,
-    healthy: Option<bool>,
-    enabled: bool,
-) -> (&'static str, &'static str, &'static str) {
-    match (healthy, enabled) {
-        (None, _) => ("warn", "degraded", texts.health_unknown()),
-        (Some(true), true) => ("well", "healthy", texts.healthy()),
-        (Some(true), false) => ("off", "draining", texts.disabled()),
-        (Some(false), true) => ("ill", "down", texts.unhealthy()),
-        (Some(false), false) => ("ill", "down", texts.unhealthy_disabled()),
-    }
-}
-
-/// The address of the form that does `act` to an instance.
-pub(crate) fn instance_link(service: &ServiceKey, row: &InstanceRow, act: &str) -> String {
-    let kind = row.kind.to_string();
-    let parameters = [("address", &*row.address), ("kind", &kind), ("act", act)];
-    link_about("instance", service, &parameters)
-}
-
-/// Hidden fields that name an instance.
-pub(crate) fn instance_fields(service: &ServiceKey, address: &str, kind: Kind) -> Markup {
-    html! {
-        (key_fields(service))
-        input type="hidden" name="address" value=(address);
-        input type="hidden" name="kind" value=(kind);
-    }
-}
-
-pub(crate) fn kind_of(texts: Texts, kind: Kind) -> &'static str {
-    match kind {
-        Kind::Ephemeral => texts.ephemeral(),
-        Kind::Persistent => texts.persistent(),
-    }
-}
-
-/// The weight and the metadata of an instance, for screens that have no room for their columns.
-pub(crate) fn folded_columns(texts: Texts, row: &InstanceRow) -> Markup {
-    html! {
-        div.folded {
-            div.slim { span.dim { (texts.weight()) " " } (row.weight) }
-            (pairs(&row.metadata, PAIRS_SHOWN))
-        }
-    }
-}
-
-/// The pairs of metadata that a row shows.
-pub(crate) const PAIRS_SHOWN: usize = 3;
-
-/// Longer pairs always unfold: some of Dubbo's have thousands of bytes.
-const PAIR_BYTES_SHOWN: usize = 100;
-
-/// Shows the first short pairs, up to `shown`. The others unfold.
-pub(crate) fn pairs(pairs: &[(String, String)], shown: usize) -> Markup {
-    let mut left = shown;
-    let is_shown = |(key, value): &&(String, String)| {
-        let fits = left > 0 && key.len() + value.len() <= PAIR_BYTES_SHOWN;
-        left -= usize::from(fits);
-        fits
-    };
-    let (first, others): (Vec<_>, Vec<_>) = pairs.iter().partition(is_shown);
-    let pair = |(key, value): &(String, String)| html! { span.pair { span.dim { (key) "=" } (value) } " " };
-    html! {
-        @for first in first { (pair(first)) }
-        @if !others.is_empty() {
-            details { summary { "+" (others.len()) } @for other in others { (pair(other)) } }
-        }
-    }
-}
-
 /// Asks whether to delete a service.
 pub(crate) fn delete_service(frame: &Frame, service: &ServiceKey, refused: Option<&FormError>) -> Markup {
     let texts = frame.texts();
@@ -519,26 +413,4 @@ pub(crate) fn delete_service(frame: &Frame, service: &ServiceKey, refused: Optio
         &back,
         &confirm,
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn long_metadata_unfolds() {
-        let held = [
-            ("a", "x".repeat(200)),
-            ("b", "1".to_owned()),
-            ("c", "2".to_owned()),
-            ("d", "3".to_owned()),
-        ];
-        let held = held.map(|(key, value)| (key.to_owned(), value));
-        let html = pairs(&held, 2).into_string();
-        let (shown, others) = html.split_once("<details><summary>+2</summary>").expect("two others");
-        assert!(
-            shown.contains("b=") && shown.contains("c=") && others.contains("a=") && others.contains("d="),
-            "{html}"
-        );
-    }
 }

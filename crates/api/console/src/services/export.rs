@@ -46,11 +46,10 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     // Checks the permission first, because the next step queries all members.
     call.naming
         .check_read(&call.context, Resource::Namespace(&wanted.namespace))?;
-    let (subscribers, silent) =
-        subscriber_counts::of_all_members(&call.operations, &call.naming, &wanted.namespace).await;
+    let (members, silent) = subscriber_counts::of_all_members(&call.operations, &call.naming, &wanted.namespace).await;
     let is_complete = applications::find(&call, &mut wanted).await? && silent.is_empty();
     let answer = || {
-        let services = call.naming.overview(&call.context, &wanted, subscribers)?.services;
+        let services = call.naming.overview(&call.context, &wanted, members)?.services;
         let (reply, file) = if is_csv {
             let text = csv(&services);
             (
@@ -75,7 +74,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 
 fn values(service: &ServiceOverview) -> [Value; 10] {
     let (key, counts) = (&service.snapshot.key, service.instances);
-    let changed = service.changed_ms().map(|at_ms| utc_date_time(at_ms) + "Z");
+    let changed = service.changed_ms.map(|at_ms| utc_date_time(at_ms) + "Z");
     [
         key.namespace().as_str().into(),
         key.group().as_str().into(),

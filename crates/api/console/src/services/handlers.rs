@@ -14,7 +14,7 @@ use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ListEntry, NamespaceId, Origin, Resource, ServiceKey, ServiceOrder, ServiceState};
-use muster_naming::{Overview, OverviewQuery, PodEffect, ServiceOverview, ServiceSearch, SubscriptionCounts};
+use muster_naming::{MemberFacts, Overview, OverviewQuery, PodEffect, ServiceOverview, ServiceSearch};
 use muster_operations::subscriber_counts;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
@@ -75,11 +75,11 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 
 /// Reads the part of the page that is the same for all visitors with these permissions.
 async fn list(call: &Visit, query: &ServicesQuery, namespace: &NamespaceId) -> Result<ServicesPage, Failure> {
-    let (subscribers, silent) = subscriber_counts::of_all_members(&call.operations, &call.naming, namespace).await;
+    let (members, silent) = subscriber_counts::of_all_members(&call.operations, &call.naming, namespace).await;
     let mut search = overview_query(query, namespace);
     let is_complete = applications::find(call, &mut search).await?;
     let answer = || -> Result<ServicesPage, Failure> {
-        let overview = call.naming.overview(&call.context, &search, subscribers)?;
+        let overview = call.naming.overview(&call.context, &search, members)?;
         Ok(ServicesPage {
             counts: call.naming.namespaces(&call.context)?.into_iter().collect(),
             by_state: by_state(&overview),
@@ -158,7 +158,7 @@ fn elsewhere(
         let overview_query = overview_query(query, &other);
         let there = call
             .naming
-            .overview(&call.context, &overview_query, SubscriptionCounts::new())?;
+            .overview(&call.context, &overview_query, MemberFacts::default())?;
         if there.total > 0 {
             found.push((other.to_string(), there.total));
         }
@@ -186,7 +186,7 @@ pub(crate) fn row(call: &Visit, service: &ServiceOverview, namesakes: &HashMap<S
         },
         instances: service.instances,
         subscribers: service.subscribers,
-        changed_ms: service.changed_ms(),
+        changed_ms: service.changed_ms,
     }
 }
 
