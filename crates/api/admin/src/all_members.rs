@@ -8,8 +8,7 @@ use muster_model::ServiceKey;
 use muster_operations::activity::Activity;
 use muster_operations::ask_members::{Absence, Answers, answering};
 use muster_operations::latest_edits::LatestEdit;
-use muster_operations::member_status::Outline;
-use muster_operations::verdicts::{LatestVerdict, SentVerdict};
+use muster_operations::verdicts::{LatestVerdict, Outline, SentVerdict};
 use serde::de::DeserializeOwned;
 
 impl Admin {

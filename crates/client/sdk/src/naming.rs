@@ -184,14 +184,14 @@ impl Client {
 
     /// Returns the list and the server that answered. That server then pushes changes to `push_to`, which is the address
     /// and the id of a socket. Lists of subscribers show the
-    /// name `application`, if it is not empty. A server that lags waits briefly for the `announced` list.
+    /// name `application`, if it is not empty. A server that lags waits briefly for the list of the `notice`.
     pub(crate) async fn subscribe(
         &self,
         service: &ServiceKey,
         clusters: &str,
         application: &str,
         push_to: Option<(std::net::SocketAddr, &str)>,
-        announced: Option<&crate::notice::Announcement>,
+        notice: Option<String>,
     ) -> Result<Subscribed, Error> {
         let mut parameters = service_parameters(service);
         parameters.push(("clusters", clusters.to_owned()));
@@ -202,9 +202,7 @@ impl Client {
             parameters.push(("udpPort", address.port().to_string()));
             parameters.push(("udpId", id.to_owned()));
         }
-        if let Some(announced) = announced {
-            parameters.push(("udpNotice", serde_json::json!(announced).to_string()));
-        }
+        parameters.extend(notice.map(|data| ("udpNotice", data)));
         let call = Call {
             method: Method::GET,
             path: INSTANCE_LIST,

@@ -221,11 +221,12 @@ impl Watch {
             .values()
             .map(|it| &it.list)
             .max_by_key(|it| it.last_ref_time);
+        let notice = announced.map(|it| serde_json::json!(it).to_string());
         let push_to = self.socket.as_ref().and_then(|socket| socket.local_addr().ok());
         let push_to = push_to.map(|address| (address, self.id.as_str()));
         let subscribed = self
             .client
-            .subscribe(&self.service, &self.clusters, &self.application, push_to, announced);
+            .subscribe(&self.service, &self.clusters, &self.application, push_to, notice);
         subscribed.await
     }
 

@@ -6,7 +6,6 @@ use muster_consensus::{RaftMember, Role, Status};
 use muster_membership::{BackupReport, MemberInfo, MemberView, Report, StorageReport, View};
 use muster_model::{Member, MemberId};
 use muster_naming::Naming;
-use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Instant;
 
@@ -61,30 +60,6 @@ impl From<MemberStatus> for answers::MemberStatus {
             storage_key: member.storage.as_ref().map(|it| it.key.clone()),
             storage_warnings: member.storage.map(|it| it.warnings).unwrap_or_default(),
         }
-    }
-}
-
-/// The leader, and which members answer and are ready. What was found out about one outline of the cluster may be false of another.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
-pub struct Outline {
-    leader: Option<u64>,
-    members: Vec<(u64, bool, bool)>,
-}
-
-impl Outline {
-    pub fn of(status: &Status, view: &View) -> Self {
-        let members = view
-            .members
-            .iter()
-            .map(|seen| (seen.member.id.0, seen.alive, seen.ready));
-        Self {
-            leader: status.leader.map(|id| id.0),
-            members: members.collect(),
-        }
-    }
-
-    pub fn current(naming: &Naming) -> Self {
-        Self::of(&naming.raft_status(), &naming.membership().view())
     }
 }
 

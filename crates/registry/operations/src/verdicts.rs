@@ -3,10 +3,36 @@
 //! The console shows it. Members hand it on and keep the one with the newest facts, so a page does not go back to an older verdict when
 //! another node serves it. Ages travel instead of times, because clocks can differ.
 
-use crate::member_status::Outline;
+use muster_consensus::Status;
+use muster_membership::View;
+use muster_naming::Naming;
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
+
+/// The leader, and which members answer and are ready. What was found out about one outline of the cluster may be false of another.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
+pub struct Outline {
+    leader: Option<u64>,
+    members: Vec<(u64, bool, bool)>,
+}
+
+impl Outline {
+    pub fn of(status: &Status, view: &View) -> Self {
+        let members = view
+            .members
+            .iter()
+            .map(|seen| (seen.member.id.0, seen.alive, seen.ready));
+        Self {
+            leader: status.leader.map(|id| id.0),
+            members: members.collect(),
+        }
+    }
+
+    pub fn current(naming: &Naming) -> Self {
+        Self::of(&naming.raft_status(), &naming.membership().view())
+    }
+}
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
 pub struct Verdict {

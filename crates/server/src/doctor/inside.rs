@@ -12,8 +12,7 @@ use muster_doctor::{
 };
 use muster_model::MemberId;
 use muster_naming::{Context, Naming, ServiceFilter};
-use muster_operations::member_status::Outline;
-use muster_operations::verdicts::{DatedVerdict, Verdict};
+use muster_operations::verdicts::{DatedVerdict, Outline, Verdict};
 use muster_runtime::{Clock, TaskKind, Tasks};
 use muster_sdk::answers::MemberStatus;
 use muster_sites::Sites;

@@ -16,7 +16,8 @@ use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::Resource;
-use muster_operations::member_status::{MemberStatus, Outline, of_cluster};
+use muster_operations::member_status::{MemberStatus, of_cluster};
+use muster_operations::verdicts::Outline;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

@@ -21,30 +21,28 @@
 //! between two checkpoints, and an open sled has buffers and a page table besides its cache. So after much work, sled stays closed
 //! until the next checkpoint.
 
+mod files;
 mod panics;
 mod records;
 #[cfg(test)]
 mod tests;
-mod writer;
 
-use crate::disk::{Disk, RealDisk, Space, lock_file};
+use crate::disk::{Disk, RealDisk, Space};
 use crate::tables::{
     NO_CHECKPOINT, StateTable, TableChanges, TableConfig, TableError, TableRecord, Tables, VisitRecord,
 };
+use files::{damaged, guarded, io_error, lock, move_aside, open_when_free, remove_dir_if_there, sibling};
 use muster_runtime::system;
 use records::{Chunk, PartialValue, SEAL_KEY, Seal, chunk_key, generation_prefix};
 use sled::{Batch, Db};
-use std::fs::{self, File, TryLockError};
+use std::fs::{self, File};
 use std::io;
 use std::ops::{Bound, Deref};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
-use writer::Writer;
 
 /// Largest chunk of a value. Sled splits a leaf above 16 records and an index above 256 keys, and it moves a page to a
 /// blob file above a quarter of the segment (1 MiB). 17 chunks of 16 KiB and 257 keys of 3 KiB are both smaller.
 const CHUNK_BYTES_MAX: usize = 16 * 1024;
-const SEGMENT_BYTES: usize = 4 * 1024 * 1024;
 /// Namespace, group, a service name of 512 characters, host and port are shorter, even with four bytes per character.
 const KEY_BYTES_MAX: usize = 3 * 1024;
 /// Chunks per batch of a large checkpoint. Sled keeps every page that a batch replaces until its end, about 5 KB per
@@ -56,9 +54,6 @@ const BATCH_BYTES: u64 = 2 << 20;
 const ATOMIC_CHANGES_MAX: usize = 8 * 1024;
 /// Sled rewrites whole pages, so it writes more than the changed bytes.
 const SLED_WRITE_FACTOR: u64 = 2;
-/// With the pause below, 5 s in total.
-const SLED_LOCK_ATTEMPTS: u32 = 250;
-const SLED_LOCK_PAUSE: Duration = Duration::from_millis(20);
 /// Opening sled takes a few syncs, so it is never done for less.
 const CACHE_BYTES_MIN: u64 = 1 << 20;
 /// Opening sled also takes a time that grows with its file. So it stays open until this part of the file's size has passed through it.
@@ -403,91 +398,87 @@ impl StateTable for SledTable {
     }
 }
 
-fn sibling(dir: &Path, extension: &str) -> PathBuf {
-    let mut name = dir.as_os_str().to_owned();
-    name.push(".");
-    name.push(extension);
-    PathBuf::from(name)
+/// Writes records, and the seal at the end.
+struct Writer<'a> {
+    table: &'a mut SledTable,
+    generation: u32,
+    /// Whether everything is written as one batch.
+    is_atomic: bool,
+    batch: Batch,
+    /// Number of chunks in `batch`.
+    chunks: usize,
+    /// Size of the values in `batch`.
+    bytes: u64,
 }
 
-/// Locks `<dir>.lock`. Sled has a lock of its own, but it reports a locked table in the same way as a damaged one, and
-/// the folder may have to be moved.
-fn lock(dir: &Path) -> Result<File, TableError> {
-    let path = sibling(dir, "lock");
-    let parent = dir.parent().unwrap_or(Path::new("."));
-    fs::create_dir_all(parent).map_err(|source| io_error(&path, source))?;
-    lock_file(&path).map_err(|error| match error {
-        TryLockError::WouldBlock => TableError::InUse { path: dir.to_owned() },
-        TryLockError::Error(source) => io_error(&path, source),
-    })
-}
-
-/// Opens the database, and waits while its file is still locked. Sled releases the lock some time after the last handle
-/// was dropped. This process holds `<dir>.lock`, so only an earlier table of this process can hold the lock of sled.
-fn open_when_free(dir: &Path, cache_bytes: u64) -> Result<Db, TableError> {
-    let options = sled::Config::new()
-        .path(dir)
-        .mode(sled::Mode::HighThroughput)
-        .flush_every_ms(None)
-        .cache_capacity(cache_bytes)
-        .segment_size(SEGMENT_BYTES);
-    let mut attempts_left = SLED_LOCK_ATTEMPTS;
-    loop {
-        match guarded(dir, || options.open()) {
-            Err(TableError::Damaged { reason, .. }) if reason.contains("could not acquire lock") => {
-                attempts_left -= 1;
-                if attempts_left == 0 {
-                    return Err(TableError::InUse { path: dir.to_owned() });
-                }
-                std::thread::sleep(SLED_LOCK_PAUSE);
-            }
-            other => return other,
+impl<'a> Writer<'a> {
+    fn new(table: &'a mut SledTable, generation: u32, is_atomic: bool) -> Self {
+        Self {
+            table,
+            generation,
+            is_atomic,
+            batch: Batch::default(),
+            chunks: 0,
+            bytes: 0,
         }
     }
-}
 
-/// Moves a table to the sibling with this suffix, so that the next one is empty.
-fn move_aside(dir: &Path, suffix: &str) -> io::Result<()> {
-    // Keep the old table on a full disk: an empty one takes space, too.
-    Space::of(dir.parent().unwrap_or(Path::new(".")))?.check_bulk(SEGMENT_BYTES as u64)?;
-    let aside = sibling(dir, suffix);
-    // What an interrupted `recreate` has left would otherwise take the place of the table.
-    remove_dir_if_there(&sibling(dir, "new"))?;
-    remove_dir_if_there(&aside)?;
-    match fs::rename(dir, &aside) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        other => other,
+    fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), TableError> {
+        let chunks = value.len().div_ceil(CHUNK_BYTES_MAX).max(1);
+        if key.len() > KEY_BYTES_MAX || chunks > usize::from(u16::MAX) {
+            let reason = format!("a record of {} + {} bytes is too large", key.len(), value.len());
+            let refused = io::Error::new(io::ErrorKind::InvalidInput, reason);
+            return Err(io_error(&self.table.dir, refused));
+        }
+        self.bytes += value.len() as u64;
+        let factor = if value.len() >= LARGE_VALUE_BYTES {
+            LARGE_VALUE_FACTOR
+        } else {
+            1
+        };
+        self.table.cached_bytes += (key.len() + factor * value.len()) as u64;
+        let chunks = chunks as u16;
+        let crc = crc32fast::hash(value);
+        for number in 0..chunks {
+            let start = usize::from(number) * CHUNK_BYTES_MAX;
+            let part = &value[start..value.len().min(start + CHUNK_BYTES_MAX)];
+            self.batch.insert(
+                chunk_key(self.generation, key, number),
+                Chunk::encode(number, chunks, crc, part),
+            );
+        }
+        let stored = self.table.chunks_of(self.generation, key)?;
+        for surplus in chunks..stored {
+            self.batch.remove(chunk_key(self.generation, key, surplus));
+        }
+        self.added(chunks.max(stored))
     }
-}
 
-fn remove_dir_if_there(dir: &Path) -> io::Result<()> {
-    match fs::remove_dir_all(dir) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        other => other,
+    fn remove(&mut self, key: &[u8]) -> Result<(), TableError> {
+        let stored = self.table.chunks_of(self.generation, key)?;
+        self.table.cached_bytes += (key.len() + usize::from(stored.saturating_sub(1)) * CHUNK_BYTES_MAX) as u64;
+        for chunk in 0..stored {
+            self.batch.remove(chunk_key(self.generation, key, chunk));
+        }
+        self.added(stored)
     }
-}
 
-fn io_error(path: &Path, source: io::Error) -> TableError {
-    TableError::Io {
-        path: path.to_owned(),
-        source,
+    /// Writes the batch if it is full.
+    fn added(&mut self, chunks: u16) -> Result<(), TableError> {
+        self.chunks += usize::from(chunks);
+        if !self.is_atomic && (self.chunks >= BATCH_CHUNKS || self.bytes >= BATCH_BYTES) {
+            self.chunks = 0;
+            self.table
+                .write(std::mem::take(&mut self.batch), std::mem::take(&mut self.bytes))?;
+            self.table.limit_cache()?;
+        }
+        Ok(())
     }
-}
 
-fn damaged(path: &Path, reason: String) -> TableError {
-    TableError::Damaged {
-        path: path.to_owned(),
-        reason,
-    }
-}
-
-/// Runs a call of sled and turns a panic into an error.
-fn guarded<T>(dir: &Path, call: impl FnOnce() -> sled::Result<T>) -> Result<T, TableError> {
-    match panics::catch(call) {
-        Ok(Ok(answer)) => Ok(answer),
-        // An error with a number comes from the operating system. One without comes from sled and means damage.
-        Ok(Err(sled::Error::Io(source))) if source.raw_os_error().is_some() => Err(io_error(dir, source)),
-        Ok(Err(error)) => Err(damaged(dir, error.to_string())),
-        Err(panic) => Err(damaged(dir, panic)),
+    /// Writes the rest together with the seal, and syncs.
+    fn finish(mut self, seal: &[u8]) -> Result<(), TableError> {
+        self.batch.insert(SEAL_KEY, Seal::encode(self.generation, seal));
+        self.table.write(self.batch, self.bytes)?;
+        self.table.sync()
     }
 }
