@@ -657,10 +657,9 @@ impl Connection {
         self.state.lock().session.is_unanswered(now)
     }
 
-    /// As [`Session::answering_changed`].
+    /// As [`Marking::apply`].
     pub(crate) fn answering_changed(&self, marking: Marking, now: Instant) -> Option<bool> {
-        let session = &mut self.state.lock().session;
-        session.answering_changed(marking.includes(session), now)
+        marking.apply(&mut self.state.lock().session, now)
     }
 
     fn probe(&self) {

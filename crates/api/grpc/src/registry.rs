@@ -19,7 +19,7 @@ use muster_net::silence;
 use muster_push::Push;
 use muster_runtime::{Clock, Full, Pauses, Permit, Quota, Tasks};
 use muster_sessions::{
-    CutOff, EndReason, Grace, NodeFacts, Setup, SetupOutcome, SilenceGuard, StreamEnd, StreamId, are_many,
+    CutOff, EndReason, Grace, NodeFacts, OwnState, Setup, SetupOutcome, SilenceGuard, StreamEnd, StreamId, are_many,
 };
 use muster_standing::{Clients, Conduct, Standing};
 use parking_lot::{Mutex, RwLock};
@@ -324,9 +324,12 @@ impl ConnectionRegistry {
         let unanswered = machines(&connections, |connection| connection.is_unanswered(now));
         self.silence_guard.lock().count(&unanswered, connections.len(), now);
         for some in connections.chunks(CHECKS_PER_TURN) {
-            let judges_silence = backend.naming.ephemeral().judges_silence();
+            let node = OwnState {
+                has_majority: backend.naming.has_quorum(),
+                judges_silence: backend.naming.ephemeral().judges_silence(),
+            };
             let now = self.clock.now();
-            let marking = self.silence_guard.lock().marking(judges_silence, &self.pauses, now);
+            let marking = self.silence_guard.lock().marking(node, &self.pauses, now);
             for connection in some {
                 if let Some(answers) = connection.answering_changed(marking, now) {
                     set_answering(backend, connection, answers).await;
@@ -394,7 +397,7 @@ fn machines(connections: &[Arc<Connection>], is_wanted: impl Fn(&Connection) -> 
 async fn set_answering(backend: &Backend, connection: &Connection, answers: bool) {
     let instances = backend.naming.set_answering(connection.id, answers).await;
     if instances > 0 && answers {
-        tracing::info!(client_id = %connection.name, instances, "a client answers again");
+        tracing::info!(client_id = %connection.name, instances, "a client is no longer suspected: its instances get calls again");
     } else if instances > 0 {
         GRPC_UNANSWERED.inc();
         tracing::info!(client_id = %connection.name, instances, "a client does not answer: calls go to other instances, if there are any");

@@ -39,7 +39,7 @@
 //!
 //! | if | then | rule |
 //! | --- | --- | --- |
-//! | the node has no majority | it marks nothing and ends no lease; the instances of a silent connection get a lease of 30 s | [`Marking`], [`Ending`] |
+//! | the node has no majority | it takes its marks back, makes none, and ends no lease; the instances of a silent connection get a lease of 30 s | [`Marking`], [`Ending`] |
 //! | it lost the majority longer ago than an instance's delete timeout: 30 s, or usually 90 s for Eureka | it keeps calls from the instance if its beats are overdue; for another node's connection it waits 180 s | `suspicion` in `muster-ephemeral` |
 //! | it has had no majority since its start | it does so after 15 s without a beat, 30 s for gRPC, or Eureka's lease; a Nacos server that starts alone would not list the stored instances at all | `suspicion` in `muster-ephemeral` |
 //! | the node was paused | clients get their full time again | [`Marking`], [`Ending`] |
@@ -54,7 +54,7 @@
 //! | a stream opens, is set up or ends | [`Session::open_stream`], [`Session::set_up`], [`Session::close_stream`] |
 //! | the client sends something | [`Session::heard`]; for a request also [`Session::fails_check`] or [`Session::fails_request`] |
 //! | every [`CHECK_EVERY`] | [`Grace::clients`] and [`CutOff::set`]; for each session [`Session::check`] and [`CutOff::due_round`] |
-//! | every [`LOOK_EVERY`] | [`Session::look`], [`SilenceGuard::count`], [`SilenceGuard::marking`], [`Session::answering_changed`] |
+//! | every [`LOOK_EVERY`] | [`Session::look`], [`SilenceGuard::count`], [`SilenceGuard::marking`], [`Marking::apply`] |
 //! | the connection has ended | [`Session::ending`], then [`SilenceGuard::ending`] |
 //!
 //! [`Ending`]: muster_ephemeral::Ending
@@ -73,4 +73,4 @@ pub use session::{
     Action, CHECK_EVERY, EndReason, LOOK_EVERY, NodeFacts, STREAMS_MAX, Session, SetupOutcome, StreamEnd, StreamId,
 };
 pub use setup::Setup;
-pub use silence_guard::{Marking, SilenceGuard, are_many};
+pub use silence_guard::{Marking, OwnState, SilenceGuard, are_many};

@@ -323,6 +323,12 @@ impl Session {
         Some(!is_silent)
     }
 
+    /// Forgets that the client's machine was silent. Returns whether its instances were marked.
+    pub(crate) fn take_mark_back(&mut self) -> bool {
+        self.silent_looks = 0;
+        std::mem::take(&mut self.is_marked)
+    }
+
     /// Whether the client was probed because it was silent, and has not answered for a second.
     pub fn is_unanswered(&self, now: Instant) -> bool {
         self.has_ignored_probe_for(CHECK_EVERY, now)

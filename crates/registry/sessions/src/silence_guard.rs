@@ -34,6 +34,8 @@ fn was_late(pauses: &Pauses, now: Instant) -> bool {
 /// The silent clients whose instances the node may mark as unhealthy now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Marking {
+    /// This node may be the one that is cut off, and can have marked clients for that before it has noticed.
+    TakeBack,
     Nobody,
     /// This node was late itself. But the kernels answer each other, however late it is.
     SilentMachines,
@@ -41,13 +43,24 @@ pub enum Marking {
 }
 
 impl Marking {
-    pub fn includes(self, session: &Session) -> bool {
-        match self {
+    /// Returns whether the client counts as answering, if that changes now.
+    pub fn apply(self, session: &mut Session, now: Instant) -> Option<bool> {
+        let may_mark = match self {
+            Marking::TakeBack => return session.take_mark_back().then_some(true),
             Marking::Nobody => false,
             Marking::SilentMachines => session.is_machine_silent(),
             Marking::All => true,
-        }
+        };
+        session.answering_changed(may_mark, now)
     }
+}
+
+/// The state of the node that looks at silent clients.
+#[derive(Clone, Copy, Debug)]
+pub struct OwnState {
+    pub has_majority: bool,
+    /// See [`judges_silence`](muster_ephemeral::Ephemeral::judges_silence).
+    pub judges_silence: bool,
 }
 
 /// Keeps a node from blaming its clients for its own faults and for those of the network.
@@ -65,9 +78,11 @@ impl SilenceGuard {
         }
     }
 
-    /// Returns whose instances may be marked. See [`judges_silence`](muster_ephemeral::Ephemeral::judges_silence) for the first argument.
-    pub fn marking(&self, judges_silence: bool, pauses: &Pauses, now: Instant) -> Marking {
-        if !judges_silence || self.are_silent_together(now) {
+    /// Returns whose instances may be marked.
+    pub fn marking(&self, node: OwnState, pauses: &Pauses, now: Instant) -> Marking {
+        if !node.has_majority {
+            Marking::TakeBack
+        } else if !node.judges_silence || self.are_silent_together(now) {
             Marking::Nobody
         } else if was_late(pauses, now) {
             Marking::SilentMachines
@@ -149,16 +164,46 @@ mod tests {
         let clock = Clock::manual(0);
         let pauses = Pauses::watch(clock.clone(), &Tasks::new(Shutdown::new()), Duration::from_secs(1));
         let mut guard = SilenceGuard::default();
-        assert_eq!(guard.marking(true, &pauses, clock.now()), Marking::All);
-        assert_eq!(guard.marking(false, &pauses, clock.now()), Marking::Nobody);
+        assert_eq!(guard.marking(SERVING, &pauses, clock.now()), Marking::All);
+        assert_eq!(guard.marking(STOPPING, &pauses, clock.now()), Marking::Nobody);
         advance(Duration::from_secs(30)).await;
-        assert_eq!(guard.marking(true, &pauses, clock.now()), Marking::SilentMachines);
+        assert_eq!(guard.marking(SERVING, &pauses, clock.now()), Marking::SilentMachines);
         assert_eq!(guard.ending(Ending::Silent, clock.now()), Ending::Silent);
         guard.count(&machines(30), 100, clock.now());
-        assert_eq!(guard.marking(true, &pauses, clock.now()), Marking::Nobody);
+        assert_eq!(guard.marking(SERVING, &pauses, clock.now()), Marking::Nobody);
         assert_eq!(guard.ending(Ending::Silent, clock.now()), Ending::SilentTogether);
         assert_eq!(guard.ending(Ending::Closed, clock.now()), Ending::Closed);
     }
+
+    #[tokio::test]
+    async fn a_node_that_loses_the_majority_takes_its_marks_back_and_one_that_stops_keeps_them() {
+        let clock = Clock::manual(0);
+        let pauses = Pauses::watch(clock.clone(), &Tasks::new(Shutdown::new()), Duration::from_secs(1));
+        let (mut session, now) = (Session::new(clock.now()), clock.now());
+        for _ in 0..3 {
+            session.look(true);
+        }
+        let mut look = |node| {
+            SilenceGuard::default()
+                .marking(node, &pauses, now)
+                .apply(&mut session, now)
+        };
+        assert_eq!([SERVING, STOPPING].map(&mut look), [Some(false), None]);
+        assert_eq!([CUT_OFF, CUT_OFF, SERVING].map(&mut look), [Some(true), None, None]);
+    }
+
+    const SERVING: OwnState = OwnState {
+        has_majority: true,
+        judges_silence: true,
+    };
+    const STOPPING: OwnState = OwnState {
+        has_majority: true,
+        judges_silence: false,
+    };
+    const CUT_OFF: OwnState = OwnState {
+        has_majority: false,
+        judges_silence: false,
+    };
 
     /// Returns the addresses of `count` machines.
     fn machines(count: u8) -> Vec<IpAddr> {

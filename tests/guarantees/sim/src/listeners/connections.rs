@@ -10,7 +10,7 @@ use muster_naming::Naming;
 use muster_net::connections::{ASK_AGAIN_AFTER, ConnectionInfo, ConnectionList};
 use muster_runtime::{Clock, Pauses, SourceShare, TaskKind, Tasks};
 use muster_sessions::{
-    Action, CHECK_EVERY, CutOff, EndReason, Grace, LOOK_EVERY, NodeFacts, Session, Setup, SilenceGuard,
+    Action, CHECK_EVERY, CutOff, EndReason, Grace, LOOK_EVERY, NodeFacts, OwnState, Session, Setup, SilenceGuard,
 };
 use muster_standing::Clients;
 use muster_wire::grpc::ConnectionSetup;
@@ -256,10 +256,14 @@ impl Connections {
         let State { open, guard, .. } = &mut *self.state.lock();
         let unanswered = open.values().filter(|it| it.session.is_unanswered(now));
         guard.count(&Vec::from_iter(unanswered.map(|it| it.peer)), open.len(), now);
-        let marking = guard.marking(node.naming.ephemeral().judges_silence(), &node.pauses, now);
+        let own = OwnState {
+            has_majority: node.naming.has_quorum(),
+            judges_silence: node.naming.ephemeral().judges_silence(),
+        };
+        let marking = guard.marking(own, &node.pauses, now);
         let mut changes = Vec::new();
         for (id, Connection { session, .. }) in open {
-            let answers = session.answering_changed(marking.includes(session), now);
+            let answers = marking.apply(session, now);
             changes.extend(answers.map(|answers| (*id, answers)));
         }
         changes
