@@ -121,6 +121,9 @@ pub(super) fn of_change(folder: &Path, old: &Plan, new: &Plan, written: &[String
     if rest.contains(&"prometheus.yml") {
         steps.say("Copy prometheus.yml to Prometheus, and reload it.");
     }
+    if old.nodes != new.nodes {
+        steps.say("Change the addresses of the nodes in MUSTER_SERVER, in your contexts, and in the clients that use no proxy.");
+    }
     steps.say("Update your copy of this folder.");
     steps.lines
 }
