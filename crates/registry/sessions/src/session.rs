@@ -324,7 +324,13 @@ impl Session {
     }
 
     /// Forgets that the client's machine was silent. Returns whether its instances were marked.
+    ///
+    /// A [suspected](Session::suspect) connection keeps its mark. Its client has probably come again and may have deregistered since, so
+    /// only an answer may bring its instances back.
     pub(crate) fn take_mark_back(&mut self) -> bool {
+        if self.is_suspected {
+            return false;
+        }
         self.silent_looks = 0;
         std::mem::take(&mut self.is_marked)
     }

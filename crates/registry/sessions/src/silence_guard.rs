@@ -192,6 +192,20 @@ mod tests {
         assert_eq!([CUT_OFF, CUT_OFF, SERVING].map(&mut look), [Some(true), None, None]);
     }
 
+    #[test]
+    fn a_connection_whose_client_has_come_again_keeps_its_mark_without_a_majority() {
+        let now = Clock::system().now();
+        let mut session = Session::new(now);
+        for _ in 0..3 {
+            session.look(true);
+        }
+        assert_eq!(Marking::All.apply(&mut session, now), Some(false));
+        assert!(session.suspect(now).is_some());
+        assert_eq!(Marking::TakeBack.apply(&mut session, now), None);
+        assert!(session.heard(now));
+        assert_eq!(Marking::TakeBack.apply(&mut session, now), Some(true));
+    }
+
     const SERVING: OwnState = OwnState {
         has_majority: true,
         judges_silence: true,
