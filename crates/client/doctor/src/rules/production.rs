@@ -71,6 +71,10 @@ pub(super) fn judge(facts: &Facts, goal: &Goal, found: &mut Findings) {
             found.extend(Stage::Production, gaps.into_iter().map(sentence));
         }
     }
+    // Beside a dead member, "passed" would read as a good result.
+    if found.has_cause_of(Stage::Production) {
+        passed.clear();
+    }
     for (word, names) in [("passed", passed), ("waived", waived)] {
         found.note((!names.is_empty()).then(|| format!("production checks {word}: {}", names.join(", "))));
     }
