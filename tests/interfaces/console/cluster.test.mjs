@@ -344,10 +344,13 @@ test('with one node down, each page names the missing part and is the same at th
 })
 
 test('a node that has restarted shows when services have changed, and no node goes back to the findings from before the repair', async t => {
+  t.after(() => fault('restore'))
   const tab = await open(t, 'nodes', { javaScriptEnabled: false })
   await watchNodes(tab, page => page.down === 0 && page.findings.includes('No problem found'))
   await fault('kill/3')
-  for (const server of NODES.slice(0, 2)) await until('the findings name a problem', async () => (await tab.goto(`${server}/ui/nodes`), tab.locator('#findings li').count()))
+  for (const server of NODES.slice(0, 2)) {
+    await until('the findings name the node', async () => /member 3 at \S+ does not answer/.test(await textAt(tab, server, 'nodes')))
+  }
   await fault('restore')
   await watchNodes(tab, page => page.findings.includes('No problem found'))
   for (const server of NODES) assert.match(await textAt(tab, server, 'nodes'), /No problem found/, server)
