@@ -343,7 +343,7 @@ test('with one node down, each page names the missing part and is the same at th
   await row(tab, '10.9.0.3:80').getByRole('cell', { name: '1', exact: true }).waitFor()
 })
 
-test('a node that has restarted shows when services have changed, and no node goes back to the findings from before the repair', async t => {
+test('a node that has restarted shows when services have changed, the charts name it, and no node goes back to the findings from before the repair', async t => {
   t.after(() => fault('restore'))
   const tab = await open(t, 'nodes', { javaScriptEnabled: false })
   await watchNodes(tab, page => page.down === 0 && page.findings.includes('No problem found'))
@@ -354,6 +354,10 @@ test('a node that has restarted shows when services have changed, and no node go
   await fault('restore')
   await watchNodes(tab, page => page.findings.includes('No problem found'))
   for (const server of NODES) assert.match(await textAt(tab, server, 'nodes'), /No problem found/, server)
+  // The charts appear when a first minute has ended.
+  for (const server of NODES) {
+    await until('the charts name the restarted node', async () => /Node 3 has run for less than [12] min/.test(await textAt(tab, server, 'nodes')))
+  }
   const exported = server => tab.request.get(`${server}/ui/export?format=json`).then(answer => answer.json())
   const times = async server => JSON.stringify((await exported(server)).map(it => [it.name, it.changed]).sort())
   await until('all nodes have the same times', async () => new Set(await Promise.all(NODES.map(times))).size === 1)

@@ -31,6 +31,8 @@ pub(crate) struct ClusterActivity {
     pub subscriptions: usize,
     /// The minutes of the last hour, the newest one last.
     pub minutes: Vec<Minute>,
+    /// The members that have started within the last hour, with the number of minutes that each has counted since.
+    pub short_records: Vec<(MemberId, usize)>,
 }
 
 impl ClusterActivity {
@@ -60,6 +62,7 @@ impl ClusterActivity {
             }
         };
         let all = || answers.values().flatten();
+        let records = answers.keys().filter_map(|id| Some((*id, told(*id)?.minutes.len())));
         Self {
             nodes: members.into_iter().map(row).collect(),
             absences: absences(answers),
@@ -68,6 +71,7 @@ impl ClusterActivity {
             persistent: reference.persistent_instances,
             subscriptions: all().map(|it| it.subscriptions).sum(),
             minutes: last_hour::of_cluster(all().flat_map(|it| &it.minutes)),
+            short_records: records.filter(|(_, minutes)| *minutes < Minute::SHOWN).collect(),
         }
     }
 
@@ -97,5 +101,19 @@ mod tests {
             assert_eq!((cluster.services, cluster.subscriptions), (services, 5), "{leader:?}");
             assert_eq!(cluster.absences, [(MemberId(1), Absence::OlderVersion)]);
         }
+    }
+
+    #[test]
+    fn only_a_member_that_answers_with_less_than_an_hour_has_a_short_record() {
+        let told = |minutes| {
+            Ok(Activity {
+                minutes: vec![Minute::default(); minutes],
+                ..Activity::default()
+            })
+        };
+        let answers = [told(60), told(59), told(0), Err(Absence::OlderVersion)];
+        let answers: Answers<Activity> = (1..).map(MemberId).zip(answers).collect();
+        let cluster = ClusterActivity::new(Vec::new(), None, &answers);
+        assert_eq!(cluster.short_records, [(MemberId(2), 59), (MemberId(3), 0)]);
     }
 }

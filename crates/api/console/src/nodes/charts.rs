@@ -4,6 +4,7 @@ use crate::html::Texts;
 use crate::html::format::{duration, time_ago};
 use crate::html::number::grouped;
 use maud::{Markup, html};
+use muster_model::MemberId;
 use muster_operations::last_hour::Minute;
 
 const HEIGHT: u64 = 40;
@@ -18,6 +19,17 @@ pub(crate) fn charts(texts: Texts, minutes: &[Minute]) -> Markup {
             (chart(texts, texts.push_delay(), &delays, duration))
         }
     }
+}
+
+/// Says which part the charts lack, because a node keeps its minutes only in memory.
+pub(crate) fn short_records(texts: Texts, records: &[(MemberId, usize)]) -> Markup {
+    html! { @if !records.is_empty() {
+        p.note #short-records {
+            (texts.charts_lack_earlier_figures())
+            // The current minute is not counted yet.
+            @for (member, minutes) in records { " " (texts.has_run_for_less_than(member.0, minutes + 1)) }
+        }
+    } }
 }
 
 fn chart(texts: Texts, title: &str, values: &[Option<u64>], text: impl Fn(u64) -> String) -> Markup {
@@ -76,5 +88,12 @@ mod tests {
         ] {
             assert!(html.contains(part), "{part} in {html}");
         }
+    }
+
+    #[test]
+    fn a_node_that_has_started_within_the_hour_is_named_with_its_time() {
+        let html = short_records(Texts::English, &[(MemberId(3), 4)]).into_string();
+        assert!(html.contains("Node 3 has run for less than 5 min."), "{html}");
+        assert_eq!(short_records(Texts::English, &[]).into_string(), "");
     }
 }

@@ -42,6 +42,7 @@ texts! {
     ephemeral_instances "Ephemeral instances" "临时实例"
     changes_a_minute "Changes per minute" "每分钟变更数"
     push_delay "Average push delay" "平均推送延迟"
+    charts_lack_earlier_figures "The charts lack what a node has counted before its last start." "图表不包含节点在最近一次启动之前的统计数据。"
     subscriptions "Subscriptions" "订阅数"
     data "Data" "数据"
     equal "equal" "一致"
@@ -61,5 +62,6 @@ sentences! {
     leader_title(id: u64) "Make node {id} the leader?" "将节点 {id} 设为 Leader？"
     remove_node_title(id: u64) "Remove node {id}?" "移除节点 {id}？"
     voters_then(voters: usize, majority: usize) "Then {voters} nodes vote, and persistent changes need {majority} of them." "此后有 {voters} 个节点参与投票，持久化写入需要其中 {majority} 个。"
+    has_run_for_less_than(id: u64, minutes: usize) "Node {id} has run for less than {minutes} min." "节点 {id} 运行不足 {minutes} 分钟。"
     most_in_hour(most: &str) "most in the last hour: {most}" "最近一小时最高：{most}"
 }

@@ -1,7 +1,7 @@
 //! The page with the members of the cluster.
 
 use super::activity::{ClusterActivity, NodeRow};
-use super::charts::charts;
+use super::charts::{charts, short_records};
 use crate::html::Texts;
 use crate::html::comparison::Comparison;
 use crate::html::format::{action_on, age, link, time, time_ago, time_span};
@@ -85,7 +85,7 @@ impl NodesPage {
                 div { dt { (texts.persistent_instances()) } dd { (grouped(cluster.persistent)) } }
                 div { dt { (texts.subscriptions()) } dd { (grouped(cluster.subscriptions)) } }
             }
-            @if !cluster.minutes.is_empty() { (charts(texts, &cluster.minutes)) }
+            @if !cluster.minutes.is_empty() { (charts(texts, &cluster.minutes)) (short_records(texts, &cluster.short_records)) }
         }
     }
 
