@@ -170,6 +170,7 @@ fn the_first_finding_names_what_is_wrong_with_running_members() {
         (new().given(Ok(report(1, "other"))),             "given:8848 is member 1 of another cluster", &[]),
         (new().given(Ok(report(4, "own"))),               "has removed or replaced it",               &["add it"]),
         (new().given(Err("connection refused".into())),   "given:8848 does not answer",               &["firewall"]),
+        (new().given(Err("connection refused".into())),   "was that of a removed member",             &[]),
     ]);
 }
 
