@@ -9,7 +9,7 @@ use crate::random::Random;
 use crate::sites::within;
 use anyhow::{Context, Result, bail, ensure};
 use muster_consensus::{RaftMember, Role, Status};
-use muster_model::MemberId;
+use muster_model::{Member, MemberId};
 use muster_storage::testing::FaultyDisk;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, VecDeque};
@@ -374,11 +374,9 @@ impl<'a> Operator<'a> {
     /// Returns the leader, if exactly the current machines are its voters, and all of them serve.
     async fn whole_cluster(&self) -> Result<Rc<Server>> {
         let leader = self.leader().await?;
-        let (status, current) = (leader.core.consensus.status(), self.fleet.current());
-        let voters = status.members.iter().filter(|known| known.voter);
-        let voters: BTreeSet<_> = voters.map(|known| known.member.clone()).collect();
+        let current = self.fleet.current();
         let wanted: BTreeSet<_> = current.iter().map(|it| member(it.id, it.host)).collect();
-        ensure!(voters == wanted, "the voters are {voters:?}, and not {wanted:?}");
+        check_voters(&leader, &wanted)?;
         ensure!(self.commands.borrow().is_empty(), "a command has not succeeded");
         for machine in current {
             let host = machine.host;
@@ -388,6 +386,8 @@ impl<'a> Operator<'a> {
             let deadline = self.fleet.clock.now() + Duration::from_millis(500);
             let caught_up = process.core.consensus.read_barrier(deadline).await;
             caught_up.with_context(|| format!("host {host} lags"))?;
+            // The leader lists a new voter before any other disk has that entry.
+            check_voters(&process, &wanted).with_context(|| format!("at host {host}"))?;
         }
         Ok(leader)
     }
@@ -460,6 +460,13 @@ impl<'a> Operator<'a> {
         let held = of_members.flat_map(|(.., keys)| keys).collect();
         self.ledger.check_writes(&leader, &acknowledged, &held)
     }
+}
+
+fn check_voters(process: &Server, wanted: &BTreeSet<Member>) -> Result<()> {
+    let members = process.core.consensus.status().members.into_iter();
+    let voters: BTreeSet<_> = members.filter(|known| known.voter).map(|known| known.member).collect();
+    ensure!(voters == *wanted, "the voters are {voters:?}, and not {wanted:?}");
+    Ok(())
 }
 
 /// The limit of G14: a snapshot replaces the writes of `holder` in silence, unless its sender answers with a hash for their time.
