@@ -123,6 +123,7 @@ impl Node {
     pub(super) async fn start(settings: &Settings) -> anyhow::Result<Self> {
         let clock = Clock::system();
         let begun = clock.now();
+        muster_storage::SledTables::allocate_counters();
         let tasks = Tasks::new(Shutdown::new()).on(Handle::current());
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
         let peer_threads =

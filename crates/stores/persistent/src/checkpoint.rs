@@ -27,6 +27,8 @@ use muster_storage::{NO_CHECKPOINT, Position, StateTable, TableChanges, TableCon
 use prost::Message;
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
 
 const SEAL_VERSION: u32 = 1;
 
@@ -39,6 +41,9 @@ const GROWTH_BYTES_MIN: u64 = 32 << 20;
 /// After a start, the size of a new table is estimated as this factor times the bytes of its records.
 const OVERHEAD_FACTOR: u64 = 2;
 
+/// After this time without a checkpoint, the table frees its memory. So rare writes open it again at most this often.
+const REST_AFTER: Duration = Duration::from_secs(60);
+
 /// Writes checkpoints.
 pub(crate) struct Checkpointer {
     tables: Arc<dyn Tables>,
@@ -49,6 +54,8 @@ pub(crate) struct Checkpointer {
     last: Option<Applied>,
     /// The size of the table on the disk when it was new.
     compact_bytes: u64,
+    /// The begin of the last checkpoint. `None` if the table has rested since.
+    used_at: Option<Instant>,
 }
 
 /// A checkpoint that has to be written. Dropping it makes the checkpoint fail.
@@ -74,6 +81,7 @@ impl Checkpointer {
             table: Some(loaded.table),
             last: loaded.applied,
             compact_bytes: loaded.record_bytes * OVERHEAD_FACTOR,
+            used_at: None,
         };
         Ok((checkpointer, loaded.state))
     }
@@ -88,6 +96,7 @@ impl Checkpointer {
     pub(crate) fn begin(&mut self, store: &Store) -> Option<Checkpoint> {
         let work = store.take_checkpoint_work(self.last.as_ref())?;
         self.last = None;
+        self.used_at = Some(Instant::now());
         Some(Checkpoint {
             work,
             table: self.table.take(),
@@ -114,6 +123,22 @@ impl Checkpointer {
                 Err(error)
             }
         }
+    }
+
+    pub(crate) fn is_rest_due(&self) -> bool {
+        self.used_at.is_some_and(|at| at.elapsed() >= REST_AFTER)
+    }
+
+    /// Frees the memory of the table. Blocks on the disk. An error has the effect of a failed checkpoint.
+    pub(crate) fn rest(&mut self) -> Result<(), TableError> {
+        self.used_at = None;
+        let Some(mut table) = self.table.take() else {
+            return Ok(());
+        };
+        let last = self.last.take();
+        table.rest().inspect_err(|_| metrics::CHECKPOINT_FAILURES.inc())?;
+        (self.table, self.last) = (Some(table), last);
+        Ok(())
     }
 
     fn write_to(

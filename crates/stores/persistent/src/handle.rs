@@ -156,18 +156,19 @@ impl Persistent {
         }
     }
 
-    /// Writes a checkpoint, if anything has changed since the last one.
+    /// Writes a checkpoint, if anything has changed since the last one. If nothing has for long, the table frees its memory.
     ///
     /// # Errors
     /// The disk failed. No state is lost, because the Raft snapshot and log contain it.
     pub(crate) async fn checkpoint(&self) -> io::Result<()> {
         let mut checkpointer = self.inner.checkpointer.clone().lock_owned().await;
         // Not on the thread that writes: that one has a low priority, and `begin` blocks all writes to the state.
-        let Some(checkpoint) = checkpointer.begin(&self.inner.store) else {
-            return Ok(());
+        let outcome = match checkpointer.begin(&self.inner.store) {
+            Some(checkpoint) => muster_runtime::background(move || checkpointer.write(checkpoint)).await?,
+            None if checkpointer.is_rest_due() => muster_runtime::background(move || checkpointer.rest()).await?,
+            None => Ok(()),
         };
-        let written = muster_runtime::background(move || checkpointer.write(checkpoint)).await;
-        written?.map_err(table_error)
+        outcome.map_err(table_error)
     }
 
     /// Registers an instance, or replaces the one with the same key. Returns `None` if it is registered already.

@@ -65,6 +65,12 @@ pub trait StateTable: Send + 'static {
     /// As [`StateTable::checkpoint`].
     fn replace(&mut self, records: &mut dyn Iterator<Item = TableRecord>, seal: &[u8]) -> Result<(), TableError>;
 
+    /// Frees the memory that the table needs only for checkpoints. The next one then takes longer.
+    ///
+    /// # Errors
+    /// As [`StateTable::checkpoint`].
+    fn rest(&mut self) -> Result<(), TableError>;
+
     /// The size of the table on the disk in bytes, for the metrics.
     fn disk_bytes(&self) -> u64;
 }

@@ -21,6 +21,7 @@ struct Watched {
     panics: Arc<Mutex<bool>>,
     waste_bytes: Arc<Mutex<u64>>,
     discarded: Arc<Mutex<u64>>,
+    rests: Arc<Mutex<u64>>,
 }
 
 struct WatchedTable {
@@ -77,6 +78,11 @@ impl StateTable for WatchedTable {
         self.table.replace(records, seal)
     }
 
+    fn rest(&mut self) -> Result<(), TableError> {
+        *self.watched.rests.lock() += 1;
+        self.table.rest()
+    }
+
     fn disk_bytes(&self) -> u64 {
         self.table.disk_bytes() + *self.watched.waste_bytes.lock()
     }
@@ -92,6 +98,22 @@ async fn checkpointed(dir: &Path, watched: &Watched) -> (Persistent, Arc<Store>)
     apply(&store, 1, &[register("a")]);
     persistent.checkpoint().await.unwrap();
     (persistent, store)
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_table_rests_once_after_a_minute_without_changes_and_then_takes_the_next_checkpoint() {
+    let (dir, watched) = (tempfile::tempdir().unwrap(), Watched::default());
+    let (persistent, store) = checkpointed(dir.path(), &watched).await;
+    for (seconds, rests) in [(59, 0), (1, 1), (600, 1)] {
+        tokio::time::advance(std::time::Duration::from_secs(seconds)).await;
+        persistent.checkpoint().await.unwrap();
+        assert_eq!(*watched.rests.lock(), rests, "after {seconds} s more");
+    }
+    apply(&store, 2, &[register("b")]);
+    persistent.checkpoint().await.unwrap();
+    drop((persistent, store));
+    let (reopened, _) = open_on(Arc::new(watched), dir.path()).unwrap();
+    assert!(reopened.service(&service("a")).is_some() && reopened.service(&service("b")).is_some());
 }
 
 /// The thread of [`muster_runtime::background`].

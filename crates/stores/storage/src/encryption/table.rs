@@ -144,6 +144,10 @@ impl StateTable for EncryptedTable {
         self.table.replace(&mut records.map(|it| writer.record(&it)), &seal)
     }
 
+    fn rest(&mut self) -> Result<(), TableError> {
+        self.table.rest()
+    }
+
     fn disk_bytes(&self) -> u64 {
         self.table.disk_bytes()
     }

@@ -18,8 +18,8 @@
 //!
 //! Sled does not keep its cache within the limit: it evicts pages only after 64 accesses to one of 256 shards, and keeps a page in
 //! each. So the table counts what passes through sled, and closes and opens it when that exceeds the limit. Nothing reads the table
-//! between two checkpoints, and an open sled has buffers and a page table besides its cache. So after much work, sled stays closed
-//! until the next checkpoint.
+//! between two checkpoints, and an open sled has buffers and a page table besides its cache. So after much work, and when its
+//! owner expects none, sled stays closed until the next checkpoint.
 
 mod files;
 mod panics;
@@ -57,7 +57,9 @@ const SLED_WRITE_FACTOR: u64 = 2;
 /// Opening sled takes a few syncs, so it is never done for less.
 const CACHE_BYTES_MIN: u64 = 1 << 20;
 /// Opening sled also takes a time that grows with its file. So it stays open until this part of the file's size has passed through it.
-const FILE_SHARE: u64 = 64;
+const FILE_SHARE: u64 = 512;
+/// The same for a small file. Each write also loads its page, so sled then holds about ten times as much.
+const REST_BYTES_MIN: u64 = 256 << 10;
 /// Each round frees up to 512 objects that sled has retired.
 const COLLECTION_ROUNDS: usize = 64;
 /// A write loads a whole page with about ten records. That is counted for values from this size on. With smaller ones, sled's own
@@ -68,6 +70,15 @@ const LARGE_VALUE_FACTOR: usize = 4;
 /// Tables in sled.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SledTables;
+
+impl SledTables {
+    /// Makes sled allocate its 20 MiB of counters, which nobody writes or reads. Call it early: only while the process has freed
+    /// little do they get untouched pages, which take no memory (docs/adr/009-idle-memory.md).
+    pub fn allocate_counters() {
+        // sled is built without metrics, so this prints nothing.
+        drop(sled::Config::new().print_profile_on_drop(true));
+    }
+}
 
 impl Tables for SledTables {
     fn open(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
@@ -237,13 +248,10 @@ impl SledTable {
     }
 
     /// Closes sled after a complete checkpoint, if it has done enough work to be worth opening again. Otherwise it only limits the cache.
-    fn rest(&mut self, seal: &[u8]) -> Result<(), TableError> {
-        let worth_bytes = (self.disk_bytes() / FILE_SHARE).max(CACHE_BYTES_MIN);
+    fn rest_after_much_work(&mut self, seal: &[u8]) -> Result<(), TableError> {
+        let worth_bytes = (self.disk_bytes() / FILE_SHARE).max(REST_BYTES_MIN);
         if seal != NO_CHECKPOINT && self.earlier_bytes + self.cached_bytes >= worth_bytes {
-            self.close()?;
-            self.earlier_bytes = 0;
-            self.resting_at = Some(seal.to_vec());
-            return Ok(());
+            return self.rest();
         }
         self.limit_cache()
     }
@@ -356,7 +364,7 @@ impl StateTable for SledTable {
             return Err(damaged(&self.dir, "the last record is incomplete".to_owned()));
         }
         drop(chunks);
-        self.rest(&seal)?;
+        self.rest_after_much_work(&seal)?;
         Ok((seal != NO_CHECKPOINT).then_some(seal))
     }
 
@@ -376,7 +384,7 @@ impl StateTable for SledTable {
             writer.remove(key)?;
         }
         writer.finish(seal)?;
-        self.rest(seal)
+        self.rest_after_much_work(seal)
     }
 
     fn replace(&mut self, records: &mut dyn Iterator<Item = TableRecord>, seal: &[u8]) -> Result<(), TableError> {
@@ -390,7 +398,18 @@ impl StateTable for SledTable {
         writer.finish(seal)?;
         let previous = std::mem::replace(&mut self.generation, next);
         self.clear(previous)?;
-        self.rest(seal)
+        self.rest_after_much_work(seal)
+    }
+
+    fn rest(&mut self) -> Result<(), TableError> {
+        if self.resting_at.is_some() {
+            return Ok(());
+        }
+        let seal = self.read_seal(|seal| seal.caller.to_vec())?;
+        self.close()?;
+        self.earlier_bytes = 0;
+        self.resting_at = Some(seal);
+        Ok(())
     }
 
     fn disk_bytes(&self) -> u64 {

@@ -146,6 +146,20 @@ fn sled_stays_closed_between_checkpoints_only_after_much_work() {
 }
 
 #[test]
+fn a_table_that_was_told_to_rest_is_closed_and_goes_on_with_its_records() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut table = SledTable::open(&config(&dir)).unwrap();
+    table.checkpoint(&put(b"a", b"small"), b"one").unwrap();
+    for _ in 0..2 {
+        table.rest().unwrap();
+        assert!(table.db.0.is_none());
+    }
+    table.checkpoint(&put(b"b", b"small"), b"two").unwrap();
+    let (seal, found) = contents(&mut table).unwrap();
+    assert_eq!((seal.unwrap(), found.len()), (b"two".to_vec(), 2));
+}
+
+#[test]
 fn no_checkpoint_is_added_to_files_that_went_back_while_sled_was_closed() {
     let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let [own, older] = dirs.each_ref().map(config);

@@ -81,6 +81,10 @@ impl StateTable for FaultyTable {
         self.add(seal, |records| records.clone_from(&all))
     }
 
+    fn rest(&mut self) -> Result<(), TableError> {
+        Ok(())
+    }
+
     fn disk_bytes(&self) -> u64 {
         let Ok(state) = self.disk.live() else { return 0 };
         let newest = state.tables.get(&self.dir).and_then(KeptTable::newest);
