@@ -149,12 +149,15 @@ async fn run<P: Protocol>(
         parts.into_iter().for_each(Wakeup::detach);
         // The calls come first, so that a push is written with one poll of the protocol.
         for _ in 0..ROUNDS_PER_TURN {
-            if let Some(mut of_calls) = calls_wakeup.take() {
-                while let Poll::Ready(Some(())) = Pin::new(&mut running).poll_next(&mut of_calls) {
-                    if deadline.is_some() {
-                        // The deadline depends on whether calls are running.
-                        context.waker().wake_by_ref();
-                    }
+            if let Some(mut of_calls) = calls_wakeup.take()
+                && let Poll::Ready(Some(())) = Pin::new(&mut running).poll_next(&mut of_calls)
+            {
+                // The other calls wait until this response is written. HTTP/2 sends the frames of its streams in turn, so a push
+                // would overtake the response to a subscription, whose older list would then replace it at the client.
+                calls_wakeup.wake();
+                if deadline.is_some() {
+                    // The deadline depends on whether calls are running.
+                    context.waker().wake_by_ref();
                 }
             }
             if let Some(mut of_protocol) = protocol_wakeup.take() {
@@ -281,5 +284,64 @@ fn route(
             Err(status) => at_once(ResponseBody::error(status)),
         },
         _ => at_once(ResponseBody::error(Status::new(Code::Unimplemented, "no such method"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hyper::rt::Executor as _;
+    use muster_model::ConnectionId;
+    use std::task::Waker;
+    use tokio::net::TcpListener;
+
+    /// Stands for hyper, and records when it may write. It ends after a push.
+    #[derive(Clone, Default)]
+    struct Writer {
+        steps: Arc<Mutex<Vec<&'static str>>>,
+        waker: Arc<Mutex<Option<Waker>>>,
+    }
+
+    impl Writer {
+        async fn queue(self, what: &'static str) {
+            self.steps.lock().push(what);
+            self.waker.lock().as_ref().unwrap().wake_by_ref();
+        }
+    }
+
+    impl Future for Writer {
+        type Output = Result<(), hyper::Error>;
+
+        fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+            *self.waker.lock() = Some(context.waker().clone());
+            let mut steps = self.steps.lock();
+            steps.push("write");
+            if steps.contains(&"push") {
+                Poll::Ready(Ok(()))
+            } else {
+                Poll::Pending
+            }
+        }
+    }
+
+    impl Protocol for Writer {
+        fn begin_shutdown(self: Pin<&mut Self>) {}
+    }
+
+    #[tokio::test]
+    async fn a_response_is_written_before_a_push_that_has_become_due_meanwhile() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (accepted, peer) = listener.accept().await.unwrap();
+        let (_of_protocol, socket) = Socket::pair(tls::accept(None, accepted).await.unwrap());
+        let (connection, _requests) = Connection::stub(ConnectionId(1), peer);
+        let (writer, calls) = (Writer::default(), NewCalls::default());
+        calls.execute(writer.clone().queue("response"));
+        calls.execute(writer.clone().queue("push"));
+        run(Box::pin(writer.clone()), socket, &calls, &connection)
+            .await
+            .unwrap();
+        assert_eq!(*writer.steps.lock(), ["write", "response", "write", "push", "write"]);
+        drop(client);
     }
 }
