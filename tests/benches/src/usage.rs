@@ -64,6 +64,23 @@ pub fn file_backed_mib(pid: u32) -> Result<f64> {
     Ok(number_after(&format!("/proc/{pid}/status"), "RssFile:")? as f64 / 1_024.0)
 }
 
+/// Returns the CPU time of the threads with which a JVM compiles its program.
+///
+/// # Errors
+/// Fails if the process does not run.
+pub fn compiler_time(pid: u32) -> Result<Duration> {
+    let mut ticks = 0;
+    for thread in std::fs::read_dir(format!("/proc/{pid}/task"))? {
+        // A thread can end meanwhile.
+        let stat = std::fs::read_to_string(thread?.path().join("stat")).unwrap_or_default();
+        if let Some((_, rest)) = stat.split_once(" CompilerThre) ") {
+            let fields: Vec<&str> = rest.split(' ').collect();
+            ticks += fields[11].parse::<u64>()? + fields[12].parse::<u64>()?;
+        }
+    }
+    Ok(Duration::from_millis(ticks * 10))
+}
+
 /// Returns the bytes that these processes have written to disks.
 ///
 /// # Errors

@@ -61,22 +61,35 @@ const PARTS: &[Part] = &[
     Part {
         name: "calls",
         runs: &[
-            ("heartbeat", "beside beat --peers muster,nacos,rnacos,constant"),
-            ("list", "beside list --peers muster,nacos,rnacos,constant"),
-            ("register", "beside register --peers muster,nacos,rnacos,constant"),
+            ("heartbeat", "beside beat --peers muster,rnacos,constant"),
+            ("list", "beside list --peers muster,rnacos,constant"),
+            ("register", "beside register --peers muster,rnacos,constant"),
             (
                 "list, gRPC",
-                "beside list --protocol grpc --peers muster,nacos,rnacos,constant",
+                "beside list --protocol grpc --peers muster,rnacos,constant",
             ),
             (
                 "register, gRPC",
-                "beside register --protocol grpc --peers muster,nacos,rnacos,constant",
+                "beside register --protocol grpc --peers muster,rnacos,constant",
             ),
             ("renew, Eureka", "beside renew --peers muster,eureka,constant"),
         ],
         label: "call",
         columns: CALLS,
         plot: Some((1, "Throughput of one node (higher is better)")),
+    },
+    Part {
+        name: "warm-nacos",
+        runs: &[("", "warm-nacos")],
+        label: "",
+        columns: &[
+            ("call", "/call"),
+            ("muster, calls/s", "/muster"),
+            ("Nacos, calls/s", "/nacos"),
+            ("ratio", "/ratio"),
+            ("Nacos's warm-up, s", "/warming_seconds"),
+        ],
+        plot: None,
     },
     Part {
         name: "pushes",
@@ -172,7 +185,7 @@ const PARTS: &[Part] = &[
     Part {
         name: "configs",
         runs: &[
-            ("one node", "config-speed --peers muster,nacos,rnacos"),
+            ("one node", "config-speed --peers muster,rnacos"),
             ("three nodes", "config-speed --nodes 3"),
         ],
         label: "cluster",

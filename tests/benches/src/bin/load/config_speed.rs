@@ -67,14 +67,7 @@ impl ConfigSpeed {
         let (group, mut figures) = (fresh_service("configs"), json!({"peer": running.name}));
         for (name, writes) in [("writes_per_second", true), ("reads_per_second", false)] {
             let group = &group;
-            let rate = |time| async move {
-                let (mut calls, began) = (JoinSet::new(), Instant::now());
-                for (number, server) in running.http.iter().cycle().take(CONNECTIONS).enumerate() {
-                    calls.spawn(call(*server, format!("{group}-{number}"), writes, time));
-                }
-                let count: Result<usize> = calls.join_all().await.into_iter().sum();
-                anyhow::Ok(count? as f64 / began.elapsed().as_secs_f64())
-            };
+            let rate = |time| rate(running, group, CONNECTIONS, writes, time);
             match running.warming {
                 Some(at_most) => warm_up(at_most, rate).await?,
                 None => _ = rate(Duration::from_secs(1)).await?,
@@ -213,6 +206,22 @@ fn write_request(key: &str, bytes: usize) -> Vec<u8> {
 fn number_content(request: &mut [u8], bytes: usize, number: u128) {
     let start = request.len() - bytes;
     request[start..][..DIGITS].copy_from_slice(format!("{number:0DIGITS$}").as_bytes());
+}
+
+/// Returns the writes or reads per second. Reads need the configurations that earlier writes have made in `group`.
+pub(crate) async fn rate(
+    running: &Running,
+    group: &str,
+    connections: usize,
+    writes: bool,
+    time: Duration,
+) -> Result<f64> {
+    let (mut calls, began) = (JoinSet::new(), Instant::now());
+    for (number, server) in running.http.iter().cycle().take(connections).enumerate() {
+        calls.spawn(call(*server, format!("{group}-{number}"), writes, time));
+    }
+    let count: Result<usize> = calls.join_all().await.into_iter().sum();
+    Ok(count? as f64 / began.elapsed().as_secs_f64())
 }
 
 /// Calls for this time, and at least once for each configuration. Each write has a new content. Returns the number of successful calls:

@@ -55,6 +55,7 @@ mod spans;
 mod storm;
 mod sweep;
 mod turns;
+mod warm_nacos;
 
 use anyhow::Result;
 use clap::{Args, Parser, Subcommand};
@@ -95,6 +96,8 @@ enum What {
     Run(run::Run),
     /// Compare several servers, which it starts one after the other
     Beside(beside::Beside),
+    /// Compare the rates of muster with those of a Nacos that has a large heap and is warmed up
+    WarmNacos(warm_nacos::WarmNacos),
     /// Measure delays at different rates
     Sweep(sweep::Sweep),
     /// Measure what subscribers receive, and when, while the instances of a large service are replaced one by one
@@ -265,6 +268,7 @@ async fn main() -> Result<()> {
         What::Sockets { port, count, bytes } => sockets::write(port, count, bytes),
         What::Run(run) => run.run().await,
         What::Beside(beside) => beside.run().await,
+        What::WarmNacos(nacos) => nacos.run().await,
         What::Sweep(sweep) => sweep.run().await,
         What::Deployment(deployment) => deployment.run().await,
         What::GrpcPush(push) => push.run().await,

@@ -1,0 +1,123 @@
+//! Compares the rates of muster with those of a Nacos that has a large heap, and has compiled all that the calls need.
+//!
+//! Under 64 connections on two cores, the JVM's compiler gets so little CPU time that the rate creeps up for many minutes, and looks
+//! stable meanwhile. So Nacos warms up under few connections, until its compiler is idle.
+
+use crate::{Started, Traffic, config_speed};
+use anyhow::{Result, ensure};
+use clap::Args;
+use muster_benches::load::{Protocol, Scenario};
+use muster_benches::peers::{Peer, Running, start_nacos};
+use muster_benches::usage::compiler_time;
+use serde_json::json;
+use std::time::{Duration, Instant};
+
+/// The heap of Nacos's own script for a member of a cluster. The compiler's threads stay, so that their CPU time can be read.
+const JAVA_OPTIONS: [&str; 4] = ["-Xms2g", "-Xmx2g", "-Xmn1g", "-XX:-UseDynamicNumberOfCompilerThreads"];
+const ROUNDS: usize = 3;
+/// The compiler is idle if it runs for less than this share of a piece of the warm-up.
+const IDLE_SHARE: f64 = 0.04;
+
+#[derive(Clone, Copy)]
+struct Load {
+    connections: u32,
+    seconds: u64,
+    instances: u64,
+}
+
+const WARMING: Load = Load {
+    connections: 4,
+    seconds: 8,
+    instances: 1_000,
+};
+const MEASURED: Load = Load {
+    connections: 64,
+    seconds: 5,
+    instances: 10_000,
+};
+
+#[derive(Clone, Copy)]
+enum Call {
+    Of(Scenario, Protocol),
+    ConfigWrite,
+}
+
+const CALLS: [(&str, Call); 7] = [
+    ("heartbeat", Call::Of(Scenario::Beat, Protocol::Http)),
+    ("list", Call::Of(Scenario::List, Protocol::Http)),
+    ("register", Call::Of(Scenario::Register, Protocol::Http)),
+    ("list, gRPC", Call::Of(Scenario::List, Protocol::Grpc)),
+    ("register, gRPC", Call::Of(Scenario::Register, Protocol::Grpc)),
+    ("read a configuration", Call::Of(Scenario::Config, Protocol::Http)),
+    ("write a configuration", Call::ConfigWrite),
+];
+
+impl Call {
+    async fn rate(self, running: &Running, load: Load) -> Result<f64> {
+        let Self::Of(scenario, protocol) = self else {
+            let time = Duration::from_secs(load.seconds);
+            return config_speed::rate(running, "written", load.connections as usize, true, time).await;
+        };
+        let traffic = Traffic {
+            scenario,
+            protocol,
+            connections: load.connections,
+            seconds: load.seconds,
+            instances: load.instances,
+            per_service: 10,
+            services: 100,
+        };
+        Ok(traffic.plan_for(running, None).run().await?.per_second)
+    }
+}
+
+#[derive(Args)]
+pub(crate) struct WarmNacos {
+    #[command(flatten)]
+    started: Started,
+    #[arg(long)]
+    json: bool,
+}
+
+impl WarmNacos {
+    pub(crate) async fn run(self) -> Result<()> {
+        let nacos: Running = start_nacos(&self.started.starts().compat, None, &JAVA_OPTIONS)
+            .await?
+            .into();
+        for (name, call) in CALLS {
+            let warmed = self.warm_up(&nacos, call).await?;
+            let (mut of_nacos, mut of_muster) = (0.0, 0.0);
+            for _ in 0..ROUNDS {
+                of_nacos = call.rate(&nacos, MEASURED).await?.max(of_nacos);
+                let muster = self.started.start(Peer::Muster).await?;
+                of_muster = call.rate(&muster, MEASURED).await?.max(of_muster);
+            }
+            let figures = json!({"call": name, "muster": of_muster, "nacos": of_nacos, "ratio": of_muster / of_nacos,
+                "warming_seconds": warmed.as_secs()});
+            crate::print(&figures, self.json);
+        }
+        Ok(())
+    }
+
+    /// Returns the time that it took.
+    async fn warm_up(&self, nacos: &Running, call: Call) -> Result<Duration> {
+        let (pid, begun) = (nacos.pids[0], Instant::now());
+        loop {
+            let (piece, before) = (Instant::now(), compiler_time(pid)?);
+            ensure!(!before.is_zero(), "the JVM has no compiler threads of the known names");
+            let rate = call.rate(nacos, WARMING).await?;
+            let share = (compiler_time(pid)? - before).div_duration_f64(piece.elapsed());
+            eprintln!(
+                "  warming up: {rate:.0} calls/s, compiling for {:.0} % of the time",
+                share * 100.0
+            );
+            if share < IDLE_SHARE {
+                return Ok(begun.elapsed());
+            }
+            ensure!(
+                begun.elapsed().as_secs() < self.started.warming,
+                "Nacos still compiles; see --warming"
+            );
+        }
+    }
+}
