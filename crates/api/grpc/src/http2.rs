@@ -147,13 +147,16 @@ async fn run<P: Protocol>(
         }
         let parts = [&calls_wakeup, &protocol_wakeup];
         parts.into_iter().for_each(Wakeup::detach);
+        // Set if the protocol may have written something. The writes of all rounds are sent together.
+        let mut sending = None;
         // The calls come first, so that a push is written with one poll of the protocol.
         for _ in 0..ROUNDS_PER_TURN {
             if let Some(mut of_calls) = calls_wakeup.take()
                 && let Poll::Ready(Some(())) = Pin::new(&mut running).poll_next(&mut of_calls)
             {
-                // The other calls wait until this response is written. HTTP/2 sends the frames of its streams in turn, so a push
-                // would overtake the response to a subscription, whose older list would then replace it at the client.
+                // The protocol gets its turn before the other calls, and writes this response as far as flow control allows. It sends
+                // the frames of its streams in turn, so a push could otherwise overtake the response to a subscription, and the client
+                // would keep the older list.
                 calls_wakeup.wake();
                 if deadline.is_some() {
                     // The deadline depends on whether calls are running.
@@ -164,10 +167,7 @@ async fn run<P: Protocol>(
                 if let Poll::Ready(ended) = protocol.as_mut().poll(&mut of_protocol) {
                     return Poll::Ready(ended);
                 }
-                if let Poll::Ready(Err(error)) = socket.poll_send(&mut of_protocol) {
-                    tracing::debug!(client_id = %connection.name, %error, "cannot write to the connection");
-                    return Poll::Ready(Ok(()));
-                }
+                sending = Some(of_protocol);
                 for call in std::mem::take(&mut *calls.0.lock()) {
                     running.push(call);
                     calls_wakeup.wake();
@@ -176,6 +176,12 @@ async fn run<P: Protocol>(
             if !parts.into_iter().any(Wakeup::is_woken) {
                 break;
             }
+        }
+        if let Some(mut of_protocol) = sending
+            && let Poll::Ready(Err(error)) = socket.poll_send(&mut of_protocol)
+        {
+            tracing::debug!(client_id = %connection.name, %error, "cannot write to the connection");
+            return Poll::Ready(Ok(()));
         }
         for part in parts {
             part.attach(context.waker());

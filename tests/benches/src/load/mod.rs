@@ -79,15 +79,18 @@ impl Plan {
     /// # Errors
     /// Fails if the protocol has no such call, if a connection fails or ends, or if the process of a server has ended.
     pub async fn run(&self) -> Result<Outcome> {
+        self.run_as(&fresh_service("load")).await
+    }
+
+    /// As [`Plan::run`]. The names of the services begin with `run`, so that several runs can use the same instances.
+    pub async fn run_as(&self, run: &str) -> Result<Outcome> {
         self.scenario.check(self.protocol)?;
         ensure!(!self.servers.is_empty(), "no server");
-        let run = fresh_service("load");
         if let Some(at_most) = self.warming {
-            let run = &run;
             let rate = |piece| async move { anyhow::Ok(self.round(run, piece).await?.per_second) };
             warm_up(at_most, rate).await?;
         }
-        self.round(&run, self.measured).await
+        self.round(run, self.measured).await
     }
 
     /// Registers the instances again, because those of an earlier round have sent no beats since.

@@ -61,19 +61,6 @@ fn of_outsider(address: &str, told: &NodeReport, survey: &Survey) -> Option<Stri
     Some(format!("the node at {address} was member {id}, but {RETIRED}{others}"))
 }
 
-/// The cluster does not keep the addresses of removed members, so a silent address can also be a proxy, or another name of a member.
-fn if_removed(survey: &Survey) -> String {
-    if survey.reports().is_empty() {
-        return String::new();
-    }
-    let addresses: Vec<_> = survey.nodes.iter().map(|node| &*node.address).collect();
-    format!(
-        ". The members are {}. If this address was that of a removed member, leave its node stopped, and take the address out of \
-         --server, proxies and clients",
-        addresses.join(",")
-    )
-}
-
 fn of_members_address(address: &str, failure: &Failure) -> String {
     let reason = &failure.reason;
     match failure.kind {
@@ -106,10 +93,7 @@ fn of_failure(address: &str, failure: &Failure, survey: &Survey) -> (Stage, Stri
             Stage::Identity,
             format!("the node at {address} was a member, but {RETIRED}"),
         ),
-        FailureKind::Silent(obstacle) => {
-            let silence = silence::of_address(address, obstacle, reason);
-            (Stage::Process, silence + &if_removed(survey))
-        }
+        FailureKind::Silent(obstacle) => (Stage::Process, silence::of_address(address, obstacle, reason, survey)),
         FailureKind::Empty => (
             stage_of_waiting,
             format!(

@@ -85,7 +85,7 @@ fn of_living(node: &Node, own: Obstacle, reason: &str, survey: &Survey) -> Strin
 }
 
 /// For an address that the operator has named.
-pub(super) fn of_address(address: &str, obstacle: Obstacle, reason: &str) -> String {
+pub(super) fn of_address(address: &str, obstacle: Obstacle, reason: &str, survey: &Survey) -> String {
     let what = match obstacle {
         Obstacle::Lookup => format!(
             "the lookup of its host name fails on this machine ({reason}): check the name, and the name servers of this machine"
@@ -103,7 +103,16 @@ pub(super) fn of_address(address: &str, obstacle: Obstacle, reason: &str) -> Str
         ),
         _ => reason.to_owned(),
     };
-    format!("{address} does not answer this command: {what}")
+    if survey.reports().is_empty() {
+        return format!("{address} does not answer this command: {what}");
+    }
+    // The cluster does not keep the addresses of removed members, so this one can also be a proxy, or another name of a member.
+    let members: Vec<_> = survey.nodes.iter().map(|node| &*node.address).collect();
+    format!(
+        "{address} does not answer this command, and the members are {}. If the address was that of a removed member, take it out of \
+         --server, proxies and clients. Otherwise: {what}",
+        members.join(",")
+    )
 }
 
 /// A removal needs a leader. While a log is in doubt, the stopped member may have the only copy of some writes.

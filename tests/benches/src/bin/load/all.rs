@@ -80,7 +80,7 @@ const PARTS: &[Part] = &[
     },
     Part {
         name: "warm-nacos",
-        runs: &[("", "warm-nacos")],
+        runs: &[("", "warm-nacos --peers muster,nacos")],
         label: "",
         columns: &[
             ("call", "/call"),

@@ -22,18 +22,15 @@ const IDLE_SHARE: f64 = 0.04;
 struct Load {
     connections: u32,
     seconds: u64,
-    instances: u64,
 }
 
 const WARMING: Load = Load {
     connections: 4,
     seconds: 8,
-    instances: 1_000,
 };
 const MEASURED: Load = Load {
     connections: 64,
     seconds: 5,
-    instances: 10_000,
 };
 
 #[derive(Clone, Copy)]
@@ -63,16 +60,20 @@ impl Call {
             protocol,
             connections: load.connections,
             seconds: load.seconds,
-            instances: load.instances,
+            instances: 10_000,
             per_service: 10,
             services: 100,
         };
-        Ok(traffic.plan_for(running, None).run().await?.per_second)
+        // With other names in each run, Nacos would be busy removing the instances of the earlier ones.
+        Ok(traffic.plan_for(running, None).run_as("warm").await?.per_second)
     }
 }
 
 #[derive(Args)]
 pub(crate) struct WarmNacos {
+    /// Without nacos, nothing is measured
+    #[arg(long, value_enum, value_delimiter = ',', default_values = ["muster", "nacos"])]
+    peers: Vec<Peer>,
     #[command(flatten)]
     started: Started,
     #[arg(long)]
@@ -81,6 +82,9 @@ pub(crate) struct WarmNacos {
 
 impl WarmNacos {
     pub(crate) async fn run(self) -> Result<()> {
+        if !self.peers.contains(&Peer::Nacos) {
+            return Ok(());
+        }
         let nacos: Running = start_nacos(&self.started.starts().compat, None, &JAVA_OPTIONS)
             .await?
             .into();
