@@ -251,9 +251,17 @@ impl SledTable {
     fn rest_after_much_work(&mut self, seal: &[u8]) -> Result<(), TableError> {
         let worth_bytes = (self.disk_bytes() / FILE_SHARE).max(REST_BYTES_MIN);
         if seal != NO_CHECKPOINT && self.earlier_bytes + self.cached_bytes >= worth_bytes {
-            return self.rest();
+            return self.rest_at(seal.to_vec());
         }
         self.limit_cache()
+    }
+
+    /// Closes sled, which must have `seal` when it wakes.
+    fn rest_at(&mut self, seal: Vec<u8>) -> Result<(), TableError> {
+        self.close()?;
+        self.earlier_bytes = 0;
+        self.resting_at = Some(seal);
+        Ok(())
     }
 
     /// Opens sled after a rest.
@@ -406,10 +414,7 @@ impl StateTable for SledTable {
             return Ok(());
         }
         let seal = self.read_seal(|seal| seal.caller.to_vec())?;
-        self.close()?;
-        self.earlier_bytes = 0;
-        self.resting_at = Some(seal);
-        Ok(())
+        self.rest_at(seal)
     }
 
     fn disk_bytes(&self) -> u64 {
