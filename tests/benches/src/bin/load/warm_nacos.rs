@@ -36,6 +36,7 @@ const MEASURED: Load = Load {
 #[derive(Clone, Copy)]
 enum Call {
     Of(Scenario, Protocol),
+    ConfigRead,
     ConfigWrite,
 }
 
@@ -45,15 +46,26 @@ const CALLS: [(&str, Call); 7] = [
     ("register", Call::Of(Scenario::Register, Protocol::Http)),
     ("list, gRPC", Call::Of(Scenario::List, Protocol::Grpc)),
     ("register, gRPC", Call::Of(Scenario::Register, Protocol::Grpc)),
-    ("read a configuration", Call::Of(Scenario::Config, Protocol::Http)),
+    ("read a configuration", Call::ConfigRead),
     ("write a configuration", Call::ConfigWrite),
 ];
 
 impl Call {
+    /// Writes the configurations that the call reads.
+    async fn prepare(self, running: &Running) -> Result<()> {
+        if matches!(self, Self::ConfigRead) {
+            config_speed::rate(running, "read", MEASURED.connections as usize, true, Duration::ZERO).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the successful calls per second.
     async fn rate(self, running: &Running, load: Load) -> Result<f64> {
-        let Self::Of(scenario, protocol) = self else {
-            let time = Duration::from_secs(load.seconds);
-            return config_speed::rate(running, "written", load.connections as usize, true, time).await;
+        let (connections, time) = (load.connections as usize, Duration::from_secs(load.seconds));
+        let (scenario, protocol) = match self {
+            Self::Of(scenario, protocol) => (scenario, protocol),
+            Self::ConfigRead => return config_speed::rate(running, "read", connections, false, time).await,
+            Self::ConfigWrite => return config_speed::rate(running, "written", connections, true, time).await,
         };
         let traffic = Traffic {
             scenario,
@@ -65,7 +77,8 @@ impl Call {
             services: 100,
         };
         // With other names in each run, Nacos would be busy removing the instances of the earlier ones.
-        Ok(traffic.plan_for(running, None).run_as("warm").await?.per_second)
+        let outcome = traffic.plan_for(running, None).run_as("warm").await?;
+        Ok(outcome.per_second * (1.0 - outcome.refused as f64 / outcome.calls as f64))
     }
 }
 
@@ -89,11 +102,13 @@ impl WarmNacos {
             .await?
             .into();
         for (name, call) in CALLS {
+            call.prepare(&nacos).await?;
             let warmed = self.warm_up(&nacos, call).await?;
             let (mut of_nacos, mut of_muster) = (0.0, 0.0);
             for _ in 0..ROUNDS {
                 of_nacos = call.rate(&nacos, MEASURED).await?.max(of_nacos);
                 let muster = self.started.start(Peer::Muster).await?;
+                call.prepare(&muster).await?;
                 of_muster = call.rate(&muster, MEASURED).await?.max(of_muster);
             }
             let figures = json!({"call": name, "muster": of_muster, "nacos": of_nacos, "ratio": of_muster / of_nacos,
