@@ -224,6 +224,8 @@ test('a persistent instance is registered with its health check, and changed and
   await dialog.getByLabel('Type database').fill('database')
   await press(tab, 'Deregister')
   await tab.getByRole('heading', { name: 'No instances' }).waitFor()
+  await tab.goto(`${PROXY}/ui/access?tab=events`)
+  await row(tab, /\bregister instance/).filter({ hasText: address }).waitFor()
 })
 
 test('the timeline and the list of configurations show a publication by themselves', async t => {
@@ -354,7 +356,6 @@ test('a node that has restarted shows when services have changed, the charts nam
   await fault('restore')
   await watchNodes(tab, page => page.findings.includes('No problem found'))
   for (const server of NODES) assert.match(await textAt(tab, server, 'nodes'), /No problem found/, server)
-  // The charts appear when a first minute has ended.
   for (const server of NODES) {
     await until('the charts name the restarted node', async () => /Node 3 has run for less than [12] min/.test(await textAt(tab, server, 'nodes')))
   }
@@ -368,9 +369,13 @@ test('with two nodes down, every page loads and names the missing parts, and a p
   t.after(() => fault('restore'))
   const tab = await open(t, 'nodes'), dialog = tab.getByRole('dialog')
   await watchNodes(tab, page => page.down === 0)
+  // The last node is the leader, which keeps that role in Raft.
+  if (await tab.locator('#n1 td b').count() === 0) muster('cluster', 'transfer-leader', '--to', '1')
   await fault('kill/2')
   await fault('kill/3')
   await watchNodes(tab, page => page.down === 2 && page.text.includes('Node 1 has served this page and cannot reach a majority') && page.text.includes('no leader'))
+  assert.match(await tab.locator('#n1').innerText(), /serves in part/)
+  assert.equal(await tab.locator('tbody td b').count(), 0, 'no row shows a leader')
   await namesMissing(tab, ['2', '3'])
   // Without a leader, this page asks no node for its clients.
   await tab.goto(`${PROXY}/ui/config?id=a.yaml`)

@@ -11,6 +11,8 @@ use std::collections::BTreeMap;
 pub struct Activity {
     /// The word of its standing.
     pub standing: String,
+    /// The last entry of the Raft log that it has applied.
+    pub applied_index: u64,
     pub services: usize,
     pub ephemeral_instances: usize,
     pub persistent_instances: usize,
@@ -49,6 +51,7 @@ impl Activity {
         }
         Self {
             standing: naming.standing().current().word().to_owned(),
+            applied_index: naming.raft_status().applied_index,
             services: counts.services,
             ephemeral_instances: counts.ephemeral_instances,
             persistent_instances: counts.persistent_instances,

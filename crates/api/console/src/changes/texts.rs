@@ -19,8 +19,8 @@ texts! {
     covered "The service has changed again since then. Its subscribers get the newest list." "此后服务又有变更，订阅者收到的是最新列表。"
     service_or_config "Service or configuration" "服务或配置"
     address_or_version "Address or version" "地址或版本"
-    instances_known_since "Known since {} for instances" "实例变更的记录始于 {}"
-    known_since "Known since {}" "记录始于 {}"
+    instances_known_since "Known since {} for instances. A node keeps their latest changes until it restarts." "实例变更的记录始于 {}。节点只保留最近的实例变更，重启后清空。"
+    known_since "Known since {}. A node keeps the latest changes until it restarts." "记录始于 {}。节点只保留最近的变更，重启后清空。"
 }
 
 sentences! {

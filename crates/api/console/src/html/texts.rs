@@ -140,7 +140,7 @@ texts! {
 
     change "Change" "变更内容"
     check_is_shared "The other instances of this cluster have the health check below. Register again to change it for all of them." "该集群的其他实例使用以下健康检查。再次点击注册将为所有实例更改健康检查。"
-    no_changes "Nothing has changed yet" "暂无变更"
+    no_changes "No known changes" "没有已知的变更"
     newest_list "Newest list" "最新列表"
     not_confirmed "Not confirmed yet" "尚未确认"
     map "Map" "拓扑"

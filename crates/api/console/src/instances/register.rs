@@ -82,7 +82,9 @@ async fn register(call: &Visit, service: &ServiceSnapshot, check: &CheckView) ->
     }
 
     // In this order, a refused instance leaves the check as it is.
-    call.naming.register(&call.context, &service.key, instance).await?;
+    call.naming
+        .register_by_operator(&call.context, &service.key, instance)
+        .await?;
     if changes_check {
         cluster.save(call, settings).await?;
     }

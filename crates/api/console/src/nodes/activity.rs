@@ -43,10 +43,16 @@ impl ClusterActivity {
         let reference_id = candidates.find(|id| told(*id).is_some());
         let nothing = Activity::default();
         let reference = reference_id.and_then(told).unwrap_or(&nothing);
+        let all = || answers.values().flatten();
+        let newest = leader
+            .and_then(told)
+            .or_else(|| all().max_by_key(|it| it.applied_index));
+        let newest_index = newest.map_or(0, |it| it.applied_index);
         let row = |mut member: MemberStatus| {
             let (own, peer) = (told(MemberId(member.id)), reference.peers.get(&member.id));
-            // Otherwise the counts are those of the last ping, and would not add up to the sums.
+            // Otherwise the figures are those of the last ping: the counts would not add up to the sums, and each write since would be lag.
             if let Some(own) = own {
+                member.lag = Some(newest_index.saturating_sub(own.applied_index));
                 member.ephemeral_instances = Some(own.ephemeral_instances as u64);
                 member.subscriptions = Some(own.subscriptions as u64);
             }
@@ -61,7 +67,6 @@ impl ClusterActivity {
                 member,
             }
         };
-        let all = || answers.values().flatten();
         let records = answers.keys().filter_map(|id| Some((*id, told(*id)?.minutes.len())));
         Self {
             nodes: members.into_iter().map(row).collect(),
@@ -100,6 +105,27 @@ mod tests {
             let cluster = ClusterActivity::new(Vec::new(), leader.map(MemberId), &answers);
             assert_eq!((cluster.services, cluster.subscriptions), (services, 5), "{leader:?}");
             assert_eq!(cluster.absences, [(MemberId(1), Absence::OlderVersion)]);
+        }
+    }
+
+    #[test]
+    fn the_lag_is_the_distance_to_the_leader_or_else_to_the_foremost_member_whatever_the_last_pings_said() {
+        let told = |applied_index| {
+            Ok(Activity {
+                applied_index,
+                ..Activity::default()
+            })
+        };
+        let answers: Answers<Activity> = (1..).map(MemberId).zip([told(7), told(10), told(11)]).collect();
+        let pinged = |id| MemberStatus {
+            id,
+            lag: Some(99),
+            ..MemberStatus::default()
+        };
+        for (leader, lags) in [(Some(2), [3, 0, 0]), (None, [4, 1, 0])] {
+            let cluster = ClusterActivity::new([1, 2, 3].map(pinged).into(), leader.map(MemberId), &answers);
+            let shown: Vec<_> = cluster.nodes.iter().map(|row| row.member.lag).collect();
+            assert_eq!(shown, lags.map(Some), "{leader:?}");
         }
     }
 

@@ -5,6 +5,8 @@ use crate::html::texts::{sentences, texts};
 
 texts! {
     not_ready "not ready" "未就绪"
+    serves_in_part "serves in part" "部分可用"
+    former_leader "former leader" "原 Leader"
     node_standing "Standing" "运行状态"
     findings "Findings of" "诊断结果："
     being_examined "The cluster is being examined." "正在诊断集群。"

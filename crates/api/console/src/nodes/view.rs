@@ -85,7 +85,8 @@ impl NodesPage {
                 div { dt { (texts.persistent_instances()) } dd { (grouped(cluster.persistent)) } }
                 div { dt { (texts.subscriptions()) } dd { (grouped(cluster.subscriptions)) } }
             }
-            @if !cluster.minutes.is_empty() { (charts(texts, &cluster.minutes)) (short_records(texts, &cluster.short_records)) }
+            (charts(texts, &cluster.minutes))
+            (short_records(texts, &cluster.short_records))
         }
     }
 
@@ -112,6 +113,7 @@ impl NodesPage {
     fn node(&self, texts: Texts, row: &NodeRow) -> Markup {
         let node = &row.member;
         let (tone, shape, word, reasons) = match (node.alive, node.ready) {
+            (true, true) if self.leader.is_none() => ("warn", "degraded", texts.serves_in_part(), &*node.reasons),
             (true, true) => ("well", "healthy", texts.ready(), &*node.reasons),
             (true, false) => ("warn", "degraded", texts.not_ready(), &*node.reasons),
             (false, _) => ("ill", "down", texts.silent(), node.ping_error.as_slice()),
@@ -153,7 +155,12 @@ impl NodesPage {
                         p.reason.(if is_ready { "warn" } else { tone }) { (texts.status_of(reason)) }
                     }
                 }
-                td.term { @if node.role == "leader" { b { (texts.role_of(node.role)) } } @else { (texts.role_of(node.role)) } }
+                td.term { @match node.role {
+                    // In Raft, a leader that has lost its majority keeps the role until it hears of another one.
+                    "leader" if self.leader.is_none() => (texts.former_leader()),
+                    "leader" => b { (texts.role_of(node.role)) },
+                    _ => (texts.role_of(node.role)),
+                } }
                 td.wide.term { (node.version.as_deref().filter(|version| !version.is_empty()).unwrap_or(texts.no_details())) }
                 td.num.mid { (count(node.lag)) }
                 td.num.mid { @match row.skew_ms {
