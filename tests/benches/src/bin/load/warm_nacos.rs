@@ -1,7 +1,7 @@
 //! Compares the rates of muster with those of a Nacos that has a large heap, and has compiled all that the calls need.
 //!
 //! Under 64 connections on two cores, the JVM's compiler gets so little CPU time that the rate creeps up for many minutes, and looks
-//! stable meanwhile. So Nacos warms up under few connections, until its compiler is idle.
+//! stable meanwhile. So Nacos first warms up under few connections, and then under all.
 
 use crate::{Started, Traffic, config_speed};
 use anyhow::{Result, ensure};
@@ -17,6 +17,10 @@ const JAVA_OPTIONS: [&str; 4] = ["-Xms2g", "-Xmx2g", "-Xmn1g", "-XX:-UseDynamicN
 const ROUNDS: usize = 3;
 /// The compiler is idle if it runs for less than this share of a piece of the warm-up.
 const IDLE_SHARE: f64 = 0.04;
+/// The rate still rises if a piece is faster than the best one before it by this factor.
+const GAIN: f64 = 1.03;
+/// A warm-up ends after this many pieces in a row with an idle compiler and no gain.
+const CALM_PIECES: usize = 3;
 
 #[derive(Clone, Copy)]
 struct Load {
@@ -103,7 +107,7 @@ impl WarmNacos {
             .into();
         for (name, call) in CALLS {
             call.prepare(&nacos).await?;
-            let warmed = self.warm_up(&nacos, call).await?;
+            let warmed = self.warm_up(&nacos, call, WARMING).await? + self.warm_up(&nacos, call, MEASURED).await?;
             let (mut of_nacos, mut of_muster) = (0.0, 0.0);
             for _ in 0..ROUNDS {
                 of_nacos = call.rate(&nacos, MEASURED).await?.max(of_nacos);
@@ -119,24 +123,26 @@ impl WarmNacos {
     }
 
     /// Returns the time that it took.
-    async fn warm_up(&self, nacos: &Running, call: Call) -> Result<Duration> {
+    async fn warm_up(&self, nacos: &Running, call: Call, load: Load) -> Result<Duration> {
         let (pid, begun) = (nacos.pids[0], Instant::now());
-        loop {
+        let (mut best, mut calm) = (0.0, 0);
+        while calm < CALM_PIECES {
+            ensure!(
+                begun.elapsed().as_secs() < self.started.warming,
+                "Nacos still gets faster; see --warming"
+            );
             let (piece, before) = (Instant::now(), compiler_time(pid)?);
             ensure!(!before.is_zero(), "the JVM has no compiler threads of the known names");
-            let rate = call.rate(nacos, WARMING).await?;
+            let rate = call.rate(nacos, load).await?;
             let share = (compiler_time(pid)? - before).div_duration_f64(piece.elapsed());
             eprintln!(
                 "  warming up: {rate:.0} calls/s, compiling for {:.0} % of the time",
                 share * 100.0
             );
-            if share < IDLE_SHARE {
-                return Ok(begun.elapsed());
-            }
-            ensure!(
-                begun.elapsed().as_secs() < self.started.warming,
-                "Nacos still compiles; see --warming"
-            );
+            let is_calm = share < IDLE_SHARE && rate < best * GAIN;
+            calm = if is_calm { calm + 1 } else { 0 };
+            best = rate.max(best);
         }
+        Ok(begun.elapsed())
     }
 }
