@@ -380,6 +380,8 @@ test('with two nodes down, every page loads and names the missing parts, and a p
   // Without a leader, this page asks no node for its clients.
   await tab.goto(`${PROXY}/ui/config?id=a.yaml`)
   await tab.getByText('The clients cannot be counted without a leader.').first().waitFor()
+  await tab.goto(`${PROXY}/ui/config?id=a.yaml&tab=clients`)
+  assert.match(await tab.locator('#list').innerText(), /cannot be counted/)
   await areSameAt(t, [NODES[0], PROXY])
   await picture(t, 'two-down', ['nodes', 'services'])
 

@@ -13,11 +13,15 @@ pub struct Activity {
     pub standing: String,
     /// The last entry of the Raft log that it has applied.
     pub applied_index: u64,
+    /// Whether it hears a leader, so that it takes persistent writes.
+    pub has_leader: bool,
     pub services: usize,
     pub ephemeral_instances: usize,
     pub persistent_instances: usize,
     /// Those of the clients that use this member.
     pub subscriptions: usize,
+    /// The open gRPC connections of its clients.
+    pub connections: Option<u64>,
     /// Equal on all members that have the same ephemeral instances.
     pub digest: u64,
     /// The newest one is the last.
@@ -41,6 +45,8 @@ impl Activity {
     pub fn of_this_node(operations: &Operations) -> Self {
         let naming = &operations.parts.naming;
         let (view, counts) = (naming.membership().view(), naming.counts());
+        let raft = naming.raft_status();
+        let connections = naming.membership().own_report().and_then(|report| report.connections);
         let mut peers = BTreeMap::new();
         for seen in view.members.iter().filter(|seen| view.is_living_peer(seen.member.id)) {
             let peer = Peer {
@@ -51,11 +57,13 @@ impl Activity {
         }
         Self {
             standing: naming.standing().current().word().to_owned(),
-            applied_index: naming.raft_status().applied_index,
+            applied_index: raft.applied_index,
+            has_leader: raft.leader.is_some(),
             services: counts.services,
             ephemeral_instances: counts.ephemeral_instances,
             persistent_instances: counts.persistent_instances,
             subscriptions: counts.subscriptions,
+            connections: connections.map(|it| it.open.into()),
             digest: naming.ephemeral().digest(),
             minutes: operations.last_hour.minutes(),
             peers,

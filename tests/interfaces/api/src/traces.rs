@@ -84,7 +84,7 @@ async fn the_map_shows_subscribers_without_any_traces() {
         rig.call("GET", "/ui/map?name=other")
             .await
             .body
-            .contains("Nobody subscribes")
+            .contains("No known subscriptions")
     );
 }
 

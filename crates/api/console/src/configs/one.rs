@@ -2,7 +2,7 @@
 
 use super::difference::reveal_link;
 use super::parts::{
-    ConfigParams, audience, author, code, editor_script, frame, link_in, link_to, page, path, review_mark,
+    ConfigParams, audience, author, code, editor_script, frame, link_in, link_to, nothing, page, path, review_mark,
 };
 use super::proposing::may_change;
 use super::protections::{self, visible_protections};
@@ -65,6 +65,7 @@ pub(crate) async fn show(
         .map(|(_, clients)| clients.len())
         .sum();
     let (tab, body) = match (&*query.tab, &entry) {
+        ("clients", _) if delivery.is_none() => ("clients", nothing(texts.listeners_unknown())),
         ("clients", _) => ("clients", clients::table(texts, clients, clients::Subject::Address)),
         ("history", _) | (_, None) => {
             let versions = long_work(|| store.history(context, key))?;
@@ -98,7 +99,7 @@ pub(crate) async fn show(
         nav.tabs #tabs aria-label=(texts.config()) {
             @for (name, label) in tabs.into_iter().filter(|(name, _)| entry.is_some() || !name.is_empty()) {
                 a href=(link_to("config", key, &[("tab", name)])) aria-current=[(name == tab).then_some("page")] {
-                    (label) @if name == "clients" { " " span.dim { (grouped(clients.len())) } }
+                    (label) @if name == "clients" && delivery.is_some() { " " span.dim { (grouped(clients.len())) } }
                 }
             }
         }

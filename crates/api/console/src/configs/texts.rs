@@ -94,7 +94,7 @@ texts! {
     difference "Difference" "差异"
     main_version "main version" "正式版本"
 
-    no_listeners "No client listens to it" "没有客户端监听该配置"
+    no_listeners "No known client listens to it" "没有已知的客户端监听该配置"
     listeners_unknown "The clients cannot be counted without a leader." "没有 Leader，无法统计客户端。"
     listening "Clients by address" "按 IP 查询监听"
     listener_address "IP address of a client" "客户端 IP"

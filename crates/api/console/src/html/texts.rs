@@ -104,7 +104,7 @@ texts! {
     choose_all "Select all" "全选"
     edit_ask "Edit…" "编辑…"
     no_instances "No instances" "没有实例"
-    no_subscribers "Nobody subscribes to this service" "没有订阅者"
+    no_subscribers "No known subscribers" "没有已知的订阅者"
     application "Application" "应用"
     client "Client" "客户端"
     metadata_is "One key=value on each line, or a JSON object." "每行一个 key=value，或一个 JSON 对象。"

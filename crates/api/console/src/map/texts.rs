@@ -17,7 +17,7 @@ texts! {
     whole_namespace "Whole namespace" "整个命名空间"
     farther "Show more steps" "扩大范围"
     nearer "Show fewer steps" "缩小范围"
-    no_relations "Nobody subscribes to a service here" "这里没有任何订阅关系"
+    no_relations "No known subscriptions here" "这里没有已知的订阅关系"
 }
 
 sentences! {

@@ -12,6 +12,8 @@ pub(crate) struct NodeRow {
     pub member: MemberStatus,
     /// Not translated, because the metrics and the log have the same word. `None` if the member has not told it.
     pub standing: Option<String>,
+    /// Whether the member has told that it hears no leader.
+    pub lacks_leader: bool,
     pub digest: Option<u64>,
     /// Whether the clocks and the data of the other members are compared with this one.
     pub is_reference: bool,
@@ -50,9 +52,11 @@ impl ClusterActivity {
         let newest_index = newest.map_or(0, |it| it.applied_index);
         let row = |mut member: MemberStatus| {
             let (own, peer) = (told(MemberId(member.id)), reference.peers.get(&member.id));
-            // Otherwise the figures are those of the last ping: the counts would not add up to the sums, and each write since would be lag.
+            // By the last ping, each write since then would count as lag.
+            member.lag = own.map(|own| newest_index.saturating_sub(own.applied_index));
+            // Otherwise the counts are those of the last ping, and would not add up to the sums.
             if let Some(own) = own {
-                member.lag = Some(newest_index.saturating_sub(own.applied_index));
+                member.connections = own.connections;
                 member.ephemeral_instances = Some(own.ephemeral_instances as u64);
                 member.subscriptions = Some(own.subscriptions as u64);
             }
@@ -60,6 +64,7 @@ impl ClusterActivity {
             let divergence_ms = peer.and_then(|peer| peer.divergence_ms);
             NodeRow {
                 standing: own.map(|own| own.standing.clone()),
+                lacks_leader: own.is_some_and(|own| !own.has_leader),
                 digest: own.map(|own| own.digest),
                 is_reference: reference_id == Some(MemberId(member.id)),
                 skew_ms: peer.map(|peer| peer.skew_ms),

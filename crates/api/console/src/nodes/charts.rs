@@ -46,7 +46,7 @@ fn chart(texts: Texts, title: &str, values: &[Option<u64>], text: impl Fn(u64) -
                     Some(Some(latest)) => (text(*latest)),
                     _ => (texts.no_details()),
                 }
-                " " small { (texts.most_in_hour(&text(most))) }
+                @if values.iter().any(Option::is_some) { " " small { (texts.most_in_hour(&text(most))) } }
                 div.chart aria-hidden="true" {
                     div.scale { span { (text(most)) } span { "0" } }
                     svg.hour viewBox={ "0 0 " (Minute::SHOWN) " " (HEIGHT) } preserveAspectRatio="none" {
@@ -88,6 +88,15 @@ mod tests {
         ] {
             assert!(html.contains(part), "{part} in {html}");
         }
+    }
+
+    #[test]
+    fn a_chart_without_figures_names_no_maximum() {
+        let html = charts(Texts::English, &[]).into_string();
+        assert!(
+            html.contains("Changes per minute") && !html.contains("most in"),
+            "{html}"
+        );
     }
 
     #[test]

@@ -113,7 +113,7 @@ impl NodesPage {
     fn node(&self, texts: Texts, row: &NodeRow) -> Markup {
         let node = &row.member;
         let (tone, shape, word, reasons) = match (node.alive, node.ready) {
-            (true, true) if self.leader.is_none() => ("warn", "degraded", texts.serves_in_part(), &*node.reasons),
+            (true, true) if row.lacks_leader => ("warn", "degraded", texts.serves_in_part(), &*node.reasons),
             (true, true) => ("well", "healthy", texts.ready(), &*node.reasons),
             (true, false) => ("warn", "degraded", texts.not_ready(), &*node.reasons),
             (false, _) => ("ill", "down", texts.silent(), node.ping_error.as_slice()),
