@@ -1,7 +1,7 @@
 # docker build -f deploy/Dockerfile -t muster .
 #
 # Docker needs its plugin buildx for this. `cargo xtask dist` builds the image, too.
-FROM rust:1.95-slim-bookworm AS build
+FROM rust:1.100-slim-bookworm AS build
 # The image already has a C compiler. Python runs notices.py.
 RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends python3 && rm -rf /var/lib/apt/lists/*
 # The build of `cargo install`. `--build-arg BUILD_PROFILE=dist` adds profile-guided optimisation, which takes several times as long.

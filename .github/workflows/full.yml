@@ -36,7 +36,7 @@ jobs:
     timeout-minutes: 180
     # .ci/run installs packages of Debian 12, and needs root and privileges for network namespaces.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v7

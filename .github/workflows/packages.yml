@@ -17,7 +17,7 @@ jobs:
     timeout-minutes: 180
     # A program that is built on Debian 12 runs with its glibc and with newer ones. .ci/run needs privileges for network namespaces.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v7

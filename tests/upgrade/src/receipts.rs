@@ -41,7 +41,8 @@ fn place(home: &Path) -> anyhow::Result<PathBuf> {
         name.update(id.with_context(|| format!("the baseline has no {field}"))?);
     }
     name.update(checkout.as_os_str().as_encoded_bytes());
-    Ok(home.join(format!(".muster/imports/{:x}.json", name.finalize())))
+    let name = u128::from_be_bytes(name.finalize().into());
+    Ok(home.join(format!(".muster/imports/{name:032x}.json")))
 }
 
 /// Checks that an edit of the checkout replaces the hotfix with the receipts of a release, and not without them. The node of `api` has the

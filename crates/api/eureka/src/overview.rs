@@ -4,7 +4,7 @@ use crate::entry::{Action, Entry, Filter};
 use crate::progress::Progress;
 use crate::snapshot::Snapshot;
 use crate::tree::Node;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use muster_membership::View;
 use muster_model::utc_date_time;
 use std::collections::BTreeMap;
@@ -85,7 +85,7 @@ fn uptime(running: Duration) -> String {
 pub(crate) fn page(
     snapshot: &Snapshot,
     cluster: Option<&Cluster<'_>>,
-    leases: &Markup,
+    leases: &Html,
     now_ms: u64,
     is_visible: Filter<'_>,
 ) -> String {
@@ -95,7 +95,7 @@ pub(crate) fn page(
             head {
                 meta charset="utf-8";
                 title { "muster: Eureka clients" }
-                style { (PreEscaped(STYLE)) }
+                style { (Html::from_already_escaped_const(STYLE)) }
             }
             body {
                 h1 { "muster" }
@@ -115,7 +115,7 @@ pub(crate) fn page(
 }
 
 /// Says whether instances leave the list. `overdue` are those whose lease has ended some time ago.
-pub(crate) fn leases(view: &View, overdue: usize) -> Markup {
+pub(crate) fn leases(view: &View, overdue: usize) -> Html {
     html! {
         p {
             @if !view.quorum {
@@ -139,7 +139,7 @@ pub(crate) fn memory_mib() -> Option<u64> {
     Some(kib / 1_024)
 }
 
-fn node(cluster: &Cluster<'_>, now_ms: u64) -> Markup {
+fn node(cluster: &Cluster<'_>, now_ms: u64) -> Html {
     let minutes = cluster.running.as_secs() / 60;
     let row = html! {
         td { (utc_date_time(now_ms)) }
@@ -158,7 +158,7 @@ fn node(cluster: &Cluster<'_>, now_ms: u64) -> Markup {
     table("This node", &names, std::iter::once(row))
 }
 
-fn members(view: &View) -> Markup {
+fn members(view: &View) -> Html {
     let rows = view.members.iter().map(|member| {
         let state = match (member.alive, member.ready) {
             (true, true) => "ready",
@@ -170,14 +170,14 @@ fn members(view: &View) -> Markup {
     table("Nodes", &["Address", "State"], rows)
 }
 
-fn servers(servers: &[Arc<Progress>]) -> Markup {
+fn servers(servers: &[Arc<Progress>]) -> Html {
     let rows = servers
         .iter()
         .map(|one| html! { td { (one.url) } td { (one.to_string()) } });
     table("Eureka servers that muster replaces", &["Address", "State"], rows)
 }
 
-fn applications(snapshot: &Snapshot, is_visible: Filter<'_>) -> Markup {
+fn applications(snapshot: &Snapshot, is_visible: Filter<'_>) -> Html {
     let rows = snapshot.apps.iter().filter_map(|(name, app)| {
         let shown: Vec<_> = app.iter().filter(|entry| is_visible(entry)).collect();
         let row = || html! { td { (&**name) } td { (shown.len()) } td { (zones(&shown)) } td { (instances(&shown)) } };
@@ -186,7 +186,7 @@ fn applications(snapshot: &Snapshot, is_visible: Filter<'_>) -> Markup {
     table("Applications", &["Name", "Instances", "Zones", "Status"], rows)
 }
 
-fn changes(snapshot: &Snapshot, now_ms: u64, is_visible: Filter<'_>) -> Markup {
+fn changes(snapshot: &Snapshot, now_ms: u64, is_visible: Filter<'_>) -> Html {
     let latest = snapshot.changes.iter().rev().filter(|entry| is_visible(entry));
     let rows = latest.map(|entry| {
         let what = match entry.action {
@@ -201,7 +201,7 @@ fn changes(snapshot: &Snapshot, now_ms: u64, is_visible: Filter<'_>) -> Markup {
 }
 
 /// A table with at most [`ROWS_MAX`] rows. Each row is a list of cells.
-fn table(title: &str, names: &[&str], mut rows: impl Iterator<Item = Markup>) -> Markup {
+fn table(title: &str, names: &[&str], mut rows: impl Iterator<Item = Html>) -> Html {
     html! {
         h2 { (title) }
         table {
@@ -213,7 +213,7 @@ fn table(title: &str, names: &[&str], mut rows: impl Iterator<Item = Markup>) ->
 }
 
 /// Each zone with the number of its instances.
-fn zones(shown: &[&Arc<Entry>]) -> Markup {
+fn zones(shown: &[&Arc<Entry>]) -> Html {
     let mut counts = BTreeMap::<&str, usize>::new();
     for zone in shown.iter().filter_map(|entry| entry.zone()) {
         *counts.entry(zone).or_default() += 1;
@@ -222,7 +222,7 @@ fn zones(shown: &[&Arc<Entry>]) -> Markup {
 }
 
 /// Each instance with its status, and a link to its own page.
-fn instances(shown: &[&Arc<Entry>]) -> Markup {
+fn instances(shown: &[&Arc<Entry>]) -> Html {
     // Other schemes could run scripts.
     let is_link = |page: &&str| page.starts_with("http://") || page.starts_with("https://");
     html! {

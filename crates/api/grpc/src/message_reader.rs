@@ -59,7 +59,7 @@ impl Budget {
     fn take_here(&self, bytes: usize) -> bool {
         let taken = |now: usize| Some(now + bytes).filter(|sum| *sum <= self.bytes_max);
         self.bytes
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, taken)
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, taken)
             .is_ok()
     }
 

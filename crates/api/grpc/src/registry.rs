@@ -158,7 +158,7 @@ impl ConnectionRegistry {
         let wall_ms = self.clock.wall_ms();
         let last = self
             .last_since_ms
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(wall_ms.max(last + 1)))
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(wall_ms.max(last + 1)))
             .expect("the closure always returns a value");
         let since_ms = wall_ms.max(last + 1);
         let now = self.clock.now();

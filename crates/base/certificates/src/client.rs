@@ -6,7 +6,6 @@ use crate::verifier::{Trusted, Verifier};
 use std::path::Path;
 use std::sync::Arc;
 use tokio_rustls::rustls::ClientConfig;
-use tokio_rustls::rustls::crypto::ring;
 
 /// Returns the settings of a client that trusts the certificates in the file `authority`, or else those of this machine.
 /// `identity` names the files with the client's own certificate and its key.
@@ -32,7 +31,7 @@ pub fn client_config_with(
         let roots = authorities(path, &certificates)?;
         Ok(Trusted { roots, certificates })
     });
-    let provider = Arc::new(ring::default_provider());
+    let provider = crate::crypto_provider();
     let verifier = Verifier {
         trusted: trusted.transpose()?,
         algorithms: provider.signature_verification_algorithms,

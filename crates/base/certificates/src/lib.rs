@@ -12,6 +12,7 @@ mod client;
 mod explain;
 mod files;
 mod flaws;
+mod provider;
 mod verifier;
 
 pub use chain::{chain_of, ends_at};
@@ -19,3 +20,4 @@ pub use client::{client_config, client_config_with};
 pub use explain::explain;
 pub use files::{Error, authorities, certificates, private_key};
 pub use flaws::{Flaw, flaw_of_authorities, flaw_of_server};
+pub use provider::crypto_provider;

@@ -194,12 +194,18 @@ name!(
 );
 name!(
     /// The name of a cluster, which is a group of instances inside a service. At most 64 characters of `[0-9A-Za-z-]`.
-    ClusterName, NameField::Cluster, 64, |c| c.is_ascii_alphanumeric() || c == '-'
+    ClusterName,
+    NameField::Cluster,
+    64,
+    |c| c.is_ascii_alphanumeric() || c == '-'
 );
 
 name!(
     /// The id of a configuration inside its group, at most 256 letters or digits of any script and `_:.-`. Nacos calls it data id.
-    ConfigId, NameField::Config, 256, is_in_config_name
+    ConfigId,
+    NameField::Config,
+    256,
+    is_in_config_name
 );
 
 /// The rule of Nacos up to 2.2.
@@ -211,7 +217,10 @@ name!(
     /// An address without the port, exactly as the client sent it: an IPv4 address, an IPv6 address with or without
     /// brackets, or a host name. At most 128 characters. White space, control characters, Chinese characters and `#` (the
     /// separator in instance ids) are not allowed.
-    Host, NameField::Host, 128, |c| !is_never_in_a_name(c) && c != '#'
+    Host,
+    NameField::Host,
+    128,
+    |c| !is_never_in_a_name(c) && c != '#'
 );
 name!(
     /// The name of a service without its group, at most 512 characters. Control characters, `@@` and a leading `@` are not allowed.

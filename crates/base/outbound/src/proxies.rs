@@ -47,7 +47,7 @@ impl Proxies {
         if address.is_empty() || self.is_exception(url) {
             return Ok(None);
         }
-        match Matcher::builder().all(address).build().intercept(url) {
+        match Matcher::builder().all(address).build_lossy().intercept(url) {
             Some(proxy) if proxy.uri().scheme_str() == Some("http") => Ok(Some(proxy)),
             _ => Err(format!("{name} must be an address such as http://proxy.example:3128")),
         }
@@ -60,7 +60,7 @@ impl Proxies {
         // The library applies `*` only to names, and does not know `*.example`.
         let is_all = self.exceptions.split(',').any(|entry| entry.trim() == "*");
         let matcher = Matcher::builder().all("any").no(self.exceptions.replace("*.", "."));
-        is_local || is_all || matcher.build().intercept(url).is_none()
+        is_local || is_all || matcher.build_lossy().intercept(url).is_none()
     }
 }
 

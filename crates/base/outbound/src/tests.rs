@@ -37,7 +37,9 @@ async fn answer(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), response: &s
 async fn answer_in_tls(stream: TcpStream, certificate: &Certificate, key: &KeyPair) -> io::Result<String> {
     let key = ring::sign::any_supported_type(&PrivateKeyDer::Pkcs8(key.serialize_der().into())).unwrap();
     let shown = SingleCertAndKey::from(CertifiedKey::new(vec![certificate.der().clone()], key));
-    let config = ServerConfig::builder()
+    let config = ServerConfig::builder_with_provider(muster_certificates::crypto_provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(shown));
     answer(&mut TlsAcceptor::from(Arc::new(config)).accept(stream).await?, OK).await

@@ -63,7 +63,7 @@ impl HybridClock {
         let last = self
             .observed
             .last
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, |last| Some(next(last)))
+            .try_update(Ordering::AcqRel, Ordering::Acquire, |last| Some(next(last)))
             .expect("the closure always returns a value");
         Stamp(next(last))
     }
@@ -130,7 +130,7 @@ fn is_plausible(ms: u64, wall_ms: u64) -> bool {
 fn raise(value: &AtomicU64, to: u64, is_plausible: impl Fn(u64) -> bool) {
     let raised = |old| Some(if is_plausible(old) { to.max(old) } else { to });
     // The closure always returns a value.
-    let _ = value.fetch_update(Ordering::AcqRel, Ordering::Acquire, raised);
+    let _ = value.try_update(Ordering::AcqRel, Ordering::Acquire, raised);
 }
 
 /// Returns the time of a clock that loses 1 ms per second on the wall clock.

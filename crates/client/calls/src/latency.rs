@@ -88,7 +88,7 @@ impl Latency {
             Some(pack(mix(before, KEPT * (-age_ms / DECAY_MS).exp(), took_ms), now))
         };
         // It fails only if there is no change.
-        let _ = self.average.fetch_update(Ordering::Relaxed, Ordering::Relaxed, change);
+        let _ = self.average.try_update(Ordering::Relaxed, Ordering::Relaxed, change);
         if is_late {
             self.late_since.fetch_min(now.as_millis() as u64, Ordering::Relaxed);
         } else {

@@ -34,9 +34,10 @@ pub(crate) fn read(question: &str) -> anyhow::Result<String> {
     if !io::stdin().is_terminal() {
         return muster_text::read_secret_line().context("cannot read the password");
     }
+    let mut stderr = io::stderr();
     let config = ConfigBuilder::new()
         .input_file_path(muster_runtime::system::terminal())
-        .output_writer(io::stderr());
+        .output_writer(&mut stderr);
     let password = rpassword::prompt_password_with_config(format!("{question}: "), config.build());
     let password = password.context("cannot read the password")?;
     ensure!(!password.is_empty(), "the password is empty");

@@ -1,6 +1,7 @@
 //! What a folder and its cluster had at the export. Only an export writes this file, and a line changes only with its configuration.
 
 use crate::bundle::{Error, Limits};
+use crate::md5_of;
 use md5::{Digest, Md5};
 use muster_model::{ConfigDraft, ConfigKey, ErrorKind, NamespaceId};
 use muster_runtime::files::{self, Existing, Readers};
@@ -18,7 +19,7 @@ pub struct Fingerprint(u128);
 
 impl Fingerprint {
     pub fn of(draft: &ConfigDraft) -> Self {
-        Self::with_md5(&format!("{:x}", Md5::digest(&draft.content)), draft)
+        Self::with_md5(&md5_of(&draft.content), draft)
     }
 
     /// As [`Fingerprint::of`], for a row of a list, which has only the MD5 of its content.

@@ -1,8 +1,8 @@
 //! Dumps of Nacos's database. History and gray versions are not read.
 
 use crate::bundle::{Bundle, Collector, Error, Limits, PATH_CHARS_MAX};
+use crate::md5_of;
 use crate::syntax::format_of;
-use md5::{Digest, Md5};
 use muster_model::{ConfigDraft, ErrorKind, ErrorMessage, HasKind};
 use muster_text::tables::{self, Dialect, Options, Problem, Row, Rows, Table};
 use std::collections::BTreeMap;
@@ -59,7 +59,7 @@ fn bad_statement(problem: &Problem) -> Error {
 /// People edit dumps without correcting this column, so a wrong MD5 proves nothing.
 fn has_right_md5(row: &Row) -> bool {
     let values = row.text("md5").ok().zip(row.text("content").ok());
-    values.is_some_and(|(md5, content)| md5.eq_ignore_ascii_case(&format!("{:x}", Md5::digest(content))))
+    values.is_some_and(|(md5, content)| md5.eq_ignore_ascii_case(&md5_of(content)))
 }
 
 fn collect(rows: &Rows) -> Result<Collector, Problem> {
@@ -135,10 +135,8 @@ mod tests {
 
     /// A dump with one configuration, whose statement fits every database.
     fn neutral(written: &str, md5_of: &str) -> String {
-        let md5 = Md5::digest(md5_of);
-        format!(
-            "INSERT INTO config_info (data_id, group_id, content, md5) VALUES ('a', 'G', '{written}', '{md5:x}');\n"
-        )
+        let md5 = crate::md5_of(md5_of);
+        format!("INSERT INTO config_info (data_id, group_id, content, md5) VALUES ('a', 'G', '{written}', '{md5}');\n")
     }
 
     #[test]

@@ -13,6 +13,7 @@
 mod archive;
 mod baseline;
 mod bundle;
+mod checksum;
 mod difference;
 mod dump;
 mod folder;
@@ -34,6 +35,7 @@ mod syntax;
 pub use archive::{ZipFormat, read_zip, write_zip};
 pub use baseline::{BASELINE_FILE, Baseline, Fingerprint};
 pub use bundle::{Bundle, CONTENT_BYTES_MAX, Error, Item, Limits, Namespace, Skipped};
+pub use checksum::{md5_of, md5_of_parts};
 pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
 pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
 pub use hosts::lines_with_test_addresses;

@@ -1,13 +1,13 @@
 //! The comment of a zip export, which shows that nobody has edited the file. Nacos would report an entry of its own as unknown.
 
-use md5::{Digest, Md5};
+use crate::md5_of_parts;
 
 /// A zip ends with the length of its comment, and the comment.
 const NO_COMMENT: [u8; 2] = [0, 0];
 
 fn ending(body: &[u8], origin: &str) -> Vec<u8> {
-    let digest = Md5::new().chain_update(origin).chain_update(body).finalize();
-    let comment = format!("muster export 1 {digest:x}");
+    let digest = md5_of_parts([origin.as_bytes(), body]);
+    let comment = format!("muster export 1 {digest}");
     [&(comment.len() as u16).to_le_bytes(), comment.as_bytes()].concat()
 }
 

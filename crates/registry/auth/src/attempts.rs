@@ -70,11 +70,9 @@ impl Counts {
     fn add(&self, key: impl Hash, window: u64) {
         let start = window << FAILURE_BITS;
         // The closure always returns a value.
-        let _ = self
-            .of(key)
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| {
-                Some((count.max(start) + 1).min(start + self.max))
-            });
+        let _ = self.of(key).try_update(Ordering::Relaxed, Ordering::Relaxed, |count| {
+            Some((count.max(start) + 1).min(start + self.max))
+        });
     }
 }
 

@@ -164,7 +164,7 @@ impl Auth {
     ) -> Result<(), AccountError> {
         let imported = async {
             request.by_admin()?;
-            let hash = Some(user.stored_hash()?.to_owned()).filter(|_| has_password);
+            let hash = has_password.then_some(user.stored_hash()?.to_owned());
             let password = hash.map(|hash| NewPassword::ending(hash, self.before_tokens_of_nacos()));
             let edited = self
                 .inner

@@ -130,7 +130,7 @@ impl Floor {
         let stamp_ms = fold::plausible_ms(stamp_ms, now_ms);
         let raised = |floor_ms| Some(fold::plausible_ms(floor_ms, now_ms).max(stamp_ms));
         // The closure always returns a value.
-        let _ = self.stamp_ms.fetch_update(Ordering::SeqCst, Ordering::SeqCst, raised);
+        let _ = self.stamp_ms.try_update(Ordering::SeqCst, Ordering::SeqCst, raised);
     }
 }
 

@@ -29,7 +29,7 @@ impl TokenIssuer {
         let wall_us = clock.wall_ms().saturating_mul(1_000);
         let last = self
             .0
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(wall_us.max(last + 1)))
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |last| Some(wall_us.max(last + 1)))
             .expect("the closure always returns a value");
         wall_us.max(last + 1)
     }

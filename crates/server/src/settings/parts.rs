@@ -180,7 +180,7 @@ impl Settings {
                 .map(IssuerSettings::config)
                 .collect::<Result<_, _>>()?,
             ldap: self.ldap.config()?,
-            dns_role: Some(self.dns.role.clone()).filter(|_| self.dns.listen.is_some()),
+            dns_role: self.dns.listen.is_some().then(|| self.dns.role.clone()),
             gateways: self.source_share().exempt,
             audit_file: given.audit_file.clone(),
             bootstrap_file: Some(self.data_dir.join("bootstrap-token")),

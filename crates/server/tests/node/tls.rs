@@ -46,7 +46,9 @@ async fn grpc_in_tls(address: &str, authority: &Authority) -> std::io::Result<u8
     roots
         .add(CertificateDer::from_pem_file(authority.ca()).unwrap())
         .unwrap();
-    let mut config = ClientConfig::builder()
+    let mut config = ClientConfig::builder_with_provider(muster_certificates::crypto_provider())
+        .with_safe_default_protocol_versions()
+        .unwrap()
         .with_root_certificates(roots)
         .with_no_client_auth();
     config.alpn_protocols = vec![b"h2".to_vec()];

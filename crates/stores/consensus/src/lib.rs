@@ -69,6 +69,11 @@
 //! applied. A member that has diverged stops, keeps its state in `diverged/`, and joins as if its log were damaged
 //! (`state_guard.rs`).
 
+#![expect(
+    clippy::result_large_err,
+    reason = "the error of a request is its answer, a generated message"
+)]
+
 mod batcher;
 mod cluster_id;
 mod config;

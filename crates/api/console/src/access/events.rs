@@ -5,7 +5,7 @@ use crate::html::format::{age, link};
 use crate::html::notice::missing_parts;
 use crate::html::number::grouped;
 use crate::request::visit::Visit;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_admin_model::answers::AccessEvent;
 use muster_auth::Outcome;
 use muster_model::MemberId;
@@ -46,7 +46,7 @@ impl EventList {
         }
     }
 
-    pub(super) fn render(&self, texts: Texts, now_ms: u64) -> Markup {
+    pub(super) fn render(&self, texts: Texts, now_ms: u64) -> Html {
         html! {
             (self.outcomes(texts))
             (missing_parts(texts, &self.absences, texts.their_events()))
@@ -64,7 +64,7 @@ impl EventList {
         }
     }
 
-    fn outcomes(&self, texts: Texts) -> Markup {
+    fn outcomes(&self, texts: Texts) -> Html {
         let choice = |outcome: &str, label: &str| {
             let is_current = self.outcome == outcome;
             let target = link("access", &[("tab", "events"), ("is", outcome)]);
@@ -79,7 +79,7 @@ impl EventList {
     }
 }
 
-fn row(texts: Texts, member: MemberId, event: &AccessEvent, now_ms: u64) -> Markup {
+fn row(texts: Texts, member: MemberId, event: &AccessEvent, now_ms: u64) -> Html {
     // A newer member may know further outcomes.
     let outcome = OUTCOMES.into_iter().find(|known| known.as_str() == event.outcome);
     let word = outcome.map_or(event.outcome.as_str(), |known| texts.outcome_of(known));

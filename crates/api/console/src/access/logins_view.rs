@@ -6,14 +6,14 @@ use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::question::question;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_admin_model::logins::{LoginState, Logins, RunningClient};
 
 /// The most clients that a form names.
 const NAMED_MAX: usize = 8;
 
 /// The fields below the new password of a user. No choice is made in advance: one costs calls, and the other keeps a thief logged in.
-pub(super) fn choice(texts: Texts, name: &str, logins: &Logins) -> Markup {
+pub(super) fn choice(texts: Texts, name: &str, logins: &Logins) -> Html {
     html! {
         fieldset #logins {
             legend { b { (texts.with_new_password()) } }
@@ -32,7 +32,7 @@ pub(super) fn choice(texts: Texts, name: &str, logins: &Logins) -> Markup {
     }
 }
 
-pub(super) fn end_old_logins(frame: &Frame, name: &str, logins: &Logins, refused: Option<&FormError>) -> Markup {
+pub(super) fn end_old_logins(frame: &Frame, name: &str, logins: &Logins, refused: Option<&FormError>) -> Html {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="name" value=(name);
@@ -44,7 +44,7 @@ pub(super) fn end_old_logins(frame: &Frame, name: &str, logins: &Logins, refused
     question(frame, "end-old-logins", &title, refused, &fields, "access", &confirm)
 }
 
-fn clients(texts: Texts, logins: &Logins, mut shown: Vec<&RunningClient>) -> Markup {
+fn clients(texts: Texts, logins: &Logins, mut shown: Vec<&RunningClient>) -> Html {
     let count = grouped(shown.len());
     shown.truncate(NAMED_MAX);
     let state = |client: &RunningClient| match client.login {

@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::switcher::NamespaceRow;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::Permission;
 use muster_wire::Form;
 
@@ -57,7 +57,7 @@ impl Row {
     }
 
     /// The permission in words.
-    fn summary(&self, texts: Texts, namespaces: &[NamespaceRow]) -> Markup {
+    fn summary(&self, texts: Texts, namespaces: &[NamespaceRow]) -> Html {
         let word = |words: [(&str, &'static str); 4], value: &str| {
             words
                 .into_iter()
@@ -81,7 +81,7 @@ impl Row {
     }
 
     /// Only a browser without the script shows the spare row. The script copies it.
-    fn render(&self, texts: Texts, namespaces: &[NamespaceRow], is_spare: bool) -> Markup {
+    fn render(&self, texts: Texts, namespaces: &[NamespaceRow], is_spare: bool) -> Html {
         let choose = |name: &str, label: &str, chosen: &str, choices: &[(&str, &str)]| {
             html! { label { small { (label) } select name=(name) {
                 @for (value, text) in choices { option value=(value) selected[*value == chosen] { (text) } }
@@ -125,14 +125,14 @@ fn kinds(texts: Texts) -> [(&'static str, &'static str); 4] {
 }
 
 /// The permissions in `lines` in words, with the names of the namespaces. Each line itself appears under the pointer.
-pub(crate) fn summaries(texts: Texts, lines: &[String], namespaces: &[NamespaceRow]) -> Markup {
+pub(crate) fn summaries(texts: Texts, lines: &[String], namespaces: &[NamespaceRow]) -> Html {
     html! { @for line in lines {
         div title=(line) { @match Row::parse(line) { Some(row) => (row.summary(texts, namespaces)), None => (line) } }
     } }
 }
 
 /// The fields for the permissions in `lines`, and for one more. Only a new role gets a proposal that allows something.
-pub(crate) fn fields(texts: Texts, lines: &str, namespaces: &[NamespaceRow], is_new: bool) -> Markup {
+pub(crate) fn fields(texts: Texts, lines: &str, namespaces: &[NamespaceRow], is_new: bool) -> Html {
     let (mut rows, mut others) = (Vec::new(), Vec::new());
     for line in lines.lines() {
         match Row::parse(line).filter(|_| rows.len() < ROWS_MAX) {

@@ -9,7 +9,7 @@ use crate::request::failure::show_again;
 use crate::request::forms::NameForm;
 use crate::request::frame::frame;
 use crate::request::visit::{Visit, page, see_other};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use schemars::JsonSchema;
@@ -67,7 +67,7 @@ pub(super) async fn make_keys(call: Visit) -> Result<Reply, Failure> {
 }
 
 /// Asks whether an OAuth2 client gets a new secret.
-pub(crate) fn new_client_secret(frame: &Frame, id: &str, refused: Option<&FormError>) -> Markup {
+pub(crate) fn new_client_secret(frame: &Frame, id: &str, refused: Option<&FormError>) -> Html {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="name" value=(id);
@@ -80,7 +80,7 @@ pub(crate) fn new_client_secret(frame: &Frame, id: &str, refused: Option<&FormEr
 }
 
 /// Asks whether new keys sign all tokens.
-pub(crate) fn new_signing_keys(frame: &Frame, refused: Option<&FormError>) -> Markup {
+pub(crate) fn new_signing_keys(frame: &Frame, refused: Option<&FormError>) -> Html {
     let (texts, back) = (frame.texts(), AccountKind::Client.page());
     let fields = html! { p { (texts.new_keys_are()) } };
     let buttons = buttons(texts.new_keys(), texts.end_everybody());
@@ -96,7 +96,7 @@ pub(crate) fn new_signing_keys(frame: &Frame, refused: Option<&FormError>) -> Ma
 }
 
 /// The second button also ends what the old secret has allowed.
-fn buttons(make: &str, end: &str) -> Markup {
+fn buttons(make: &str, end: &str) -> Html {
     html! {
         button.main autofocus { (make) }
         button.main.bad name="end" value="true" { (end) }

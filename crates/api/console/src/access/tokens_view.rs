@@ -6,7 +6,7 @@ use crate::html::format::{action_on, age, hidden_fields, link, search_field, tim
 use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::question::question;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_auth::Authorization;
 
 /// The most tokens or accounts on a page.
@@ -21,7 +21,7 @@ fn holder(texts: Texts, row: &Authorization) -> &str {
 }
 
 /// A search on a tab of the page for access control.
-pub(crate) fn search_form(texts: Texts, tab: &str, label: &str, search: &str) -> Markup {
+pub(crate) fn search_form(texts: Texts, tab: &str, label: &str, search: &str) -> Html {
     html! {
         form #find .find.inner role="search" action="access" {
             (hidden_fields(&[("tab", tab)]))
@@ -32,7 +32,7 @@ pub(crate) fn search_form(texts: Texts, tab: &str, label: &str, search: &str) ->
 }
 
 /// Lists the newest tokens that the search finds.
-pub(crate) fn list(texts: Texts, rows: &[Authorization], search: &str, now_ms: u64) -> Markup {
+pub(crate) fn list(texts: Texts, rows: &[Authorization], search: &str, now_ms: u64) -> Html {
     let row = |row: &Authorization| {
         let seconds_left = row.expires_ms.saturating_sub(now_ms) / 1_000;
         html! {
@@ -72,7 +72,7 @@ pub(crate) fn list(texts: Texts, rows: &[Authorization], search: &str, now_ms: u
 }
 
 /// Asks whether to end all tokens of a row.
-pub(crate) fn end_tokens(frame: &Frame, row: &Authorization, refused: Option<&FormError>) -> Markup {
+pub(crate) fn end_tokens(frame: &Frame, row: &Authorization, refused: Option<&FormError>) -> Html {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="id" value=(row.id);

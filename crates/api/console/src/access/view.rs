@@ -10,7 +10,7 @@ use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::question::question;
 use crate::html::switcher::NamespaceRow;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_admin_model::logins::Logins;
 use muster_auth::{Authorization, OAuthClient, User};
 use schemars::JsonSchema;
@@ -50,7 +50,7 @@ impl AccessPage {
     /// The most accounts or tokens on a page.
     pub(crate) const SHOWN: usize = tokens_view::SHOWN;
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         frame.live(
             texts.access(),
@@ -90,7 +90,7 @@ impl AccessPage {
         )
     }
 
-    fn tabs(&self, texts: Texts) -> Markup {
+    fn tabs(&self, texts: Texts) -> Html {
         let tab = |name: &str, label: &str, is_current: bool| {
             html! { a href=(link("access", &[("tab", name)])) aria-current=[is_current.then_some("page")] { (label) } }
         };
@@ -112,8 +112,8 @@ impl AccessPage {
         tab: &str,
         heads: [&str; N],
         rows: &'r [R],
-        cells: impl Fn(&'r R) -> (AccountKind, &'r String, [Markup; N]),
-    ) -> Markup {
+        cells: impl Fn(&'r R) -> (AccountKind, &'r String, [Html; N]),
+    ) -> Html {
         let is_searched = !self.search.is_empty();
         html! {
             @if is_searched || rows.len() > 10 { (tokens_view::search_form(texts, tab, texts.search_names(), &self.search)) }
@@ -125,7 +125,7 @@ impl AccessPage {
     }
 
     /// The buttons of the tab.
-    fn buttons(&self, texts: Texts) -> Markup {
+    fn buttons(&self, texts: Texts) -> Html {
         html! { @match self.rows {
             AccessRows::Users(_) => (add(AccountKind::User, texts.new_user())),
             AccessRows::Roles(..) => (add(AccountKind::Role, texts.new_role())),
@@ -147,11 +147,11 @@ pub(super) fn client_lists(client: &OAuthClient) -> [String; 3] {
     ]
 }
 
-fn text(text: &str) -> Markup {
+fn text(text: &str) -> Html {
     html! { (text) }
 }
 
-fn add(kind: AccountKind, label: &str) -> Markup {
+fn add(kind: AccountKind, label: &str) -> Html {
     html! { a.btn.main href=(link("account", &[("kind", kind.as_str())])) data-dialog { (label) "…" } }
 }
 
@@ -160,8 +160,8 @@ fn table<'r, R, const N: usize>(
     texts: Texts,
     heads: [&str; N],
     rows: &'r [R],
-    cells: impl Fn(&'r R) -> (AccountKind, &'r String, [Markup; N]),
-) -> Markup {
+    cells: impl Fn(&'r R) -> (AccountKind, &'r String, [Html; N]),
+) -> Html {
     let row = |row: &'r R| {
         let (kind, name, cells) = cells(row);
         html! {
@@ -268,7 +268,7 @@ impl AccountQuestion {
         })
     }
 
-    fn role_fields(&self, texts: Texts) -> Markup {
+    fn role_fields(&self, texts: Texts) -> Html {
         let held = self.roles.split(", ");
         let (known, others): (Vec<_>, Vec<_>) =
             held.partition(|role| self.known_roles.iter().any(|known| known == role));
@@ -291,7 +291,7 @@ impl AccountQuestion {
         short_id('b', &(&self.roles, &self.permissions, &self.scopes, &self.audiences))
     }
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (texts, kind) = (frame.texts(), self.kind);
         let title = match kind {
             AccountKind::User if self.is_new => texts.new_user().to_owned(),
@@ -353,7 +353,7 @@ impl AccountQuestion {
 }
 
 /// Asks whether to delete an account.
-pub(crate) fn delete_account(frame: &Frame, kind: AccountKind, name: &str, refused: Option<&FormError>) -> Markup {
+pub(crate) fn delete_account(frame: &Frame, kind: AccountKind, name: &str, refused: Option<&FormError>) -> Html {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="kind" value=(kind.as_str());
@@ -373,7 +373,7 @@ pub(crate) fn delete_account(frame: &Frame, kind: AccountKind, name: &str, refus
 }
 
 /// Shows the secret of a client, or the generated password of a user. Nobody can read it later.
-pub(crate) fn new_secret(frame: &Frame, kind: AccountKind, name: &str, secret: &str) -> Markup {
+pub(crate) fn new_secret(frame: &Frame, kind: AccountKind, name: &str, secret: &str) -> Html {
     let (texts, page) = (frame.texts(), kind.page());
     frame.around(
         name,

@@ -10,7 +10,7 @@ use crate::html::frame::Section;
 use crate::request::frame::frame;
 use crate::request::namespace::listed_namespace;
 use crate::request::visit::{Visit, page};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::Version;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -122,7 +122,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 }
 
 impl Timeline {
-    fn render(&self, texts: Texts) -> Markup {
+    fn render(&self, texts: Texts) -> Html {
         let instances = self.instances.rows.iter().map(Row::Instance);
         let writes = self.writes.iter().map(|(key, version)| Row::Config(key, version));
         let mut rows: Vec<_> = instances.chain(writes).collect();
@@ -163,7 +163,7 @@ impl Timeline {
         }
     }
 
-    fn kinds(&self, texts: Texts) -> Markup {
+    fn kinds(&self, texts: Texts) -> Html {
         html! { ul.sieve aria-label=(texts.kind()) {
             @for (kind, label) in [("", texts.all()), (INSTANCES, texts.instances()), (CONFIGS, texts.configs())] {
                 li { a href=(link_in("changes", &self.namespace, &[("q", &self.form.q), ("is", kind)]))
@@ -172,7 +172,7 @@ impl Timeline {
         } }
     }
 
-    fn table(&self, texts: Texts, rows: &[Row<'_>]) -> Markup {
+    fn table(&self, texts: Texts, rows: &[Row<'_>]) -> Html {
         html! { table.fit {
             thead { tr {
                 th scope="col" { (texts.time()) }
@@ -190,7 +190,7 @@ impl Timeline {
     }
 }
 
-fn write_row(texts: Texts, key: &ConfigKey, version: &Version, now_ms: u64) -> Markup {
+fn write_row(texts: Texts, key: &ConfigKey, version: &Version, now_ms: u64) -> Html {
     let entry = &version.entry;
     let name = texts.version_number(entry.version);
     html! { tr id=(short_id('v', &(key, entry.version))) {

@@ -4,7 +4,7 @@ use crate::html::format::{age, or_dash, time, with_time, wrappable};
 use crate::html::frame::Frame;
 use crate::html::{Texts, bars};
 use crate::request::key::{link_about, service_link};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_operations::change_progress::Progress;
 use muster_operations::recent_changes::Change;
 
@@ -32,7 +32,7 @@ impl ChangeRow {
         link_about(page, &self.change.service, &[parameter])
     }
 
-    fn values(&self, texts: Texts) -> Markup {
+    fn values(&self, texts: Texts) -> Html {
         let shown = |value: &Option<String>| value.clone().unwrap_or_else(|| texts.no_details().to_owned());
         html! { @for value in &self.change.record.values {
             " " span.pair {
@@ -43,7 +43,7 @@ impl ChangeRow {
     }
 
     /// Why it has happened, and who has asked for it.
-    fn cause(&self, texts: Texts) -> Markup {
+    fn cause(&self, texts: Texts) -> Html {
         let record = &self.change.record;
         html! {
             (texts.cause_of(&record.cause, &record.event))
@@ -74,12 +74,12 @@ impl ChangeList {
     }
 
     /// All members know each change. Who has asked for it and who was told is known only to those that were involved.
-    pub(super) fn missing(&self, texts: Texts) -> Markup {
+    pub(super) fn missing(&self, texts: Texts) -> Html {
         html! { @for member in &self.silent { p.note.warn { (texts.changes_of_silent(*member)) } } }
     }
 
     /// The changes of one service.
-    pub(crate) fn render(&self, texts: Texts) -> Markup {
+    pub(crate) fn render(&self, texts: Texts) -> Html {
         html! {
             (self.missing(texts))
             div.card {
@@ -102,7 +102,7 @@ impl ChangeList {
         }
     }
 
-    pub(super) fn row(&self, texts: Texts, row: &ChangeRow, with_service: bool) -> Markup {
+    pub(super) fn row(&self, texts: Texts, row: &ChangeRow, with_service: bool) -> Html {
         let (Change { service, record }, id) = (&row.change, row.change.id().to_string());
         html! {
             tr id=(bars::short_id('c', &id)) {
@@ -139,7 +139,7 @@ pub(crate) enum Delivery {
 }
 
 impl Delivery {
-    pub(crate) fn render(self, texts: Texts) -> Markup {
+    pub(crate) fn render(self, texts: Texts) -> Html {
         html! { @match self {
             Delivery::Confirmed => span.well { (texts.confirmed()) },
             Delivery::Polled => span.warn { (texts.only_polls()) },
@@ -180,7 +180,7 @@ pub(crate) struct ChangePage {
 }
 
 /// Lists the first ones of `total` subscribers.
-fn deliveries(texts: Texts, rows: &[DeliveryRow], total: usize) -> Markup {
+fn deliveries(texts: Texts, rows: &[DeliveryRow], total: usize) -> Html {
     let ms = |time: Option<u64>| html! { @match time { Some(ms) => { (ms) " ms" }, None => (texts.no_details()) } };
     html! {
         table.fit {
@@ -213,7 +213,7 @@ impl ChangePage {
     /// The most subscribers on a page.
     pub(crate) const SIZE: usize = 200;
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (texts, change) = (frame.texts(), &self.change);
         let Change { service, record } = &change.change;
         let content = html! {

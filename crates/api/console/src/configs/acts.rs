@@ -17,7 +17,7 @@ use crate::request::failure::{form_error, show_again};
 use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Entry, Error, Expect, Promotion, Rollback, RollbackTarget, Rule, Store};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -197,7 +197,7 @@ impl Question {
     }
 
     /// Why a promotion must be forced, with what each side has changed.
-    fn conflict(&self, texts: Texts, reveal: Option<&Markup>, has_error: bool) -> Option<Markup> {
+    fn conflict(&self, texts: Texts, reveal: Option<&Html>, has_error: bool) -> Option<Html> {
         let promotion = self.promotion.as_ref()?;
         let reason = Error::NotMerged(promotion.obstacle.clone()?).to_message();
         let sides = [
@@ -215,7 +215,7 @@ impl Question {
     }
 
     /// Leads to the other plan of a rollback that depends on the gray releases.
-    fn choice_of_grays(&self, texts: Texts, act: &str) -> Markup {
+    fn choice_of_grays(&self, texts: Texts, act: &str) -> Html {
         let version = self.params.version.to_string();
         let link = |keeps| {
             link_to(

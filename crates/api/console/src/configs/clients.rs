@@ -5,7 +5,7 @@ use crate::html::Texts;
 use crate::html::format::or_dash;
 use crate::html::icons::icon;
 use crate::html::number::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_operations::config_listeners::{Delivery, ListenerStatus};
 
 /// The outdated clients that the summary names.
@@ -14,7 +14,7 @@ const ROWS_MAX: usize = 500;
 
 /// "38 of 40 clients have this version", with the names of the others. `kept` clients lack the last change of the main
 /// content, because they get a gray release.
-pub(super) fn summary(texts: Texts, delivery: &Delivery, kept: usize) -> Markup {
+pub(super) fn summary(texts: Texts, delivery: &Delivery, kept: usize) -> Html {
     let (current, total) = (delivery.current(), delivery.clients.len());
     let (tone, shape) = if delivery.is_complete() && kept == 0 {
         ("well", "check")
@@ -47,7 +47,7 @@ pub(super) enum Subject {
     Config,
 }
 
-pub(super) fn table(texts: Texts, clients: &[ListenerStatus], subject: Subject) -> Markup {
+pub(super) fn table(texts: Texts, clients: &[ListenerStatus], subject: Subject) -> Html {
     if clients.is_empty() {
         return nothing(texts.no_listeners());
     }

@@ -10,7 +10,7 @@ use crate::html::notice::FormError;
 use crate::html::question::question;
 use crate::request::failure::show_again;
 use crate::request::visit::{Visit, see_other};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{ApprovalError, Decision, Error, NOTE_CHARS_MAX, Proposal, ProposalState};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -50,7 +50,7 @@ fn may_write_all(call: &Visit, proposal: &Proposal) -> bool {
 }
 
 /// The decisions that this visitor may make.
-pub(super) fn buttons(call: &Visit, texts: Texts, proposal: &Proposal) -> Markup {
+pub(super) fn buttons(call: &Visit, texts: Texts, proposal: &Proposal) -> Html {
     let is_allowed = |decision: &Decision| {
         let has_permission = *decision == Decision::Withdrawn || may_write_all(call, proposal);
         has_permission && call.configs.check_decision(&call.context, proposal, *decision).is_ok()

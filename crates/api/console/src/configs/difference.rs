@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::html::number::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::Entry;
 use muster_config_files::{Change, Line, Secrets, diff};
 use muster_model::ConfigDraft;
@@ -14,7 +14,7 @@ pub(super) fn draft_of(entry: Option<&Entry>) -> ConfigDraft {
 }
 
 /// The changed details and lines. Secrets are masked if there is a link or a button to `reveal` them.
-pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, reveal: Option<&Markup>) -> Markup {
+pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, reveal: Option<&Html>) -> Html {
     let secrets = if reveal.is_some() {
         Secrets::Masked
     } else {
@@ -55,7 +55,7 @@ pub(super) fn difference(texts: Texts, old: &ConfigDraft, new: &ConfigDraft, rev
 }
 
 /// An unchanged line has a twin for the right side, which the style sheet shows only side by side.
-fn rows(line: &Line) -> Markup {
+fn rows(line: &Line) -> Html {
     let (classes, sign): (&[&str], _) = match line.change {
         Change::Same => (&["same", "twin"], ""),
         Change::Removed => (&["minus"], "−"),
@@ -71,12 +71,12 @@ fn rows(line: &Line) -> Markup {
 }
 
 /// The link to the same page with its secrets. `None` if it shows them.
-pub(super) fn reveal_link(texts: Texts, here: &str, is_shown: bool) -> Option<Markup> {
+pub(super) fn reveal_link(texts: Texts, here: &str, is_shown: bool) -> Option<Html> {
     (!is_shown).then(|| html! { a href={ (here) "&secrets=true" } { (texts.show_secrets()) } })
 }
 
 /// The same for a form that is sent again.
-pub(super) fn reveal_button(texts: Texts, is_shown: bool) -> Option<Markup> {
+pub(super) fn reveal_button(texts: Texts, is_shown: bool) -> Option<Html> {
     (!is_shown).then(|| {
         html! {
             // The Enter key in a field presses the first button of its form. It must not reveal the secrets.

@@ -17,7 +17,7 @@ use crate::html::notice::FormError;
 use crate::request::key::namespace;
 use crate::request::visit::{Visit, options};
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Entry, Expect, Gray, RebasedFile, Rule};
 use muster_config_files::{PastedMask, SyntaxError, check_masks, check_syntax, format_of};
 use muster_http::extract::Params;
@@ -95,7 +95,7 @@ impl EditorForm {
     }
 
     /// Takes the text of a proposal, merged with what has changed since. Returns a warning if both conflict.
-    fn fill_from(&mut self, call: &Visit, key: &ConfigKey, id: &str) -> Result<Markup, Failure> {
+    fn fill_from(&mut self, call: &Visit, key: &ConfigKey, id: &str) -> Result<Html, Failure> {
         let (proposal, _) = call.configs.proposal(&call.context, id)?;
         let files = call.configs.rebase(&call.context, id)?;
         let is_editable = |file: &&RebasedFile| file.changes.is_empty() || editable_text(&file.changes).is_some();
@@ -214,7 +214,7 @@ impl EditorForm {
         call: &Visit,
         names: &ConfigParams,
         review: Option<&Review>,
-        note: &Markup,
+        note: &Html,
     ) -> Result<Reply, Failure> {
         let (frame, namespace) = (frame(call), namespace(&call.form)?);
         let (texts, key) = (frame.texts(), names.key().ok().filter(|_| self.basis.is_some()));
@@ -269,7 +269,7 @@ impl EditorForm {
         Ok(page(frame.around(&title, &content)))
     }
 
-    fn fields(&self, texts: Texts, names: &ConfigParams) -> Markup {
+    fn fields(&self, texts: Texts, names: &ConfigParams) -> Html {
         let usual = GroupName::default_group();
         let line = |name: &str, label: &str, value: &str| {
             html! { label { b { (label) } input name=(name) value=(value) autocomplete="off" spellcheck="false"; } }
@@ -293,7 +293,7 @@ impl EditorForm {
     }
 
     /// The choice of the clients. A gray version stays one of its kind.
-    fn audience(&self, texts: Texts) -> Markup {
+    fn audience(&self, texts: Texts) -> Html {
         let kinds = rule_kinds(texts)
             .into_iter()
             .filter(|(kind, ..)| self.gray.is_empty() || *kind == self.kind);
@@ -352,7 +352,7 @@ impl Review {
         options.finish(call, &store, &link_to("config", &self.key, &[])).await
     }
 
-    fn render(&self, call: &Visit, texts: Texts, typed: &EditorForm) -> Markup {
+    fn render(&self, call: &Visit, texts: Texts, typed: &EditorForm) -> Html {
         let (reveal, base) = (reveal_button(texts, typed.secrets), draft_of(self.base.as_ref()));
         let is_overtaken = self.revision() != typed.basis;
         let is_risky = is_overtaken || self.mistake.is_some();

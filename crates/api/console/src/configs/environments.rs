@@ -10,7 +10,7 @@ use crate::html::number::grouped;
 use crate::html::switcher::{NamespaceRow, options};
 use crate::request::key::namespace;
 use crate::request::visit::Visit;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::Entry;
 use muster_config_files::{FileComparison, KeyFormat, KeyRow, KeyState, Remark, likely_partners};
 use muster_http::failure::Failure;
@@ -134,7 +134,7 @@ fn files<'a>(
     pairs.into_iter().chain(extra).map(both).collect()
 }
 
-fn table(call: &Visit, texts: Texts, pairing: &Pairing, files: Vec<[File<'_>; 2]>) -> Markup {
+fn table(call: &Visit, texts: Texts, pairing: &Pairing, files: Vec<[File<'_>; 2]>) -> Html {
     let total = files.len();
     let ends_ms = call.server.clock.wall_ms() + COUNTING_MS_MAX;
     let mut rows: Vec<_> = files
@@ -206,7 +206,7 @@ fn finding_in(rows: &[KeyRow]) -> Finding {
     }
 }
 
-fn row(texts: Texts, pairing: &Pairing, finding: &Finding, [source, target]: &[File<'_>; 2]) -> Markup {
+fn row(texts: Texts, pairing: &Pairing, finding: &Finding, [source, target]: &[File<'_>; 2]) -> Html {
     let [from, into] = pairing.labels(texts);
     let (tone, state) = match finding {
         Finding::LacksKeys(count) => ("warn", texts.keys_lack(&into, *count)),
@@ -236,7 +236,7 @@ fn row(texts: Texts, pairing: &Pairing, finding: &Finding, [source, target]: &[F
     } }
 }
 
-fn actions(texts: Texts, pairing: &Pairing, source: &File<'_>, target: &File<'_>) -> Markup {
+fn actions(texts: Texts, pairing: &Pairing, source: &File<'_>, target: &File<'_>) -> Html {
     let key = &source.key;
     let declared = target.entry.into_iter().chain(source.entry).map(|it| &*it.format);
     let has_keys = KeyFormat::of(key, declared.clone()).is_some() || KeyFormat::is_undeclared(key, declared);

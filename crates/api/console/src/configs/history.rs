@@ -3,12 +3,12 @@
 use super::parts::{audience, author, key_fields, link_to, nothing, operation_of, review_mark};
 use crate::html::Texts;
 use crate::html::format::{action_on, age, or_dash};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Operation, Store, Version};
 use muster_model::ConfigKey;
 
 /// The table of all versions, in which two can be chosen for a comparison.
-pub(super) fn table(texts: Texts, key: &ConfigKey, versions: &[Version], may_change: bool, now_ms: u64) -> Markup {
+pub(super) fn table(texts: Texts, key: &ConfigKey, versions: &[Version], may_change: bool, now_ms: u64) -> Html {
     if versions.is_empty() {
         return nothing(texts.none_yet());
     }

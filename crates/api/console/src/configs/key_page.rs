@@ -6,11 +6,11 @@ use super::options::WriteParams;
 use super::pairs::{moved, profile_fields};
 use super::parts::{frame, link_to, nothing, page, path};
 use super::selection::selector;
-use crate::html::Texts;
 use crate::html::format::{action_on, hidden_fields};
 use crate::html::number::grouped;
+use crate::html::{Texts, bytes_in};
 use crate::request::visit::Visit;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config_files::Dialect;
 use muster_http::reply::Reply;
 use muster_model::ConfigKey;
@@ -18,7 +18,7 @@ use muster_model::ConfigKey;
 const NOTES_MAX: usize = 50;
 
 impl KeyPage {
-    pub(super) fn render(&self, call: &Visit, options: &WriteParams, review: &Markup) -> Reply {
+    pub(super) fn render(&self, call: &Visit, options: &WriteParams, review: &Html) -> Reply {
         let frame = frame(call);
         let texts = frame.texts();
         let Self { pairing, found, .. } = self;
@@ -49,13 +49,13 @@ impl KeyPage {
                         (options.note_field(texts))
                         div.acts.grows {
                             a.btn href=(pairing.link_to_comparison()) { (texts.cancel()) }
-                            button #check .main[review.0.is_empty()] { (texts.preview()) }
+                            button #check .main[bytes_in(review) == 0] { (texts.preview()) }
                         }
                     } }
                 }
                 div #review .first tabindex="-1" {
                     @if self.has_lost_ticks(call) { p.note.warn role="alert" { (texts.ticks_are_lost()) } }
-                    @if !review.0.is_empty() { (self.slips(texts)) (review) }
+                    @if bytes_in(review) > 0 { (self.slips(texts)) (review) }
                 }
             }
         };
@@ -66,7 +66,7 @@ impl KeyPage {
         matches!(self.origin, Origin::Export)
     }
 
-    fn file_links(&self, texts: Texts, source: &ConfigKey) -> Markup {
+    fn file_links(&self, texts: Texts, source: &ConfigKey) -> Html {
         let pairing = &self.pairing;
         let renamed = pairing.profiles.as_ref().and_then(|it| it.renamed(source));
         let target = moved(renamed.as_ref().unwrap_or(source), &pairing.into);
@@ -78,7 +78,7 @@ impl KeyPage {
         } }
     }
 
-    fn upload_fields(&self, call: &Visit, texts: Texts) -> Markup {
+    fn upload_fields(&self, call: &Visit, texts: Texts) -> Html {
         let option =
             |field: &str, value: &str| html! { option selected[call.form.optional(field) == Some(value)] { (value) } };
         let is_dump = call.form.optional("file").is_some_and(|name| name.contains(".sql"));
@@ -100,7 +100,7 @@ impl KeyPage {
         } }
     }
 
-    fn notes(&self, texts: Texts, selection: (&str, &str)) -> Markup {
+    fn notes(&self, texts: Texts, selection: (&str, &str)) -> Html {
         let found = &self.found;
         html! { div #notes {
             @for suggestion in &found.suggestions { div.note.warn.head {
@@ -120,7 +120,7 @@ impl KeyPage {
         } }
     }
 
-    fn group(&self, texts: Texts, rows: &[Row]) -> Markup {
+    fn group(&self, texts: Texts, rows: &[Row]) -> Html {
         let group = rows[0].group;
         let [tone, title, explanation] = group.look(texts);
         let [from, into] = self.pairing.labels(texts);
@@ -160,7 +160,7 @@ impl KeyPage {
     }
 
     /// Names what the visitor has entered in vain, and the doubtful values that go over as they are.
-    fn slips(&self, texts: Texts) -> Markup {
+    fn slips(&self, texts: Texts) -> Html {
         let rows = &self.found.rows;
         let names =
             |is_meant: fn(&&Row) -> bool| Vec::from_iter(rows.iter().filter(is_meant).map(|row| &*row.name)).join(", ");

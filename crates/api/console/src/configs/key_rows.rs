@@ -1,10 +1,10 @@
 //! One key on the page of keys: its group, its fields, and what the visitor has chosen in them.
 
-use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::{action_on, wrappable};
+use crate::html::{Texts, bytes_in};
 use crate::request::visit::Visit;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config_files::{KeyAction, KeyRow, KeyState, Remark, Secrets, Side};
 use muster_model::ConfigKey;
 
@@ -103,7 +103,7 @@ pub(super) struct Row {
     /// Whether it is ticked with a value of the source that a person should check.
     pub(super) copies_risky_value: bool,
     pub(super) is_refused: bool,
-    pub(super) markup: Markup,
+    pub(super) markup: Html,
 }
 
 impl Row {
@@ -132,7 +132,7 @@ impl Row {
     }
 
     pub(super) fn bytes(&self) -> usize {
-        self.markup.0.len()
+        bytes_in(&self.markup)
     }
 }
 
@@ -141,7 +141,7 @@ fn needs_own_tick(row: &KeyRow) -> bool {
     row.state == KeyState::Differs && row.is_risky_to_copy()
 }
 
-fn render(texts: Texts, row: &KeyRow, choice: &Choice, has_box: bool, refusal: Option<&str>) -> Markup {
+fn render(texts: Texts, row: &KeyRow, choice: &Choice, has_box: bool, refusal: Option<&str>) -> Html {
     let verb = match row.state {
         KeyState::Missing => texts.add_key(),
         KeyState::Differs | KeyState::Spelling | KeyState::Equal => texts.replace_key(),
@@ -174,7 +174,7 @@ fn render(texts: Texts, row: &KeyRow, choice: &Choice, has_box: bool, refusal: O
     } }
 }
 
-fn value_field(texts: Texts, row: &KeyRow, choice: &Choice) -> Markup {
+fn value_field(texts: Texts, row: &KeyRow, choice: &Choice) -> Html {
     let label = texts.value_of_key(&row.name);
     let hint = row.is_secret.then(|| texts.secret_value_is());
     let text = choice.typed.as_deref().unwrap_or(offered(row));

@@ -12,7 +12,7 @@ use crate::html::format::{action_on, age, hidden_fields, wrappable};
 use crate::html::number::grouped;
 use crate::request::namespace::listed_namespace;
 use crate::request::visit::{Visit, may};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Entry, Page, Proposal, ProposalState, Protection};
 use muster_config_files::mask;
 use muster_http::endpoint::WRITE;
@@ -109,7 +109,7 @@ impl List<'_> {
         )
     }
 
-    fn render(&self) -> Result<Markup, Failure> {
+    fn render(&self) -> Result<Html, Failure> {
         let (texts, query, found) = (self.texts, &self.query, self.find()?);
         let may_write = may(self.call, WRITE, Resource::Namespace(&self.namespace));
         let may_change = may_write || protections::cover_part_of(&self.protections, &self.namespace);
@@ -146,7 +146,7 @@ impl List<'_> {
     }
 
     /// The filters, and what can be done with all `total` results.
-    fn toolbar(&self, total: usize) -> Markup {
+    fn toolbar(&self, total: usize) -> Html {
         let (texts, query) = (self.texts, &self.query);
         let of_results = |page: &str| link_in(page, &self.namespace, &[("q", &query.q)]);
         html! { div.toolbar {
@@ -170,7 +170,7 @@ impl List<'_> {
     }
 
     /// The head of a column, which sorts the list. Deleted configurations are always sorted by time.
-    fn column(&self, sort: &str, label: &str) -> Markup {
+    fn column(&self, sort: &str, label: &str) -> Html {
         let is_sorted = (sort == BY_TIME) == self.is_by_time();
         let direction = if sort == BY_TIME { "descending" } else { "ascending" };
         let target = link_in("configs", &self.namespace, &[("q", &self.query.q), ("sort", sort)]);
@@ -179,7 +179,7 @@ impl List<'_> {
         } }
     }
 
-    fn table(&self, found: &Page) -> Markup {
+    fn table(&self, found: &Page) -> Html {
         let texts = self.texts;
         html! {
             table.fit {
@@ -200,7 +200,7 @@ impl List<'_> {
         }
     }
 
-    fn row(&self, key: &ConfigKey, entry: &Entry) -> Markup {
+    fn row(&self, key: &ConfigKey, entry: &Entry) -> Html {
         let (texts, is_deleted) = (self.texts, self.query.deleted);
         let grays = self.call.configs.grays(&self.call.context, key);
         let is_waiting = |it: &&Proposal| it.state == ProposalState::Open && it.keys.contains(key);
@@ -258,7 +258,7 @@ impl List<'_> {
         Some((place + 1, line))
     }
 
-    fn foot(&self, found: &Page) -> Markup {
+    fn foot(&self, found: &Page) -> Html {
         let (texts, query, page) = (self.texts, &self.query, self.query.page.max(1));
         let last = self.offset + found.entries.len();
         html! {

@@ -12,7 +12,7 @@ use crate::html::Texts;
 use crate::html::format::{age, or_dash};
 use crate::html::number::grouped;
 use crate::request::visit::Visit;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::Entry;
 use muster_config_files::mask;
 use muster_http::extract::Params;
@@ -108,7 +108,7 @@ pub(crate) async fn show(
     Ok(page(frame.live(key.id.as_str(), &whole)))
 }
 
-fn head(call: &Visit, texts: Texts, key: &ConfigKey, exists: bool, may_change: bool) -> Markup {
+fn head(call: &Visit, texts: Texts, key: &ConfigKey, exists: bool, may_change: bool) -> Html {
     let is_protected = !protections::reviewers_of(&visible_protections(call), &[key]).is_empty();
     let protect = link_in(
         "protect-configs",
@@ -127,7 +127,7 @@ fn head(call: &Visit, texts: Texts, key: &ConfigKey, exists: bool, may_change: b
     }
 }
 
-fn content(texts: Texts, entry: &Entry, reveal: Option<Markup>, now_ms: u64) -> Markup {
+fn content(texts: Texts, entry: &Entry, reveal: Option<Html>, now_ms: u64) -> Html {
     let shown = match reveal {
         Some(_) => long_work(|| mask(&entry.content)),
         None => entry.content.to_string(),
@@ -157,7 +157,7 @@ fn content(texts: Texts, entry: &Entry, reveal: Option<Markup>, now_ms: u64) -> 
 }
 
 /// A gray release that is running, with what can be done to it.
-fn gray(texts: Texts, key: &ConfigKey, version: &Entry, delivery: Option<&Delivery>, may_change: bool) -> Markup {
+fn gray(texts: Texts, key: &ConfigKey, version: &Entry, delivery: Option<&Delivery>, may_change: bool) -> Html {
     let Some(gray) = &version.gray else { return html! {} };
     let all = delivery.into_iter().flat_map(|delivery| &delivery.clients);
     let own: Vec<_> = all.filter(|client| client.gray.as_ref() == Some(&gray.name)).collect();

@@ -4,7 +4,7 @@ use super::parts::{audience, link_to_proposal};
 use super::proposing::{Outcome, may_withdraw};
 use crate::html::Texts;
 use crate::request::visit::{Visit, see_other};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Gray, NOTE_CHARS_MAX, Proposal, Rollback, Store, WriteMode, WriteOptions};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -119,12 +119,12 @@ impl WriteParams {
         })?)
     }
 
-    pub(super) fn note_field(&self, texts: Texts) -> Markup {
+    pub(super) fn note_field(&self, texts: Texts) -> Html {
         html! { label { b { (texts.write_note()) } input name="note" value=(self.note) maxlength=(NOTE_CHARS_MAX) autocomplete="off"; } }
     }
 
     /// Names the gray releases whose clients do not get a publication, and offers to end them.
-    pub(super) fn gray_warning(&self, texts: Texts, grays: &[(&ConfigKey, &Gray)]) -> Markup {
+    pub(super) fn gray_warning(&self, texts: Texts, grays: &[(&ConfigKey, &Gray)]) -> Html {
         html! { @if !grays.is_empty() {
             p.note.warn { (texts.grays_come_first()) }
             ul.facts {
@@ -135,26 +135,26 @@ impl WriteParams {
         } }
     }
 
-    pub(super) fn cipher_warning(&self, texts: Texts, replaces_cipher_text: bool) -> Markup {
+    pub(super) fn cipher_warning(&self, texts: Texts, replaces_cipher_text: bool) -> Html {
         html! { @if replaces_cipher_text {
             p.note.warn { (texts.is_encrypted()) }
             (checkbox("plain_text", self.plain_text, texts.allow_plain_text()))
         } }
     }
 
-    pub(super) fn history_warning(&self, texts: Texts) -> Markup {
+    pub(super) fn history_warning(&self, texts: Texts) -> Html {
         html! {
             p.note.ill role="alert" { (texts.history_too_small()) }
             (checkbox("exceed_history", self.exceed_history, texts.exceed_history()))
         }
     }
 
-    pub(super) fn force_field(&self, texts: Texts) -> Markup {
+    pub(super) fn force_field(&self, texts: Texts) -> Html {
         checkbox("force", self.force, texts.force_promotion())
     }
 }
 
-fn checkbox(name: &str, is_checked: bool, label: &str) -> Markup {
+fn checkbox(name: &str, is_checked: bool, label: &str) -> Html {
     html! { div.choices { label { input type="checkbox" name=(name) value="true" checked[is_checked]; (label) } } }
 }
 
@@ -208,7 +208,7 @@ impl SideEffects {
         self.grays.iter().map(|(_, revision)| *revision).collect()
     }
 
-    pub(super) fn render(&self, texts: Texts, key: &ConfigKey, params: &WriteParams) -> Markup {
+    pub(super) fn render(&self, texts: Texts, key: &ConfigKey, params: &WriteParams) -> Html {
         let grays: Vec<_> = self.grays.iter().map(|(gray, _)| (key, gray)).collect();
         html! { (params.gray_warning(texts, &grays)) (params.cipher_warning(texts, self.replaces_cipher_text)) }
     }

@@ -4,7 +4,7 @@ use super::parts::link_in;
 use crate::html::Texts;
 use crate::html::number::grouped;
 use crate::request::visit::Visit;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Entry, Search};
 use muster_config_files::{ProfileError, Profiles, likely_partners};
 use muster_http::failure::Failure;
@@ -150,7 +150,7 @@ fn typed_profiles(call: &Visit) -> (&str, &str) {
         .unwrap_or((field("from_profile"), field("to_profile")))
 }
 
-pub(super) fn profile_fields(call: &Visit, texts: Texts) -> Markup {
+pub(super) fn profile_fields(call: &Visit, texts: Texts) -> Html {
     let (from, to) = typed_profiles(call);
     let fields = [
         ("from_profile", texts.source_profile(), from, "dev"),
@@ -168,7 +168,7 @@ pub(super) fn partner_warnings(
     texts: Texts,
     written: &BTreeSet<ConfigKey>,
     profiles: Option<&Profiles>,
-) -> Result<Markup, Failure> {
+) -> Result<Html, Failure> {
     let mut present = BTreeSet::new();
     for namespace in BTreeSet::from_iter(written.iter().map(|key| &key.namespace)) {
         let search = Search::all(namespace.clone());

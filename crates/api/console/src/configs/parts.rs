@@ -8,7 +8,7 @@ use crate::html::switcher::{NamespaceRow, count};
 use crate::request::key::{namespace_parameter, parameters_of};
 use crate::request::visit::{self, Visit};
 use crate::request::{frame, namespace};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Cause, Entry, Operation, Review, Rule, Version};
 use muster_http::endpoint::{READ, WRITE};
 use muster_http::failure::Failure;
@@ -60,7 +60,7 @@ pub(super) fn link_to_proposal(id: &str) -> String {
 }
 
 /// Hidden fields that name a configuration.
-pub(super) fn key_fields(key: &ConfigKey) -> Markup {
+pub(super) fn key_fields(key: &ConfigKey) -> Html {
     hidden_fields(&parameters(key))
 }
 
@@ -69,7 +69,7 @@ pub(super) fn frame(call: &Visit) -> Frame {
 }
 
 /// The response with a page. Browsers must not keep it on disk, because it can contain secrets.
-pub(super) fn page(page: Markup) -> Reply {
+pub(super) fn page(page: Html) -> Reply {
     visit::page(page).not_cached()
 }
 
@@ -90,7 +90,7 @@ pub(crate) fn namespaces(call: &Visit, chosen: &NamespaceId) -> Result<Vec<Names
 }
 
 /// The links above the title, down to the namespace or to a configuration in it.
-pub(super) fn path(texts: Texts, namespace: &NamespaceId, key: Option<&ConfigKey>) -> Markup {
+pub(super) fn path(texts: Texts, namespace: &NamespaceId, key: Option<&ConfigKey>) -> Html {
     html! {
         p.path {
             a href=(link_in("configs", namespace, &[])) { (texts.configs()) " / " (namespace) }
@@ -103,7 +103,7 @@ pub(super) fn path(texts: Texts, namespace: &NamespaceId, key: Option<&ConfigKey
 }
 
 /// The heading of one configuration on a page with several.
-pub(super) fn file_heading(key: &ConfigKey) -> Markup {
+pub(super) fn file_heading(key: &ConfigKey) -> Html {
     html! { h2.part.long.plain { a href=(link_to("config", key, &[])) { (key.id) } " " small { (key.namespace) " / " (key.group) } } }
 }
 
@@ -130,7 +130,7 @@ pub(crate) fn operation_of(texts: Texts, version: &Version) -> String {
 }
 
 /// Who has approved a version, or why it needed no approval. It follows the author.
-pub(crate) fn review_mark(texts: Texts, entry: &Entry) -> Markup {
+pub(crate) fn review_mark(texts: Texts, entry: &Entry) -> Html {
     let mark = match &entry.review {
         None => return html! {},
         // The reviewer has enlarged or promoted the rollout later. The same name twice would read as an approval of one's own change.
@@ -172,16 +172,16 @@ pub(super) fn rule_kinds(texts: Texts) -> [(&'static str, &'static str, &'static
 }
 
 /// Gives line numbers and highlighting to the `textarea` or the `pre` in `text`. The page needs [`editor_script`].
-pub(super) fn code(texts: Texts, format: &str, place: Option<String>, text: &Markup) -> Markup {
+pub(super) fn code(texts: Texts, format: &str, place: Option<String>, text: &Html) -> Html {
     html! { code-editor #code format=(format) place=[place] label=(texts.content()) phrases=(texts.editor_phrases()) { (text) } }
 }
 
-pub(super) fn editor_script() -> Markup {
+pub(super) fn editor_script() -> Html {
     html! { script #editor defer src=(EDITOR.link()) {} }
 }
 
 /// A card that says why there is no table.
-pub(super) fn nothing(text: &str) -> Markup {
+pub(super) fn nothing(text: &str) -> Html {
     html! { div.card { div.none { h2 { (text) } } } }
 }
 

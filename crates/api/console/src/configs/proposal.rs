@@ -8,7 +8,7 @@ use super::proposing::may_change;
 use crate::html::Texts;
 use crate::html::format::{age, link, or_dash};
 use crate::request::visit::Visit;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Caution, Decision, Entry, FileUndo, Gray, Proposal, ProposalState, ProposedChange, UndoEffect};
 use muster_config_files::mask;
 use muster_http::extract::Params;
@@ -77,14 +77,14 @@ pub(super) fn editable_text(changes: &[ProposedChange]) -> Option<&ConfigDraft> 
     }
 }
 
-pub(super) fn edit_link(call: &Visit, texts: Texts, proposal: &Proposal, changes: &[ProposedChange]) -> Markup {
+pub(super) fn edit_link(call: &Visit, texts: Texts, proposal: &Proposal, changes: &[ProposedChange]) -> Html {
     html! { @if editable_text(changes).is_some() && may_change(call, &changes[0].key) {
         a.btn href=(link_to("edit-config", &changes[0].key, &[("replaces", &proposal.id)])) { (texts.edit()) }
     } }
 }
 
 /// The link for a proposal that is not open any more. An approved one has the plan of its `undo`.
-fn next_step(call: &Visit, texts: Texts, proposal: &Proposal, undo: Option<&[FileUndo]>) -> Markup {
+fn next_step(call: &Visit, texts: Texts, proposal: &Proposal, undo: Option<&[FileUndo]>) -> Html {
     if proposal.state == ProposalState::Open || !proposal.keys.iter().all(|key| may_change(call, key)) {
         return html! {};
     }
@@ -97,14 +97,14 @@ fn next_step(call: &Visit, texts: Texts, proposal: &Proposal, undo: Option<&[Fil
 }
 
 /// Says how many configurations are as before an approved proposal.
-fn undone(texts: Texts, changes: &[ProposedChange], undo: &[FileUndo]) -> Markup {
+fn undone(texts: Texts, changes: &[ProposedChange], undo: &[FileUndo]) -> Html {
     let only_ends_grays = changes.iter().all(|it| it.gray.is_some() && it.after.is_none());
     let count = undo.iter().filter(|file| file.effect == UndoEffect::AsBefore).count();
     html! { @if count > 0 && !only_ends_grays { p.note.warn role="status" { (texts.proposal_undone(count, undo.len())) } } }
 }
 
 /// Says so while a proposed main content, which was approved with a share, has reached only some clients.
-fn running_rollout(texts: Texts, change: &ProposedChange, undo: &[FileUndo]) -> Markup {
+fn running_rollout(texts: Texts, change: &ProposedChange, undo: &[FileUndo]) -> Html {
     let steps = undo
         .iter()
         .filter(|file| file.key == change.key)
@@ -116,7 +116,7 @@ fn running_rollout(texts: Texts, change: &ProposedChange, undo: &[FileUndo]) -> 
     html! { @if let Some(gray) = gray { p.note.warn role="status" { (texts.runs_as_gray(&audience(texts, &gray.rule))) } } }
 }
 
-fn standing(texts: Texts, proposal: &Proposal, now_ms: u64) -> Markup {
+fn standing(texts: Texts, proposal: &Proposal, now_ms: u64) -> Html {
     match &proposal.state {
         ProposalState::Open if proposal.reviewers.is_empty() => html! { (texts.draft_waits()) },
         ProposalState::Open => html! { (texts.proposal_waits(&proposal.reviewers.join(", "))) },
@@ -128,7 +128,7 @@ fn standing(texts: Texts, proposal: &Proposal, now_ms: u64) -> Markup {
     }
 }
 
-pub(super) fn render_change(texts: Texts, change: &ProposedChange, reveal: Option<&Markup>) -> Markup {
+pub(super) fn render_change(texts: Texts, change: &ProposedChange, reveal: Option<&Html>) -> Html {
     let before = draft_of(change.before.as_ref());
     html! {
         p.add.long { (effect(texts, change)) }
@@ -147,7 +147,7 @@ pub(super) fn render_change(texts: Texts, change: &ProposedChange, reveal: Optio
     }
 }
 
-fn effect(texts: Texts, change: &ProposedChange) -> Markup {
+fn effect(texts: Texts, change: &ProposedChange) -> Html {
     let clients = |gray: &Gray| texts.described_gray(&audience(texts, &gray.rule), &gray.name, gray.priority);
     let gray_before = change.gray_before.as_ref();
     let is_new = change.before.is_none() && !change.is_before_lost;
@@ -164,7 +164,7 @@ fn effect(texts: Texts, change: &ProposedChange) -> Markup {
     }
 }
 
-fn render_caution(texts: Texts, caution: &Caution) -> Markup {
+fn render_caution(texts: Texts, caution: &Caution) -> Html {
     match caution {
         Caution::SyntaxError { line } => html! { p.note.ill { (texts.has_syntax_error(*line)) } },
         Caution::PastedMask { line } => html! { p.note.ill { (texts.proposes_mask(*line)) } },
@@ -180,7 +180,7 @@ fn render_caution(texts: Texts, caution: &Caution) -> Markup {
 }
 
 /// The details that only programs set. A difference leaves them out, but a reviewer approves them too.
-fn rare_details(texts: Texts, old: &ConfigDraft, new: &ConfigDraft) -> Markup {
+fn rare_details(texts: Texts, old: &ConfigDraft, new: &ConfigDraft) -> Html {
     let text = |detail: &Option<String>| detail.clone().unwrap_or_default();
     let details = [
         ("use", text(&old.usage), text(&new.usage)),
@@ -196,7 +196,7 @@ fn rare_details(texts: Texts, old: &ConfigDraft, new: &ConfigDraft) -> Markup {
 }
 
 /// A long difference is cut.
-fn whole_text(texts: Texts, content: &str, reveal: Option<&Markup>) -> Markup {
+fn whole_text(texts: Texts, content: &str, reveal: Option<&Html>) -> Html {
     let shown = if reveal.is_some() {
         mask(content)
     } else {

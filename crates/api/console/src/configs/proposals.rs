@@ -9,7 +9,7 @@ use crate::html::number::grouped;
 use crate::request::forms::ListForm;
 use crate::request::frame::frame_in;
 use crate::request::visit::{Visit, may};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Decision, Proposal, ProposalState};
 use muster_http::endpoint::READ;
 use muster_http::extract::Params;
@@ -64,7 +64,7 @@ fn tab_of(proposal: &Proposal) -> &'static str {
 }
 
 /// The link to this list at `address`, with the number of undecided proposals. A cluster without protections and proposals has none.
-pub(super) fn counted_link(call: &Visit, texts: Texts, address: &str) -> Markup {
+pub(super) fn counted_link(call: &Visit, texts: Texts, address: &str) -> Html {
     if !may(call, READ, Resource::AnyConfig(None)) {
         return html! {};
     }
@@ -83,7 +83,7 @@ pub(super) fn frame_of(call: &Visit, proposal: &Proposal) -> Frame {
     }
 }
 
-pub(super) fn path_to(frame: &Frame, proposal: &Proposal) -> Markup {
+pub(super) fn path_to(frame: &Frame, proposal: &Proposal) -> Html {
     let texts = frame.texts();
     html! { p.path {
         a href=(frame.link("configs")) { (texts.configs()) } " / " a href=(frame.link("proposals")) { (texts.proposals()) }
@@ -92,7 +92,7 @@ pub(super) fn path_to(frame: &Frame, proposal: &Proposal) -> Markup {
 }
 
 /// The undecided proposals of a configuration, the open ones first, except the one with the id `hidden`.
-pub(super) fn of_file(call: &Visit, texts: Texts, key: &ConfigKey, hidden: &str) -> Markup {
+pub(super) fn of_file(call: &Visit, texts: Texts, key: &ConfigKey, hidden: &str) -> Html {
     let mut all = call.configs.undecided_proposals_of(&call.context, |it| it == key);
     all.retain(|it| it.id != hidden);
     all.sort_by_key(|it| it.state != ProposalState::Open);
@@ -110,7 +110,7 @@ pub(super) fn of_file(call: &Visit, texts: Texts, key: &ConfigKey, hidden: &str)
     } }
 }
 
-pub(super) fn state_badge(texts: Texts, proposal: &Proposal) -> Markup {
+pub(super) fn state_badge(texts: Texts, proposal: &Proposal) -> Html {
     let (tone, word) = match &proposal.state {
         ProposalState::Open if proposal.reviewers.is_empty() => ("warn", texts.proposal_draft()),
         ProposalState::Open => ("warn", texts.proposal_open()),
@@ -139,7 +139,7 @@ pub(super) fn namespaces_of(proposal: &Proposal) -> String {
     names.join(", ")
 }
 
-fn table(texts: Texts, proposals: &[&Proposal], now_ms: u64) -> Markup {
+fn table(texts: Texts, proposals: &[&Proposal], now_ms: u64) -> Html {
     if proposals.is_empty() {
         return nothing(texts.no_proposals());
     }

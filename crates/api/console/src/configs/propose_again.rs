@@ -13,7 +13,7 @@ use crate::html::notice::FormError;
 use crate::request::failure::form_error;
 use crate::request::visit::Visit;
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Proposal, RebasedFile};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -97,7 +97,7 @@ impl AgainPage {
         Ok(false)
     }
 
-    fn file(&self, call: &Visit, texts: Texts, file: &RebasedFile) -> Markup {
+    fn file(&self, call: &Visit, texts: Texts, file: &RebasedFile) -> Html {
         let reveal = reveal_button(texts, self.form.secrets);
         let choices = [(true, texts.propose_as_shown()), (false, texts.leave_file_out())];
         html! { section {
@@ -118,7 +118,7 @@ impl AgainPage {
         } }
     }
 
-    fn render(&self, call: &Visit, refusal: &Markup) -> Result<Reply, Failure> {
+    fn render(&self, call: &Visit, refusal: &Html) -> Result<Reply, Failure> {
         let (frame, outcome) = (frame_of(call, &self.proposal), self.outcome());
         let texts = frame.texts();
         let title = format!("{} · {}", texts.propose_again(), subject(texts, &self.proposal));

@@ -6,7 +6,7 @@ use super::parts::may_write;
 use super::protections::{reviewers_of, visible_protections};
 use crate::html::Texts;
 use crate::request::visit::Visit;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Decision, Privilege, Proposal, Store};
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
@@ -78,7 +78,7 @@ impl Outcome {
     }
 
     /// Tells the visitor beforehand.
-    pub(super) fn notice(&self, texts: Texts) -> Markup {
+    pub(super) fn notice(&self, texts: Texts) -> Html {
         match self {
             Self::Publication | Self::Draft => html! {},
             Self::WithoutReviewer => html! { p.note { (texts.needs_no_reviewer()) } },
@@ -88,7 +88,7 @@ impl Outcome {
         }
     }
 
-    pub(super) fn buttons(&self, call: &Visit, texts: Texts, button: &ConfirmButton<'_>) -> Markup {
+    pub(super) fn buttons(&self, call: &Visit, texts: Texts, button: &ConfirmButton<'_>) -> Html {
         let verb = if self.is_proposal() && *self != Self::Draft {
             texts.propose()
         } else {
@@ -106,7 +106,7 @@ impl Outcome {
     }
 
     /// The button that saves a change in place of publishing it.
-    pub(super) fn draft_button(&self, call: &Visit, texts: Texts, digest: &str) -> Markup {
+    pub(super) fn draft_button(&self, call: &Visit, texts: Texts, digest: &str) -> Html {
         // Without a digest, the form comes again and asks about the feature level.
         let (name, value) = if call.configs.approval_raises_level() {
             ("propose", "true")
@@ -124,7 +124,7 @@ pub(super) fn may_withdraw(call: &Visit, proposal: &Proposal) -> bool {
         .is_ok()
 }
 
-pub(super) fn replacement_notice(call: &Visit, texts: Texts, replaced: &Proposal) -> Markup {
+pub(super) fn replacement_notice(call: &Visit, texts: Texts, replaced: &Proposal) -> Html {
     html! { @if may_withdraw(call, replaced) { (texts.withdraws_replaced()) } }
 }
 

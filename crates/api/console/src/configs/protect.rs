@@ -2,17 +2,17 @@
 
 use super::parts::{frame, link_in, namespaces, page, path};
 use crate::access::handlers::{administrator, known_roles};
-use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::{age, hidden_fields, or_dash};
 use crate::html::notice::FormError;
 use crate::html::question::question;
 use crate::html::switcher::options;
+use crate::html::{Texts, bytes_in};
 use crate::request::failure::{form_error, show_again};
 use crate::request::key::namespace;
 use crate::request::visit::{Visit, see_other};
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{ConfigPattern, Protection, ProtectionGap, ProtectionPlan, RecentWriter};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -87,7 +87,7 @@ impl ProtectForm {
     }
 
     /// Sets the protection if the visitor has confirmed its plan. Returns that plan otherwise.
-    async fn protect_or_plan(&self, call: &Visit, texts: Texts) -> Result<Option<Markup>, Failure> {
+    async fn protect_or_plan(&self, call: &Visit, texts: Texts) -> Result<Option<Html>, Failure> {
         let protection = self.protection(call)?;
         let plan = call.configs.plan_protection(&call.context, &protection).await?;
         if self.seen == Some(digest(&protection, &plan)) {
@@ -100,7 +100,7 @@ impl ProtectForm {
         }))
     }
 
-    fn render(&self, call: &Visit, roles: &[String], review: &Markup) -> Result<Reply, Failure> {
+    fn render(&self, call: &Visit, roles: &[String], review: &Html) -> Result<Reply, Failure> {
         let (frame, own) = (frame(call), namespace(&call.form)?);
         let (texts, offered) = (frame.texts(), namespaces(call, &own)?);
         let [within, group, id] = self.parts(call)?;
@@ -131,7 +131,7 @@ impl ProtectForm {
                     }
                     datalist #roles { @for role in roles { option value=(role) {} } }
                 }
-                div.acts { a.btn href=(link_to_list(call)?) { (texts.cancel()) } button #check .main[review.0.is_empty()] { (texts.preview()) } }
+                div.acts { a.btn href=(link_to_list(call)?) { (texts.cancel()) } button #check .main[bytes_in(review) == 0] { (texts.preview()) } }
                 div #review tabindex="-1" { (review) }
             }
         };
@@ -139,7 +139,7 @@ impl ProtectForm {
     }
 }
 
-fn render_plan(call: &Visit, texts: Texts, protection: &Protection, plan: &ProtectionPlan) -> Markup {
+fn render_plan(call: &Visit, texts: Texts, protection: &Protection, plan: &ProtectionPlan) -> Html {
     html! {
         h2.part { (texts.preview()) }
         p.long .warn[plan.configs == 0] { code { (protection.pattern) } " · " (texts.protection_covers(plan.configs)) }
@@ -173,7 +173,7 @@ fn gap_text(texts: Texts, gap: &ProtectionGap) -> String {
     }
 }
 
-fn writers(texts: Texts, writers: &[RecentWriter], now_ms: u64) -> Markup {
+fn writers(texts: Texts, writers: &[RecentWriter], now_ms: u64) -> Html {
     html! {
         h2.part { (texts.recent_writers()) }
         p.add.dim { (texts.recent_writers_are()) }

@@ -4,7 +4,7 @@ use crate::html::Texts;
 use crate::html::format::{action_on, link, or_dash};
 use crate::html::frame::Frame;
 use crate::request::visit::{Visit, may};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{ConfigPattern, Privilege, Protection};
 use muster_http::endpoint::READ;
 use muster_model::{ConfigKey, NamespaceId, Resource};
@@ -37,7 +37,7 @@ pub(super) fn cover_part_of(protections: &[Protection], namespace: &NamespaceId)
 }
 
 /// Marks a protected configuration.
-pub(super) fn badge(texts: Texts, protections: &[Protection], key: &ConfigKey) -> Markup {
+pub(super) fn badge(texts: Texts, protections: &[Protection], key: &ConfigKey) -> Html {
     let reviewers = reviewers_of(protections, &[key]);
     html! { @if !reviewers.is_empty() {
         " " span.badge.off title={ (texts.reviewers_role()) ": " (reviewers.join(", ")) } { (texts.is_protected()) }
@@ -49,11 +49,11 @@ fn may_protect(call: &Visit) -> bool {
 }
 
 /// The link to the form at `address`, for administrators.
-pub(super) fn protect_link(call: &Visit, texts: Texts, address: &str) -> Markup {
+pub(super) fn protect_link(call: &Visit, texts: Texts, address: &str) -> Html {
     html! { @if may_protect(call) { a.btn href=(address) { (texts.protect()) "…" } } }
 }
 
-fn actions(frame: &Frame, protection: &Protection) -> Markup {
+fn actions(frame: &Frame, protection: &Protection) -> Html {
     let (texts, pattern) = (frame.texts(), protection.pattern.to_string());
     let [within, group, id] = protection.pattern.parts();
     let edit = link(
@@ -74,7 +74,7 @@ fn actions(frame: &Frame, protection: &Protection) -> Markup {
     } }
 }
 
-pub(super) fn table(call: &Visit, frame: &Frame, protections: &[Protection]) -> Markup {
+pub(super) fn table(call: &Visit, frame: &Frame, protections: &[Protection]) -> Html {
     let texts = frame.texts();
     html! {
         @if call.naming.is_linked() && !protections.is_empty() { p.note.warn { (texts.nacos_passes_protections()) } }

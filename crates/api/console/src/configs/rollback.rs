@@ -5,11 +5,11 @@ use super::parts::audience;
 use crate::html::Texts;
 use crate::html::format::link;
 use crate::request::visit::Visit;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Entry, Review, Rollback, RollbackChange};
 
 /// `main` is the main content before the rollback.
-pub(super) fn plan(texts: Texts, rollback: &Rollback, main: Option<&Entry>, reveal: Option<&Markup>) -> Markup {
+pub(super) fn plan(texts: Texts, rollback: &Rollback, main: Option<&Entry>, reveal: Option<&Html>) -> Html {
     html! {
         @if rollback.reaches_nobody() { p.note.ill role="alert" { (texts.rollback_reaches_nobody()) } }
         @else { @for gray in &rollback.kept_by { p.note.warn { (texts.rollback_is_kept_by(&audience(texts, &gray.rule))) } } }
@@ -19,7 +19,7 @@ pub(super) fn plan(texts: Texts, rollback: &Rollback, main: Option<&Entry>, reve
 }
 
 /// Leads to the undo of all its files, if the rollback takes back a part of a proposal.
-pub(super) fn whole_proposal(call: &Visit, texts: Texts, rollback: &Rollback) -> Option<Markup> {
+pub(super) fn whole_proposal(call: &Visit, texts: Texts, rollback: &Rollback) -> Option<Html> {
     let review = rollback
         .steps
         .iter()
@@ -34,7 +34,7 @@ pub(super) fn whole_proposal(call: &Visit, texts: Texts, rollback: &Rollback) ->
     })
 }
 
-pub(super) fn steps(texts: Texts, steps: &[RollbackChange], main: Option<&Entry>, reveal: Option<&Markup>) -> Markup {
+pub(super) fn steps(texts: Texts, steps: &[RollbackChange], main: Option<&Entry>, reveal: Option<&Html>) -> Html {
     let main_step = steps.iter().find(|step| !step.is_gray);
     let new_main = main_step.map_or(main, |step| step.to.as_ref());
     let name =

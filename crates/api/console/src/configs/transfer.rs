@@ -7,18 +7,18 @@ use super::pairs::partner_warnings;
 use super::parts::{frame, link_in, namespaces, page, path};
 use super::proposing::{ConfirmButton, Outcome, check_may_change};
 use super::selection::{selected, selected_keys, selector};
-use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
 use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::switcher::options;
+use crate::html::{Texts, bytes_in};
 use crate::request::forms::ListForm;
 use crate::request::key::namespace;
 use crate::request::visit::{Visit, may};
 use bytes::Bytes;
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Effect, Error, Plan, Policy, Step, Store};
 use muster_config_files::{Bundle, Dialect, Item, Limits, Namespace, Skipped, check_masks, read_as};
 use muster_http::budget::Work;
@@ -242,13 +242,7 @@ impl TransferParams {
         self.write(call, &store, batch, &plan).await
     }
 
-    fn partner_warnings(
-        &self,
-        call: &Visit,
-        texts: Texts,
-        source: Source<'_>,
-        batch: &Batch,
-    ) -> Result<Markup, Failure> {
+    fn partner_warnings(&self, call: &Visit, texts: Texts, source: Source<'_>, batch: &Batch) -> Result<Html, Failure> {
         let profiles = match source {
             Source::Keys(keys) => keys.pairing.profiles.as_ref(),
             // The visitor has chosen the name of this copy.
@@ -327,7 +321,7 @@ impl TransferParams {
         self.options.finish(call, store, &list).await
     }
 
-    fn render(&self, call: &Visit, source: Source<'_>, review: &Markup) -> Result<Reply, Failure> {
+    fn render(&self, call: &Visit, source: Source<'_>, review: &Html) -> Result<Reply, Failure> {
         if let Source::Keys(keys) = source {
             return Ok(keys.render(call, &self.options, review));
         }
@@ -380,14 +374,14 @@ impl TransferParams {
                     } }
                     (self.options.note_field(texts))
                 }
-                div.acts { a.btn href=(link_in("configs", &own, &[])) { (texts.cancel()) } button #check .main[review.0.is_empty()] { (texts.preview()) } }
+                div.acts { a.btn href=(link_in("configs", &own, &[])) { (texts.cancel()) } button #check .main[bytes_in(review) == 0] { (texts.preview()) } }
                 div #review tabindex="-1" { (review) }
             }
         };
         Ok(page(frame.around(&title, &content)))
     }
 
-    fn plan(&self, call: &Visit, texts: Texts, source: Source<'_>, batch: &Batch, plan: &Plan, digest: &str) -> Markup {
+    fn plan(&self, call: &Visit, texts: Texts, source: Source<'_>, batch: &Batch, plan: &Plan, digest: &str) -> Html {
         let reveal = reveal_button(texts, self.secrets);
         let is_by_key = matches!(source, Source::Keys(..));
         let mut rows: Vec<_> = plan
@@ -465,7 +459,7 @@ impl TransferParams {
 }
 
 /// Names the contents with a mask in place of a secret. They are not refused, because a cluster can really store these stars.
-fn mask_warnings(texts: Texts, batch: &Batch, plan: &Plan) -> Markup {
+fn mask_warnings(texts: Texts, batch: &Batch, plan: &Plan) -> Html {
     let written = plan.steps.iter().zip(&batch.items).filter(|(step, _)| writes(step));
     let masked = written.filter_map(|(step, (key, draft))| {
         let old = step.before.as_ref().map_or("", |before| before.content.as_str());

@@ -13,7 +13,7 @@ use crate::html::notice::FormError;
 use crate::request::failure::form_error;
 use crate::request::visit::Visit;
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::{Entry, FileUndo, Proposal, UndoEffect};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
@@ -90,7 +90,7 @@ impl UndoPage {
         Ok(false)
     }
 
-    fn file(&self, call: &Visit, texts: Texts, file: &FileUndo) -> Result<Markup, Failure> {
+    fn file(&self, call: &Visit, texts: Texts, file: &FileUndo) -> Result<Html, Failure> {
         let reveal = reveal_button(texts, self.form.secrets);
         let history = html! { a href=(link_to("config", &file.key, &[("tab", "history")])) { (texts.history()) } };
         let deleting = link("undo-proposal", &[("id", &self.form.id), ("delete", "true")]);

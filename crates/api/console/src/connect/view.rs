@@ -4,7 +4,7 @@ use super::examples::{Connection, Library};
 use crate::html::format::link;
 use crate::html::frame::Frame;
 use crate::request::key::parameters_of;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::{GroupName, NamespaceId};
 
 /// An example for one library.
@@ -15,7 +15,7 @@ pub(crate) struct ConnectPage {
 }
 
 impl ConnectPage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (texts, connection) = (frame.texts(), &self.connection);
         let [namespace, group, name] = parameters_of([
             connection.namespace.as_str(),

@@ -1,6 +1,6 @@
 //! Draws the small bar with the instances of a service. Also makes short ids for rows.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::InstanceCounts;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -9,7 +9,7 @@ const BLOCKS_MAX: usize = 12;
 const WIDTH: usize = 84;
 
 /// Draws the serving instances, those that are healthy and disabled, and the unhealthy ones next to each other.
-pub(crate) fn bar(counts: InstanceCounts) -> Markup {
+pub(crate) fn bar(counts: InstanceCounts) -> Html {
     let has_blocks = counts.total <= BLOCKS_MAX;
     let scale = |part: usize| {
         if has_blocks {

@@ -1,22 +1,22 @@
 //! Formats times and links as text.
 
 use super::Texts;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::utc_date_time;
 
 /// How long ago a time is. The time itself appears under the pointer.
-pub(crate) fn age(texts: Texts, at_ms: u64, now_ms: u64) -> Markup {
+pub(crate) fn age(texts: Texts, at_ms: u64, now_ms: u64) -> Html {
     let text = time_ago(texts, now_ms.saturating_sub(at_ms) / 1_000);
     html! { time datetime={ (utc_date_time(at_ms)) "Z" } title=(utc(at_ms)) { (text) } }
 }
 
 /// A time such as `2026-01-01 00:00:00 UTC`. The script converts it to the time zone of the browser.
-pub(crate) fn time(at_ms: u64) -> Markup {
+pub(crate) fn time(at_ms: u64) -> Html {
     html! { time datetime={ (utc_date_time(at_ms)) "Z" } { (utc(at_ms)) } }
 }
 
 /// A sentence with a time in the place of its `{}`.
-pub(crate) fn with_time(sentence: &str, at_ms: u64) -> Markup {
+pub(crate) fn with_time(sentence: &str, at_ms: u64) -> Html {
     let (before, after) = sentence.split_once("{}").unwrap_or((sentence, ""));
     html! { (before) (time(at_ms)) (after) }
 }
@@ -50,7 +50,7 @@ pub(crate) fn action_on(action: &str, subject: impl std::fmt::Display) -> String
 }
 
 /// Lets a long name, such as one of Dubbo, wrap after its dots and colons.
-pub(crate) fn wrappable(name: &str) -> Markup {
+pub(crate) fn wrappable(name: &str) -> Html {
     const SHORT_BYTES_MAX: usize = 40;
     html! {
         @if name.len() <= SHORT_BYTES_MAX { (name) }
@@ -58,7 +58,7 @@ pub(crate) fn wrappable(name: &str) -> Markup {
     }
 }
 
-pub(crate) fn or_dash(texts: Texts, text: &str) -> Markup {
+pub(crate) fn or_dash(texts: Texts, text: &str) -> Html {
     html! { @if text.is_empty() { span.dim { (texts.no_details()) } } @else { (text) } }
 }
 
@@ -78,7 +78,7 @@ pub(crate) fn duration(us: u64) -> String {
 }
 
 /// Hidden fields with parameters. Empty ones are left out.
-pub(crate) fn hidden_fields(parameters: &[(&str, &str)]) -> Markup {
+pub(crate) fn hidden_fields(parameters: &[(&str, &str)]) -> Html {
     html! {
         @for (name, value) in parameters.iter().filter(|(_, value)| !value.is_empty()) {
             input type="hidden" name=(name) value=(value);
@@ -87,7 +87,7 @@ pub(crate) fn hidden_fields(parameters: &[(&str, &str)]) -> Markup {
 }
 
 /// The search field of a page, which the script focuses on the key `/`.
-pub(crate) fn search_field(value: &str, hint: &str, label: &str) -> Markup {
+pub(crate) fn search_field(value: &str, hint: &str, label: &str) -> Html {
     html! { input #q type="search" name="q" value=(value) placeholder=(hint) aria-label=(label) autocomplete="off" spellcheck="false"; }
 }
 

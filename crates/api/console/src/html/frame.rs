@@ -8,7 +8,7 @@ use super::label::ClusterLabel;
 pub(crate) use super::section::Section;
 use super::switcher::{Finder, count};
 use crate::assets::{SCRIPT, STYLE};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 use muster_model::NamespaceId;
 use std::collections::BTreeMap;
 
@@ -137,16 +137,16 @@ impl Frame {
     }
 
     /// Puts the content of a page into its frame.
-    pub(crate) fn around(&self, title: &str, content: &Markup) -> Markup {
+    pub(crate) fn around(&self, title: &str, content: &Html) -> Html {
         self.whole(title, content, false)
     }
 
     /// The same for a page that the script keeps up to date.
-    pub(crate) fn live(&self, title: &str, content: &Markup) -> Markup {
+    pub(crate) fn live(&self, title: &str, content: &Html) -> Html {
         self.whole(title, content, true)
     }
 
-    fn whole(&self, title: &str, content: &Markup, is_live: bool) -> Markup {
+    fn whole(&self, title: &str, content: &Html, is_live: bool) -> Html {
         let texts = self.texts();
         html! {
             (document(self.options, &self.label.title(title), &html! {
@@ -188,7 +188,7 @@ impl Frame {
         }
     }
 
-    fn keys(&self) -> Markup {
+    fn keys(&self) -> Html {
         let texts = self.texts();
         let key = |keys: &[&str], effect: &str| html! { dt { @for key in keys { kbd { (key) } } } dd { (effect) } };
         html! {
@@ -203,7 +203,7 @@ impl Frame {
         }
     }
 
-    fn options_box(&self) -> Markup {
+    fn options_box(&self) -> Html {
         let (texts, options) = (self.texts(), self.options);
         html! {
             div #options .card popover {
@@ -242,7 +242,7 @@ impl Frame {
 }
 
 /// `has_page` says that the visitor may see the page of the nodes, which has the reasons.
-fn strip(texts: Texts, cluster: &ClusterStrip, has_page: bool) -> Markup {
+fn strip(texts: Texts, cluster: &ClusterStrip, has_page: bool) -> Html {
     let differs = matches!(cluster.comparison, Some(Comparison::Differs { .. }));
     let is_well = cluster.serving == cluster.members && cluster.leader.is_some() && !differs;
     html! {
@@ -263,7 +263,7 @@ fn strip(texts: Texts, cluster: &ClusterStrip, has_page: bool) -> Markup {
 }
 
 /// A whole HTML document. The texts that the script needs are in attributes of the body.
-pub(crate) fn document(options: Options, title: &str, body: &Markup) -> Markup {
+pub(crate) fn document(options: Options, title: &str, body: &Html) -> Html {
     let texts = options.texts;
     let theme = (options.theme != Theme::System).then(|| options.theme.as_str());
     html! {

@@ -1,6 +1,6 @@
 //! Icons. Each page defines them once, and refers to them by name.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use muster_model::ServiceState;
 
 /// The name and the shape of each icon, in a square of 16.
@@ -42,17 +42,17 @@ const ICONS: &[(&str, &str)] = &[
 ];
 
 /// Defines all icons.
-pub(crate) fn all() -> Markup {
+pub(crate) fn all() -> Html {
     html! {
         svg hidden {
             @for (name, shape) in ICONS {
-                symbol id={ "i-" (name) } viewBox="0 0 16 16" { (PreEscaped(shape)) }
+                symbol id={ "i-" (name) } viewBox="0 0 16 16" { (Html::from_already_escaped_const(shape)) }
             }
         }
     }
 }
 
-pub(crate) fn icon(name: &str, size: u8) -> Markup {
+pub(crate) fn icon(name: &str, size: u8) -> Html {
     html! { svg width=(size) height=(size) aria-hidden="true" { use href={ "#i-" (name) } {} } }
 }
 

@@ -15,3 +15,8 @@ pub(crate) mod switcher;
 pub(crate) mod texts;
 
 pub(crate) use texts::Texts;
+
+/// Returns the length of `html`. maud shows its text only to its owner, so this copies it.
+pub(crate) fn bytes_in(html: &maud::Html) -> usize {
+    html.clone().into_string().len()
+}

@@ -4,7 +4,7 @@ use super::Texts;
 use super::format::link;
 use super::frame::{Frame, Options, Visitor, document};
 use crate::assets::SCRIPT;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::{ErrorMessage, MemberId};
 use muster_operations::ask_members::Absence;
 
@@ -15,7 +15,7 @@ use muster_operations::ask_members::Absence;
 /// The script opens the form, because only it can read a bookmark of Nacos's console. Without the script, the browser opens it.
 ///
 /// `is_known` says that the request had a cookie whose login may not see the page. The visitor then has to sign in again.
-pub(crate) fn to_sign_in(texts: Texts, page: &str, is_known: bool) -> Markup {
+pub(crate) fn to_sign_in(texts: Texts, page: &str, is_known: bool) -> Html {
     let again = if is_known { "1" } else { "" };
     let target = link("sign-in", &[("to", page), ("again", again)]);
     html! {
@@ -33,7 +33,7 @@ pub(crate) fn to_sign_in(texts: Texts, page: &str, is_known: bool) -> Markup {
 }
 
 /// Says for each absent member that its `part` of the page is missing.
-pub(crate) fn missing_parts(texts: Texts, absences: &[(MemberId, Absence)], part: &str) -> Markup {
+pub(crate) fn missing_parts(texts: Texts, absences: &[(MemberId, Absence)], part: &str) -> Html {
     html! { @for (member, absence) in absences {
         @match absence {
             Absence::NoAnswer(reason) => p.note.warn title=(reason) { (texts.part_of_silent(member.0, part)) },
@@ -63,7 +63,7 @@ pub(crate) enum FormError {
 
 impl FormError {
     /// The reason, as a note above the fields of a form.
-    pub(crate) fn note(&self, texts: Texts) -> Markup {
+    pub(crate) fn note(&self, texts: Texts) -> Html {
         html! {
             p.note.ill role="alert" { (self.text(texts)) }
             @if let FormError::Conflict(fields) | FormError::SharedCheck(fields) = self {
@@ -105,7 +105,7 @@ impl Notice {
         }
     }
 
-    fn body(&self, texts: Texts) -> Markup {
+    fn body(&self, texts: Texts) -> Html {
         html! {
             div.card.none {
                 h1 #notice { (self.title(texts)) }
@@ -122,7 +122,7 @@ impl Notice {
         }
     }
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let is_denied_user = matches!(self, Notice::Denied(_)) && frame.visitor != Visitor::SignedOut;
         frame.around(
@@ -137,7 +137,7 @@ impl Notice {
     }
 
     /// The page without navigation, for requests that reach no handler.
-    pub(crate) fn alone(&self, options: Options) -> Markup {
+    pub(crate) fn alone(&self, options: Options) -> Html {
         let is_not_ready = matches!(self, Notice::NotReady(_));
         document(
             options,

@@ -4,10 +4,10 @@
 use super::Texts;
 use super::frame::Frame;
 use super::notice::FormError;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// Asks to type a name. `is_first` says that the visitor begins there.
-pub(crate) fn typed_name(texts: Texts, name: &str, is_first: bool) -> Markup {
+pub(crate) fn typed_name(texts: Texts, name: &str, is_first: bool) -> Html {
     html! {
         label { b.long { (texts.type_name(name)) }
             input name="confirm" autocomplete="off" spellcheck="false" required autofocus[is_first];
@@ -21,10 +21,10 @@ pub(crate) fn question(
     action: &str,
     title: &str,
     refused: Option<&FormError>,
-    fields: &Markup,
+    fields: &Html,
     back: &str,
-    confirm: &Markup,
-) -> Markup {
+    confirm: &Html,
+) -> Html {
     let texts = frame.texts();
     frame.around(
         title,

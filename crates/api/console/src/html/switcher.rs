@@ -4,7 +4,7 @@ use super::Texts;
 use super::format::hidden_fields;
 use super::number::grouped;
 use super::section::Section;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::NamespaceId;
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ pub(crate) fn count(namespaces: &mut [NamespaceRow], counts: &BTreeMap<Namespace
 }
 
 /// The options of a `select` for namespaces.
-pub(crate) fn options(namespaces: &[NamespaceRow], chosen: &str) -> Markup {
+pub(crate) fn options(namespaces: &[NamespaceRow], chosen: &str) -> Html {
     html! { @for namespace in namespaces {
         option value=(namespace.id) selected[namespace.id == chosen] {
             (namespace.name) @if let Some(count) = namespace.count { " (" (grouped(count)) ")" }
@@ -50,7 +50,7 @@ pub(crate) struct Finder {
 }
 
 impl Finder {
-    pub(crate) fn render(&self, texts: Texts) -> Markup {
+    pub(crate) fn render(&self, texts: Texts) -> Html {
         let (label, hint) = match self.searched {
             Section::Configs => (texts.search_configs(), texts.search_configs_hint()),
             Section::Changes => (texts.search_changes(), texts.search_changes_hint()),

@@ -13,7 +13,7 @@ use crate::request::visit::{Visit, may, page};
 use crate::service::handlers::instance_row;
 use crate::service::instance_row::{InstanceRow, PAIRS_SHOWN, folded_columns, pairs};
 use crate::service::target::{BatchAction, Target};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_http::endpoint::{READ, WRITE};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -98,11 +98,11 @@ pub(crate) struct AddressPage {
 }
 
 impl AddressPage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         frame.around(&self.host, &self.content(frame))
     }
 
-    fn content(&self, frame: &Frame) -> Markup {
+    fn content(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let listening = link("listening", &[("ns", &frame.namespace), ("q", &self.host)]);
         html! {
@@ -140,7 +140,7 @@ impl AddressPage {
         }
     }
 
-    fn subscriptions(&self, texts: Texts) -> Markup {
+    fn subscriptions(&self, texts: Texts) -> Html {
         html! {
             h2.part { (texts.subscribes_to()) }
             div.card { table.fit {
@@ -162,7 +162,7 @@ impl AddressPage {
     }
 }
 
-fn instance(texts: Texts, service: &ServiceKey, row: &InstanceRow) -> Markup {
+fn instance(texts: Texts, service: &ServiceKey, row: &InstanceRow) -> Html {
     let (tone, shape, word) = row.state(texts);
 
     html! {

@@ -10,7 +10,7 @@ use crate::request::frame::frame;
 use crate::request::key::service_link;
 use crate::request::visit::{Visit, may, page};
 use crate::service::target::{BatchAction, Target};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_admin_model::drains::{Blocker, Kind, Overrides, Reason, Verdict};
 use muster_http::endpoint::READ;
 use muster_http::failure::Failure;
@@ -90,7 +90,7 @@ pub(crate) struct DrainPage {
 }
 
 impl DrainPage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let instances = self.target.title();
         if self.verdict.safe_to_stop {
@@ -103,7 +103,7 @@ impl DrainPage {
         }
     }
 
-    fn content(&self, frame: &Frame, title: &str) -> Markup {
+    fn content(&self, frame: &Frame, title: &str) -> Html {
         let texts = frame.texts();
         let shape = if self.verdict.safe_to_stop { "check" } else { "draining" };
         let act = if self.is_enabled {
@@ -137,7 +137,7 @@ impl DrainPage {
     }
 }
 
-fn rows(texts: Texts, title: &str, blockers: &[Blocker]) -> Markup {
+fn rows(texts: Texts, title: &str, blockers: &[Blocker]) -> Html {
     html! { @if !blockers.is_empty() {
         h2.part { (title) }
         div.card {

@@ -16,7 +16,7 @@ use crate::service::handlers::metadata;
 use crate::service::target::{BatchAction, Target};
 use futures_util::future::join_all;
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
@@ -239,7 +239,7 @@ impl BatchQuestion {
         self.ends_some() && (are_fewer || seen.len() != self.effects.len())
     }
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (texts, instances) = (frame.texts(), self.target.title());
         let (title, word) = match self.act {
             BatchAction::Disable => (texts.disable_title(&instances), texts.disable()),
@@ -286,7 +286,7 @@ impl BatchQuestion {
         )
     }
 
-    fn consequence(&self, texts: Texts, effect: &Effect) -> Markup {
+    fn consequence(&self, texts: Texts, effect: &Effect) -> Html {
         let total = effect.serving.total;
         html! {
             @match self.act {

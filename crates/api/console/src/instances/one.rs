@@ -17,7 +17,7 @@ use crate::service::handlers::{instance_row, metadata, pairs, read};
 use crate::service::instance_row::{InstanceRow, instance_fields, instance_link};
 use crate::service::metadata;
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -244,7 +244,7 @@ impl InstanceQuestion {
         }
     }
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let address = &self.instance.address;
         let title = match self.act {
@@ -281,7 +281,7 @@ impl InstanceQuestion {
         )
     }
 
-    fn consequence(&self, texts: Texts) -> Markup {
+    fn consequence(&self, texts: Texts) -> Html {
         let (service, after) = (&self.service, self.serving_after);
         html! {
             @if self.act == InstanceAction::Deregister {
@@ -303,7 +303,7 @@ impl InstanceQuestion {
         }
     }
 
-    fn edit(&self, texts: Texts) -> Markup {
+    fn edit(&self, texts: Texts) -> Html {
         let instance = &self.instance;
         let held = || (instance.weight.to_string(), metadata::as_text(&instance.metadata));
         let (weight, typed) = self.typed.clone().unwrap_or_else(held);

@@ -15,7 +15,7 @@ use crate::service::handlers::{instance_row, read};
 use crate::service::instance_row::{InstanceRow, instance_fields, instance_link, kind_of, pairs};
 use crate::service::target::Target;
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_http::endpoint::WRITE;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -136,11 +136,11 @@ pub(crate) struct WhyPage {
 }
 
 impl WhyPage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         frame.live(&self.address, &self.content(frame))
     }
 
-    fn content(&self, frame: &Frame) -> Markup {
+    fn content(&self, frame: &Frame) -> Html {
         let (texts, service) = (frame.texts(), &self.service);
         html! {
             p.path {
@@ -163,7 +163,7 @@ impl WhyPage {
         }
     }
 
-    fn buttons(&self, texts: Texts, instance: &InstanceRow) -> Markup {
+    fn buttons(&self, texts: Texts, instance: &InstanceRow) -> Html {
         if !self.may_write || instance.is_copy {
             return html! {};
         }
@@ -183,7 +183,7 @@ impl WhyPage {
         }
     }
 
-    fn instance(&self, texts: Texts, instance: &InstanceRow, why: &Why) -> Markup {
+    fn instance(&self, texts: Texts, instance: &InstanceRow, why: &Why) -> Html {
         let (tone, shape) = match why {
             Why::Healthy(Basis::Site { is_silent: true, .. }) => ("warn", "degraded"),
             Why::Healthy(_) => ("well", "healthy"),

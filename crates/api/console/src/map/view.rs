@@ -8,7 +8,7 @@ use crate::html::icons::{icon, tone};
 use crate::html::number::grouped;
 use crate::request::key::parameters_of;
 use crate::traces::search_view::{MissingSpans, missing_spans};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::{GroupName, NamespaceId, ServiceState};
 
 const COLUMN_GAP: usize = 120;
@@ -93,7 +93,7 @@ impl Relation {
     }
 
     /// A short piece of its line.
-    fn sample(self) -> Markup {
+    fn sample(self) -> Html {
         html! { svg.line width="36" height="8" aria-hidden="true" { path.(self.class()) d="M0 4H36" {} } }
     }
 }
@@ -137,7 +137,7 @@ impl MapPage {
         )
     }
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         frame.around(
             texts.map(),
@@ -158,7 +158,7 @@ impl MapPage {
         )
     }
 
-    fn head(&self, texts: Texts) -> Markup {
+    fn head(&self, texts: Texts) -> Html {
         let query = &self.query;
         html! {
             div.head {
@@ -174,7 +174,7 @@ impl MapPage {
         }
     }
 
-    fn picture(&self, texts: Texts) -> Markup {
+    fn picture(&self, texts: Texts) -> Html {
         let arrow = |edge: &MapEdge| Arrow {
             from: edge.from,
             to: edge.to,
@@ -196,7 +196,7 @@ impl MapPage {
         }
     }
 
-    fn legend(&self, texts: Texts) -> Markup {
+    fn legend(&self, texts: Texts) -> Html {
         let lines = [
             (Relation::Declared, texts.declared()),
             (Relation::Unused, texts.unused()),
@@ -222,7 +222,7 @@ impl MapPage {
         }
     }
 
-    fn node(&self, number: usize, (left, right): (usize, usize), y: f64) -> Markup {
+    fn node(&self, number: usize, (left, right): (usize, usize), y: f64) -> Html {
         let node = &self.nodes[number];
         let name = node.label();
         let start: String = name.chars().take(NAME_CHARS_MAX).collect();
@@ -250,7 +250,7 @@ impl MapPage {
         })
     }
 
-    fn table(&self, texts: Texts) -> Markup {
+    fn table(&self, texts: Texts) -> Html {
         html! {
             table {
                 thead { tr {
@@ -272,7 +272,7 @@ impl MapPage {
         }
     }
 
-    fn name(&self, texts: Texts, place: usize) -> Markup {
+    fn name(&self, texts: Texts, place: usize) -> Html {
         let node = &self.nodes[place];
         match node.state {
             Some(state) => html! {
@@ -285,7 +285,7 @@ impl MapPage {
     }
 }
 
-fn relation(texts: Texts, edge: &MapEdge) -> Markup {
+fn relation(texts: Texts, edge: &MapEdge) -> Html {
     let calls = grouped(edge.calls as usize);
     html! {
         @match edge.relation {

@@ -4,7 +4,7 @@ use crate::html::Texts;
 use crate::html::frame::Frame;
 use crate::html::icons::icon;
 use crate::html::number::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_admin_model::migration::{
     Agreement, EurekaPeer, MigrationClient, MigrationReport, Missing, MissingKind, NacosLink,
 };
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 /// The most rows of a table. Those that need a look come first.
 const ROWS_MAX: usize = 200;
 
-pub(crate) fn render(report: &MigrationReport, frame: &Frame) -> Markup {
+pub(crate) fn render(report: &MigrationReport, frame: &Frame) -> Html {
     let (texts, status) = (frame.texts(), &report.status);
     let content = html! {
         p.path { a href="nodes" { (texts.nodes()) } }
@@ -41,7 +41,7 @@ fn missing(texts: Texts, missing: &Missing) -> String {
     format!("{what}: {}", grouped(missing.count))
 }
 
-fn state(texts: Texts, state: Agreement) -> Markup {
+fn state(texts: Texts, state: Agreement) -> Html {
     match state {
         Agreement::Differs => cell("ill", "down", texts.link_differs()),
         Agreement::Unread => cell("off", "empty", texts.link_unread()),
@@ -50,22 +50,22 @@ fn state(texts: Texts, state: Agreement) -> Markup {
     }
 }
 
-fn cell(tone: &str, shape: &'static str, word: &str) -> Markup {
+fn cell(tone: &str, shape: &'static str, word: &str) -> Html {
     html! { td.state.(tone) { (icon(shape, 14)) i { (word) } } }
 }
 
-fn named(texts: Texts, name: &str, note: Option<&String>) -> Markup {
+fn named(texts: Texts, name: &str, note: Option<&String>) -> Html {
     html! {
         b.long { (name) }
         @if let Some(note) = note { p.reason.dim.long { (texts.status_of(note)) } }
     }
 }
 
-fn further(texts: Texts, rows: usize) -> Markup {
+fn further(texts: Texts, rows: usize) -> Html {
     html! { @if rows > ROWS_MAX { p.sum.dim { (texts.further_rows(rows - ROWS_MAX)) } } }
 }
 
-fn nacos(texts: Texts, link: &NacosLink, report: &MigrationReport) -> Markup {
+fn nacos(texts: Texts, link: &NacosLink, report: &MigrationReport) -> Html {
     let at_nacos: usize = link.services.iter().map(|service| service.at_nacos).sum();
     let at_muster: usize = link.services.iter().map(|service| service.at_muster).sum();
     html! {
@@ -127,7 +127,7 @@ fn nacos(texts: Texts, link: &NacosLink, report: &MigrationReport) -> Markup {
     }
 }
 
-fn clients(texts: Texts, clients: &[MigrationClient]) -> Markup {
+fn clients(texts: Texts, clients: &[MigrationClient]) -> Html {
     let mut groups = BTreeMap::<_, usize>::new();
     for client in clients {
         let library = if client.is_connection { &client.library } else { "HTTP" };
@@ -153,7 +153,7 @@ fn clients(texts: Texts, clients: &[MigrationClient]) -> Markup {
     }
 }
 
-fn eureka(texts: Texts, peers: &[EurekaPeer]) -> Markup {
+fn eureka(texts: Texts, peers: &[EurekaPeer]) -> Html {
     let count =
         |count: Option<usize>| html! { @match count { Some(count) => (grouped(count)), None => (texts.no_details()) } };
     html! {

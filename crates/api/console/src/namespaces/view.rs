@@ -6,7 +6,7 @@ use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::number::grouped;
 use crate::html::question::question;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_config::Page;
 use muster_model::NamespaceId;
 
@@ -29,7 +29,7 @@ pub(crate) struct NamespacesPage {
 }
 
 impl NamespacesPage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let content = html! {
             p.path { a href="services" { (texts.services()) } }
@@ -52,7 +52,7 @@ impl NamespacesPage {
         frame.live(texts.namespaces(), &content)
     }
 
-    fn row(&self, frame: &Frame, row: &NamespaceView) -> Markup {
+    fn row(&self, frame: &Frame, row: &NamespaceView) -> Html {
         let texts = frame.texts();
         let is_public = row.id == NamespaceId::public().as_str();
         html! {
@@ -84,7 +84,7 @@ pub(crate) struct NamespaceQuestion {
 }
 
 impl NamespaceQuestion {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (
             texts,
             NamespaceView {
@@ -123,7 +123,7 @@ impl NamespaceQuestion {
 }
 
 /// Asks whether to delete name and description of a namespace. `configs` has its first configurations.
-pub(crate) fn delete_namespace(frame: &Frame, id: &str, configs: &Page, refused: Option<&FormError>) -> Markup {
+pub(crate) fn delete_namespace(frame: &Frame, id: &str, configs: &Page, refused: Option<&FormError>) -> Html {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="id" value=(id);

@@ -3,14 +3,14 @@
 use crate::html::Texts;
 use crate::html::format::{duration, time_ago};
 use crate::html::number::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::MemberId;
 use muster_operations::last_hour::Minute;
 
 const HEIGHT: u64 = 40;
 
 /// The newest minute is the last one.
-pub(crate) fn charts(texts: Texts, minutes: &[Minute]) -> Markup {
+pub(crate) fn charts(texts: Texts, minutes: &[Minute]) -> Html {
     let changes: Vec<_> = minutes.iter().map(|minute| Some(minute.changes)).collect();
     let delays: Vec<_> = minutes.iter().map(Minute::delay_us).collect();
     html! {
@@ -22,7 +22,7 @@ pub(crate) fn charts(texts: Texts, minutes: &[Minute]) -> Markup {
 }
 
 /// Says which part the charts lack, because a node keeps its minutes only in memory.
-pub(crate) fn short_records(texts: Texts, records: &[(MemberId, usize)]) -> Markup {
+pub(crate) fn short_records(texts: Texts, records: &[(MemberId, usize)]) -> Html {
     html! { @if !records.is_empty() {
         p.note #short-records {
             (texts.charts_lack_earlier_figures())
@@ -32,7 +32,7 @@ pub(crate) fn short_records(texts: Texts, records: &[(MemberId, usize)]) -> Mark
     } }
 }
 
-fn chart(texts: Texts, title: &str, values: &[Option<u64>], text: impl Fn(u64) -> String) -> Markup {
+fn chart(texts: Texts, title: &str, values: &[Option<u64>], text: impl Fn(u64) -> String) -> Html {
     let most = values.iter().flatten().copied().max().unwrap_or(0);
     let first = Minute::SHOWN.saturating_sub(values.len());
     let height = |value: u64| (value * HEIGHT).div_ceil(most.max(1));

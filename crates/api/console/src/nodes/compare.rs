@@ -10,7 +10,7 @@ use crate::request::key::{group_note, service_link};
 use crate::request::visit::{Visit, page};
 use crate::service::instance_row::state_of;
 use futures_util::future::join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Instance, InstanceKey, MemberId, NamespaceId, ServiceKey};
@@ -123,12 +123,12 @@ pub(crate) struct ComparePage {
 }
 
 impl ComparePage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         frame.around(texts.compare(), &self.content(texts))
     }
 
-    fn content(&self, texts: Texts) -> Markup {
+    fn content(&self, texts: Texts) -> Html {
         html! {
             p.path { a href="nodes" { (texts.nodes()) } }
             div.head { h1 { (texts.compare()) } }
@@ -150,7 +150,7 @@ impl ComparePage {
         }
     }
 
-    fn row(&self, texts: Texts, row: &DifferenceRow) -> Markup {
+    fn row(&self, texts: Texts, row: &DifferenceRow) -> Html {
         let service = &row.service;
         let is_travelling = self.now_ms.saturating_sub(row.changed_ms) < TRAVELLING_MS;
         // Then the nodes differ in what is not shown here.
@@ -172,7 +172,7 @@ impl ComparePage {
     }
 }
 
-fn cell(texts: Texts, listed: Option<Listing>) -> Markup {
+fn cell(texts: Texts, listed: Option<Listing>) -> Html {
     let Some(Listing { healthy, enabled }) = listed else {
         return html! { span.ill { (texts.not_listed()) } };
     };

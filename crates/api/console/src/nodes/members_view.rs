@@ -3,7 +3,7 @@
 use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::question::{question, typed_name};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The form for a node that joins the cluster.
 #[derive(Clone, Debug)]
@@ -20,7 +20,7 @@ pub(crate) struct NewNode {
 }
 
 impl NewNode {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (texts, next) = (frame.texts(), self.next.to_string());
         let line = |name: &str, label: &str, value: &str, example: &str, is_first: bool| {
             html! {
@@ -65,7 +65,7 @@ pub(crate) struct NodeRemoval {
 }
 
 impl NodeRemoval {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (texts, voters) = (frame.texts(), self.voters);
         let fields = html! {
             input type="hidden" name="id" value=(self.id);

@@ -11,7 +11,7 @@ use crate::html::notice::{FormError, missing_parts};
 use crate::html::number::grouped;
 use crate::html::question::question;
 use crate::request::state::Examination;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_admin_model::answers::Tolerance;
 use muster_naming::UnfinishedRestore;
 
@@ -37,12 +37,12 @@ pub(crate) struct NodesPage {
 const SKEW_MS_USUAL: u64 = 500;
 
 impl NodesPage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         frame.live(texts.nodes(), &self.content(texts))
     }
 
-    fn content(&self, texts: Texts) -> Markup {
+    fn content(&self, texts: Texts) -> Html {
         let cluster = &self.cluster;
         let ready = cluster.nodes.iter().filter(|row| row.member.ready);
         let is_even = Tolerance::HARMLESS.holds(ready.filter_map(|row| row.member.connections));
@@ -91,7 +91,7 @@ impl NodesPage {
     }
 
     /// An examination is some seconds older than the rest of the page, and must not contradict it.
-    fn findings(&self, texts: Texts) -> Markup {
+    fn findings(&self, texts: Texts) -> Html {
         let may_pass = self.is_examination_current && !self.cluster.has_silent_member();
         let shown = self
             .examination
@@ -110,7 +110,7 @@ impl NodesPage {
         } }
     }
 
-    fn node(&self, texts: Texts, row: &NodeRow) -> Markup {
+    fn node(&self, texts: Texts, row: &NodeRow) -> Html {
         let node = &row.member;
         let (tone, shape, word, reasons) = match (node.alive, node.ready) {
             (true, true) if row.lacks_leader => ("warn", "degraded", texts.serves_in_part(), &*node.reasons),
@@ -198,7 +198,7 @@ impl NodesPage {
 }
 
 /// Asks whether to transfer the leadership.
-pub(crate) fn transfer_leader(frame: &Frame, to: u64, refused: Option<&FormError>) -> Markup {
+pub(crate) fn transfer_leader(frame: &Frame, to: u64, refused: Option<&FormError>) -> Html {
     let texts = frame.texts();
     let fields = html! {
         input type="hidden" name="to" value=(to);

@@ -2,7 +2,7 @@
 
 use super::forms::NameForm;
 use crate::html::format::{hidden_fields, link};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_http::extract::RawParams;
 use muster_model::{GroupName, NamespaceId, ServiceKey, ServiceName};
 use muster_wire::Refusal;
@@ -69,7 +69,7 @@ pub(crate) fn key_parameters(key: &ServiceKey) -> [(&'static str, &str); 3] {
 }
 
 /// Hidden fields that name a service.
-pub(crate) fn key_fields(key: &ServiceKey) -> Markup {
+pub(crate) fn key_fields(key: &ServiceKey) -> Html {
     hidden_fields(&key_parameters(key))
 }
 
@@ -87,6 +87,6 @@ pub(crate) fn settings_link(key: &ServiceKey) -> String {
 }
 
 /// Shows the group behind the name of a service, unless it is the default.
-pub(crate) fn group_note(key: &ServiceKey) -> Markup {
+pub(crate) fn group_note(key: &ServiceKey) -> Html {
     html! { @if *key.group() != GroupName::default_group() { small { (key.group()) } } }
 }

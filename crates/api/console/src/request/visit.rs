@@ -9,7 +9,7 @@ use axum::extract::FromRequestParts;
 use hyper::header::{self, HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{StatusCode, Uri};
-use maud::Markup;
+use maud::Html;
 use muster_auth::Mode;
 use muster_http::describe::Describe;
 use muster_http::extract::{self, RawParams};
@@ -168,7 +168,7 @@ pub(crate) fn may(call: &Visit, access: Access, resource: Resource<'_>) -> bool 
 }
 
 /// The response with a page.
-pub(crate) fn page(page: Markup) -> Reply {
+pub(crate) fn page(page: Html) -> Reply {
     Reply::of_type("text/html; charset=utf-8", page.into_string().into())
         .with_header(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY)
         .with_header(header::CACHE_CONTROL, HeaderValue::from_static("private, no-cache"))

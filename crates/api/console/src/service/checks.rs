@@ -11,7 +11,7 @@ use crate::request::frame::frame;
 use crate::request::key::{key, key_fields, settings_link};
 use crate::request::visit::{Visit, page, see_other};
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ClusterName, ClusterSettings, HealthChecker, ServiceKey, ServiceSnapshot};
@@ -186,7 +186,7 @@ impl CheckView {
     }
 
     /// `label` is that of the type. `is_first` says that the visitor begins there.
-    pub(crate) fn fields(&self, texts: Texts, label: &str, is_first: bool) -> Markup {
+    pub(crate) fn fields(&self, texts: Texts, label: &str, is_first: bool) -> Html {
         let line = |class: &str, name: &str, label: &str, value: &str| {
             html! { label class=(class) { b { (label) } input name=(name) value=(value) autocomplete="off" spellcheck="false"; } }
         };
@@ -212,7 +212,7 @@ pub(crate) struct CheckQuestion {
 }
 
 impl CheckQuestion {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (texts, check) = (frame.texts(), &self.check);
         let fields = html! {
             (key_fields(&self.service))

@@ -183,7 +183,7 @@ pub(crate) fn instance_row(ListEntry { instance, withheld }: ListEntry<'_>) -> I
         kind: instance.kind,
         registered_by: None,
         is_copy: instance.is_copy(),
-        healthy: Some(instance.healthy).filter(|_| !matches!(instance.origin(), Origin::SilentSite(_))),
+        healthy: (!matches!(instance.origin(), Origin::SilentSite(_))).then_some(instance.healthy),
         enabled: instance.enabled,
         metadata: pairs(&instance.metadata),
         edited: instance

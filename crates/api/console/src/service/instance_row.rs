@@ -2,7 +2,7 @@
 
 use crate::html::Texts;
 use crate::request::key::{key_fields, link_about};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::{Kind, ServiceKey};
 use muster_operations::why::Basis;
 
@@ -63,7 +63,7 @@ pub(crate) fn instance_link(service: &ServiceKey, row: &InstanceRow, act: &str) 
 }
 
 /// Hidden fields that name an instance.
-pub(crate) fn instance_fields(service: &ServiceKey, address: &str, kind: Kind) -> Markup {
+pub(crate) fn instance_fields(service: &ServiceKey, address: &str, kind: Kind) -> Html {
     html! {
         (key_fields(service))
         input type="hidden" name="address" value=(address);
@@ -79,7 +79,7 @@ pub(crate) fn kind_of(texts: Texts, kind: Kind) -> &'static str {
 }
 
 /// The weight and the metadata of an instance, for screens that have no room for their columns.
-pub(crate) fn folded_columns(texts: Texts, row: &InstanceRow) -> Markup {
+pub(crate) fn folded_columns(texts: Texts, row: &InstanceRow) -> Html {
     html! {
         div.folded {
             div.slim { span.dim { (texts.weight()) " " } (row.weight) }
@@ -95,7 +95,7 @@ pub(crate) const PAIRS_SHOWN: usize = 3;
 const PAIR_BYTES_SHOWN: usize = 100;
 
 /// Shows the first short pairs, up to `shown`. The others unfold.
-pub(crate) fn pairs(pairs: &[(String, String)], shown: usize) -> Markup {
+pub(crate) fn pairs(pairs: &[(String, String)], shown: usize) -> Html {
     let mut left = shown;
     let is_shown = |(key, value): &&(String, String)| {
         let fits = left > 0 && key.len() + value.len() <= PAIR_BYTES_SHOWN;

@@ -1,7 +1,7 @@
 //! Metadata as people type it: `key=value` on each line, or a JSON object as in Nacos's console.
 
 use crate::html::Texts;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::{ErrorKind, Metadata};
 use muster_wire::{Refusal, parse_metadata};
 use serde_json::{Map, Value};
@@ -66,7 +66,7 @@ pub(crate) fn as_text(pairs: &[(String, String)]) -> String {
 }
 
 /// The text area for metadata.
-pub(crate) fn field(texts: Texts, text: &str) -> Markup {
+pub(crate) fn field(texts: Texts, text: &str) -> Html {
     html! {
         label { b { (texts.metadata()) }
             textarea name="metadata" rows="5" spellcheck="false" { (text) }

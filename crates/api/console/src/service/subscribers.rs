@@ -3,7 +3,7 @@
 use crate::changes::view::{Delivery, DeliveryRow};
 use crate::html::Texts;
 use crate::html::format::{age, or_dash};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// A subscriber of a service.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -23,7 +23,7 @@ pub(crate) struct SubscriberRow {
 }
 
 impl SubscriberRow {
-    fn render(&self, texts: Texts, now_ms: u64) -> Markup {
+    fn render(&self, texts: Texts, now_ms: u64) -> Html {
         let push = &self.push;
         let is_behind = !matches!(push.delivery, Delivery::Confirmed | Delivery::Polled) && self.newest_ms > 0;
         html! {
@@ -43,7 +43,7 @@ impl SubscriberRow {
     }
 }
 
-pub(crate) fn table(texts: Texts, rows: &[SubscriberRow], now_ms: u64) -> Markup {
+pub(crate) fn table(texts: Texts, rows: &[SubscriberRow], now_ms: u64) -> Html {
     html! {
         table.fit {
             thead { tr {

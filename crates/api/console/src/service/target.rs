@@ -3,7 +3,7 @@
 use crate::html::Texts;
 use crate::html::format::{hidden_fields, link};
 use crate::request::key::{key_parameters, service_link};
-use maud::Markup;
+use maud::Html;
 use muster_model::ServiceKey;
 use muster_operations::latest_edits::LatestEdit;
 
@@ -42,7 +42,7 @@ impl Target {
     }
 
     /// Hidden fields that name them.
-    pub(crate) fn fields(&self) -> Markup {
+    pub(crate) fn fields(&self) -> Html {
         hidden_fields(&self.parameters())
     }
 

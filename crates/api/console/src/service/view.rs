@@ -14,7 +14,7 @@ use crate::html::question::{question, typed_name};
 use crate::html::{Texts, bars};
 use crate::request::key::{key_fields, link_about, namespace_parameter, service_link};
 use crate::request::service_list::{Cause, ServiceRow};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::{GroupName, ServiceKey, ServiceState, SiteRule};
 use muster_operations::latest_edits::LatestEdit;
 
@@ -106,7 +106,7 @@ impl ServicePage {
         link_about("service", &self.service.key, &parameters)
     }
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let content = self.content(texts);
         match self.tab {
@@ -116,7 +116,7 @@ impl ServicePage {
         }
     }
 
-    fn content(&self, texts: Texts) -> Markup {
+    fn content(&self, texts: Texts) -> Html {
         html! {
             (self.head(texts))
             (self.tabs(texts))
@@ -139,7 +139,7 @@ impl ServicePage {
         }
     }
 
-    fn head(&self, texts: Texts) -> Markup {
+    fn head(&self, texts: Texts) -> Html {
         let service = &self.service;
         let (key, namespace) = (&service.key, namespace_parameter(service.key.namespace().as_str()));
         // For these states, the cause already explains the state and names the instances.
@@ -173,7 +173,7 @@ impl ServicePage {
     }
 
     /// The cause as a sentence.
-    fn cause(&self, texts: Texts) -> Markup {
+    fn cause(&self, texts: Texts) -> Html {
         let service = &self.service;
         let is_elsewhere = matches!(service.cause, Cause::InGroup(_) | Cause::InNamespace(_));
         html! {
@@ -182,7 +182,7 @@ impl ServicePage {
         }
     }
 
-    fn tabs(&self, texts: Texts) -> Markup {
+    fn tabs(&self, texts: Texts) -> Html {
         let tab = |tab: Tab, label: &str, count: Option<usize>| {
             html! {
                 a href=(self.link(tab, "", 1)) aria-current=[(self.tab == tab).then_some("page")] {
@@ -200,7 +200,7 @@ impl ServicePage {
         }
     }
 
-    fn instances(&self, texts: Texts) -> Markup {
+    fn instances(&self, texts: Texts) -> Html {
         if self.service.instances.total == 0 {
             let changes = self.changes.as_ref().filter(|changes| !changes.rows.is_empty());
             return html! {
@@ -246,7 +246,7 @@ impl ServicePage {
         }
     }
 
-    fn instance(&self, texts: Texts, row: &InstanceRow) -> Markup {
+    fn instance(&self, texts: Texts, row: &InstanceRow) -> Html {
         let (tone, shape, word) = row.state(texts);
         let id = bars::short_id('i', &(&row.address, row.kind));
         let why = link_about("why", &self.service.key, &[("address", &row.address)]);
@@ -281,7 +281,7 @@ impl ServicePage {
         }
     }
 
-    fn acts(&self, texts: Texts, row: &InstanceRow, id: &str) -> Markup {
+    fn acts(&self, texts: Texts, row: &InstanceRow, id: &str) -> Html {
         let ask = |act| instance_link(&self.service.key, row, act);
         html! {
             div.acts role="group" aria-label=(texts.instance_actions(&row.address)) {
@@ -301,7 +301,7 @@ impl ServicePage {
         }
     }
 
-    fn subscribers(&self, texts: Texts) -> Markup {
+    fn subscribers(&self, texts: Texts) -> Html {
         if self.subscribers.is_empty() {
             return html! { div.card { div.none { h2 { (texts.no_subscribers()) } } } };
         }
@@ -313,7 +313,7 @@ impl ServicePage {
         }
     }
 
-    fn foot(&self, texts: Texts, shown: usize) -> Markup {
+    fn foot(&self, texts: Texts, shown: usize) -> Html {
         let first = (self.page - 1) * Self::SIZE;
         let turn = |page| self.link(self.tab, &self.search, page);
         html! {
@@ -331,7 +331,7 @@ impl ServicePage {
         }
     }
 
-    fn settings(&self, texts: Texts) -> Markup {
+    fn settings(&self, texts: Texts) -> Html {
         let settings = &self.settings;
         let check_link = |cluster| link_about("check", &self.service.key, &[("cluster", cluster)]);
         let (threshold, typed) = match &self.typed {
@@ -376,7 +376,7 @@ impl ServicePage {
     }
 }
 
-fn site_fields(texts: Texts, [rule, minimum]: &[String; 2]) -> Markup {
+fn site_fields(texts: Texts, [rule, minimum]: &[String; 2]) -> Html {
     let choices = [
         ("", texts.site_rule_default()),
         (SiteRule::Failover.as_str(), texts.site_rule_failover()),
@@ -395,7 +395,7 @@ fn site_fields(texts: Texts, [rule, minimum]: &[String; 2]) -> Markup {
 }
 
 /// Asks whether to delete a service.
-pub(crate) fn delete_service(frame: &Frame, service: &ServiceKey, refused: Option<&FormError>) -> Markup {
+pub(crate) fn delete_service(frame: &Frame, service: &ServiceKey, refused: Option<&FormError>) -> Html {
     let texts = frame.texts();
     let fields = html! {
         (key_fields(service))

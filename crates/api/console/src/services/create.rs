@@ -8,7 +8,7 @@ use crate::request::failure::show_again;
 use crate::request::frame::frame;
 use crate::request::key::{KeyForm, key, namespace, namespace_parameter, service_link};
 use crate::request::visit::{Visit, page, see_other};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{Resource, ServiceKey, ServiceSettings};
@@ -58,7 +58,7 @@ pub(crate) struct NewService {
 }
 
 impl NewService {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let namespace = [namespace_parameter(&self.namespace)];
         let fields = html! {

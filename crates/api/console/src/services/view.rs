@@ -7,12 +7,12 @@ use crate::html::number::grouped;
 use crate::html::{Texts, bars};
 use crate::request::key::{group_note, link_about, namespace_parameter, parameters_of, service_link};
 use crate::request::service_list::{Cause, ServiceRow, ServicesPage, ServicesQuery};
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::{ServiceOrder, ServiceState};
 use std::net::{IpAddr, SocketAddr};
 
 impl ServicesPage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         frame.live(
             texts.services(),
@@ -33,7 +33,7 @@ impl ServicesPage {
         )
     }
 
-    fn head(&self, texts: Texts) -> Markup {
+    fn head(&self, texts: Texts) -> Html {
         let query = &self.query;
         html! {
             div.head {
@@ -46,7 +46,7 @@ impl ServicesPage {
         }
     }
 
-    fn filters(&self, texts: Texts) -> Markup {
+    fn filters(&self, texts: Texts) -> Html {
         let (query, all) = (&self.query, self.by_state.iter().map(|(_, count)| count).sum::<usize>());
         let shown = |state: ServiceState, count: usize| count > 0 || query.state == Some(state);
         html! {
@@ -66,7 +66,7 @@ impl ServicesPage {
         }
     }
 
-    fn table(&self, texts: Texts) -> Markup {
+    fn table(&self, texts: Texts) -> Html {
         let column = |sort: ServiceOrder, class: &str, label: &str| {
             let is_sorted = self.query.sort == sort;
             let direction = if sort == ServiceOrder::Name {
@@ -96,7 +96,7 @@ impl ServicesPage {
         }
     }
 
-    fn foot(&self, texts: Texts) -> Markup {
+    fn foot(&self, texts: Texts) -> Html {
         let ServicesQuery { page, size, .. } = self.query;
         let first = (page - 1) * size;
         let last = first + self.rows.len();
@@ -125,7 +125,7 @@ impl ServicesPage {
         }
     }
 
-    fn nothing(&self, frame: &Frame) -> Markup {
+    fn nothing(&self, frame: &Frame) -> Html {
         let (texts, query) = (frame.texts(), &self.query);
         if !query.search.is_empty() || query.state.is_some() || query.page > 1 {
             return html! {
@@ -184,11 +184,11 @@ impl ServiceRow {
     }
 
     /// The cause of the state, with a link to more about it.
-    pub(crate) fn cause(&self, texts: Texts) -> Markup {
+    pub(crate) fn cause(&self, texts: Texts) -> Html {
         html! { @if let Some(page) = self.cause_page() { a href=(page) { (self.cause.text(texts)) } } }
     }
 
-    pub(crate) fn render(&self, texts: Texts, now_ms: u64) -> Markup {
+    pub(crate) fn render(&self, texts: Texts, now_ms: u64) -> Html {
         let (id, counts) = (bars::short_id('s', &self.key), self.instances);
         html! {
             tr id=(id) {

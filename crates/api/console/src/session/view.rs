@@ -3,7 +3,7 @@
 use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::question::question;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_model::ErrorMessage;
 
 /// Creates the first administrator, on the machine of any node and in every mode of access control.
@@ -25,7 +25,7 @@ pub(crate) struct SignIn {
 }
 
 impl SignIn {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         // A visitor who is signed in comes here from a page that it may not see.
         let denied = frame.visitor.name().map(|_| texts.denied().to_owned());
@@ -58,7 +58,7 @@ impl SignIn {
 }
 
 /// Asks for the old and the new password.
-pub(crate) fn change_password(frame: &Frame, refused: Option<&FormError>) -> Markup {
+pub(crate) fn change_password(frame: &Frame, refused: Option<&FormError>) -> Html {
     let texts = frame.texts();
     let fields = html! {
         p { (texts.change_password_is()) }

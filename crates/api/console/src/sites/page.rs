@@ -8,7 +8,7 @@ use crate::request::frame::frame;
 use crate::request::state::Console;
 use crate::request::visit::{Visit, page};
 use hyper::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_admin_model::sites::SiteStatus;
 use muster_http::code::Code;
 use muster_http::endpoint::{ADMIN_READ, Endpoint};
@@ -38,7 +38,7 @@ async fn show(call: Visit) -> Result<Reply, Failure> {
     Ok(page(frame.live(texts.sites(), &content)))
 }
 
-fn site(texts: Texts, site: &SiteStatus) -> Markup {
+fn site(texts: Texts, site: &SiteStatus) -> Html {
     let configs = &site.configs;
     html! {
         h2.part { (site.name) }

@@ -6,7 +6,7 @@ use crate::html::format::{action_on, link};
 use crate::html::frame::Frame;
 use crate::html::notice::FormError;
 use crate::html::question::{question, typed_name};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// A switch as it is.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -26,7 +26,7 @@ pub(crate) struct SwitchesPage {
 }
 
 impl SwitchesPage {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let content = html! {
             p.path { a href="nodes" { (texts.nodes()) } }
@@ -67,7 +67,7 @@ pub(crate) struct SwitchQuestion {
 }
 
 impl SwitchQuestion {
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (texts, entry) = (frame.texts(), self.now.entry);
         let fields = html! {
             input type="hidden" name="entry" value=(entry);

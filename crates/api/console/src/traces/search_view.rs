@@ -6,7 +6,7 @@ use crate::html::format::{age, duration, link, search_field, with_time};
 use crate::html::frame::Frame;
 use crate::html::icons::icon;
 use crate::html::number::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_collector::Missing;
 use muster_model::MemberId;
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// The members whose spans are not on a page.
 pub(crate) type MissingSpans = BTreeMap<MemberId, Missing>;
 
-pub(crate) fn missing_spans(texts: Texts, missing: &MissingSpans) -> Markup {
+pub(crate) fn missing_spans(texts: Texts, missing: &MissingSpans) -> Html {
     html! {
         @for (MemberId(member), reason) in missing {
             p.note.warn { @match reason {
@@ -47,7 +47,7 @@ impl TracesQuery {
     pub(crate) const MINUTES_USUAL: u64 = 60;
 
     /// The fields of the form `find` for service and period.
-    pub(crate) fn choices(&self, texts: Texts, services: &[String]) -> Markup {
+    pub(crate) fn choices(&self, texts: Texts, services: &[String]) -> Html {
         let period = |minutes: u64| match minutes {
             60.. => texts.last_hours(minutes / 60),
             _ => texts.last_minutes(minutes),
@@ -65,7 +65,7 @@ impl TracesQuery {
     }
 
     /// The links between the search and the statistics.
-    pub(crate) fn tabs(&self, texts: Texts, current: &str) -> Markup {
+    pub(crate) fn tabs(&self, texts: Texts, current: &str) -> Html {
         let minutes = self.minutes.to_string();
         html! {
             nav.tabs aria-label=(texts.traces()) {
@@ -78,7 +78,7 @@ impl TracesQuery {
     }
 }
 
-fn options(all: &str, names: &[String], chosen: &str) -> Markup {
+fn options(all: &str, names: &[String], chosen: &str) -> Html {
     html! {
         option value="" { (all) }
         @for name in names { option value=(name) selected[name == chosen] { (name) } }
@@ -126,7 +126,7 @@ impl TracesPage {
     /// The services or operations that can be chosen. Further ones can only be in the address of the page.
     pub(crate) const CHOICES_MAX: usize = 1_000;
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         frame.live(
             texts.traces(),
@@ -154,7 +154,7 @@ impl TracesPage {
         )
     }
 
-    fn head(&self, texts: Texts) -> Markup {
+    fn head(&self, texts: Texts) -> Html {
         let query = &self.query;
         html! {
             div.head {
@@ -178,7 +178,7 @@ impl TracesPage {
         }
     }
 
-    fn table(&self, texts: Texts) -> Markup {
+    fn table(&self, texts: Texts) -> Html {
         html! {
             table {
                 thead { tr {
@@ -194,7 +194,7 @@ impl TracesPage {
         }
     }
 
-    fn row(&self, texts: Texts, row: &TraceRow) -> Markup {
+    fn row(&self, texts: Texts, row: &TraceRow) -> Html {
         let (tone, shape, word) = match row.has_failed {
             true => ("ill", "down", texts.failed()),
             false => ("well", "healthy", texts.succeeded()),

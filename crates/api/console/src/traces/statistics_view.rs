@@ -5,7 +5,7 @@ use crate::html::Texts;
 use crate::html::format::{duration, link, or_dash, with_time};
 use crate::html::frame::Frame;
 use crate::html::number::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 use muster_collector::{Figures, Statistics};
 
 #[derive(Clone, Debug)]
@@ -23,7 +23,7 @@ impl StatisticsPage {
     /// The rows that a page shows.
     const SIZE: usize = 500;
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let (texts, rows) = (frame.texts(), &self.statistics.rows);
         frame.around(
             texts.statistics(),
@@ -53,7 +53,7 @@ impl StatisticsPage {
         self.statistics.since_us.map_or(self.now_ms, |us| us / 1_000)
     }
 
-    fn table(&self, texts: Texts) -> Markup {
+    fn table(&self, texts: Texts) -> Html {
         html! {
             table {
                 thead { tr {
@@ -70,7 +70,7 @@ impl StatisticsPage {
         }
     }
 
-    fn row(&self, texts: Texts, row: &Figures) -> Markup {
+    fn row(&self, texts: Texts, row: &Figures) -> Html {
         let minutes = self.query.minutes.to_string();
         let (page, service, operation) = match &*self.query.service {
             "" => ("statistics", &*row.name, ""),

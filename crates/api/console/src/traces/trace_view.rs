@@ -5,7 +5,7 @@ use crate::html::Texts;
 use crate::html::format::{age, duration, link, or_dash, time};
 use crate::html::frame::Frame;
 use crate::html::number::grouped;
-use maud::{Markup, html};
+use maud::{Html, html};
 use std::collections::HashMap;
 
 /// The width of the timeline in its own units.
@@ -66,7 +66,7 @@ impl TracePage {
     /// The spans that a page shows.
     pub(crate) const SIZE: usize = 1_000;
 
-    pub(crate) fn render(&self, frame: &Frame) -> Markup {
+    pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let title = self.rows.first().map_or(texts.trace().to_owned(), |first| {
             format!("{} {}", first.service, first.name).trim().to_owned()
@@ -121,7 +121,7 @@ impl TracePage {
         (0..=(self.duration_us - self.duration_us / 10) / step).map(move |number| number * step)
     }
 
-    fn axis(&self) -> Markup {
+    fn axis(&self) -> Html {
         html! {
             svg.axis {
                 @for us in self.ticks() {
@@ -133,7 +133,7 @@ impl TracePage {
         }
     }
 
-    fn row(&self, texts: Texts, row: &SpanRow, colour: usize, grid: &str) -> Markup {
+    fn row(&self, texts: Texts, row: &SpanRow, colour: usize, grid: &str) -> Html {
         // The clock of another service can be wrong, and the shortest span is a line.
         let start = self.scaled(row.offset_us).min(WIDTH - 2);
         let width = self.scaled(row.duration_us.unwrap_or(0)).clamp(2, WIDTH - start);

@@ -92,7 +92,7 @@ impl Row {
 
     /// The row with the contents from before and after its write.
     fn both_sides(&self, version: Version) -> Value {
-        let before = Some(&self.shown).filter(|_| self.operation != Operation::Created);
+        let before = (self.operation != Operation::Created).then_some(&self.shown);
         let sides = json!({
             "originalContent": before.map_or("", |entry| &entry.content),
             "originalMd5": before.map_or("", |entry| &entry.md5),

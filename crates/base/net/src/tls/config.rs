@@ -4,7 +4,6 @@ use super::files::{Files, LoadError};
 use std::path::PathBuf;
 use std::sync::Arc;
 use tokio_rustls::rustls;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::{VerifierBuilderError, WebPkiClientVerifier};
 use tokio_rustls::rustls::{RootCertStore, ServerConfig};
@@ -66,7 +65,7 @@ pub(super) fn server_config(
     clients: Option<RootCertStore>,
     protocol: Protocol,
 ) -> Result<ServerConfig, rustls::Error> {
-    let provider = Arc::new(ring::default_provider());
+    let provider = muster_certificates::crypto_provider();
     let builder = ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
     let builder = match clients {
         Some(roots) => {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio_rustls::rustls::client::danger::ServerCertVerifier;
 use tokio_rustls::rustls::client::{Resumption, WebPkiServerVerifier, verify_server_name};
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::{
     NoServerSessionStorage, ParsedCertificate, VerifierBuilderError, WebPkiClientVerifier,
@@ -38,7 +37,7 @@ impl Identity {
             return vec![Err(rustls::Error::NoCertificatesPresented)];
         };
         let now = UnixTime::since_unix_epoch(Duration::from_secs(now_seconds));
-        let (authorities, provider) = (Arc::new(self.authorities), Arc::new(ring::default_provider()));
+        let (authorities, provider) = (Arc::new(self.authorities), muster_certificates::crypto_provider());
         let unbuilt = |error: VerifierBuilderError| rustls::Error::General(error.to_string());
         let of_name = ParsedCertificate::try_from(own).and_then(|own| verify_server_name(&own, name));
         let of_servers = WebPkiServerVerifier::builder_with_provider(authorities.clone(), provider.clone()).build();
@@ -56,7 +55,7 @@ impl Identity {
         let (chain, key) = (self.chain.clone(), self.key.clone_key());
         let mut server = server_config(chain, key, Some(self.authorities.clone()), Protocol::Grpc)?;
         server.session_storage = Arc::new(NoServerSessionStorage {});
-        let mut client = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let mut client = ClientConfig::builder_with_provider(muster_certificates::crypto_provider())
             .with_safe_default_protocol_versions()?
             .with_root_certificates(self.authorities)
             .with_client_auth_cert(self.chain, self.key)?;

@@ -226,7 +226,9 @@ async fn settings(node: &Node) -> HashMap<u16, u32> {
     let mut settings = vec![0; usize::from(head[2])];
     stream.read_exact(&mut settings).await.unwrap();
     settings
-        .chunks_exact(6)
+        .as_chunks::<6>()
+        .0
+        .iter()
         .map(|one| {
             let number = u16::from_be_bytes([one[0], one[1]]);
             (number, u32::from_be_bytes([one[2], one[3], one[4], one[5]]))

@@ -55,7 +55,7 @@ pub(crate) async fn run(
             page_size,
             all_namespaces,
         } => {
-            let namespace = Some(&connection.namespace).filter(|_| !all_namespaces);
+            let namespace = (!all_namespaces).then_some(&connection.namespace);
             let listed = match namespace {
                 Some(namespace) => {
                     namespace_ids::check(namespace, Intent::Read, connection, client).await?;

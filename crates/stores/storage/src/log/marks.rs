@@ -58,8 +58,8 @@ impl Mark {
             | flag(self.vote.is_some_and(|vote| vote.committed), VOTE_IS_COMMITTED)
             | flag(self.last.is_some(), HAS_LAST);
         let numbers = [term, leader, last.term, last.leader, last.index];
-        for (field, number) in bytes[9..].chunks_exact_mut(8).zip(numbers) {
-            field.copy_from_slice(&number.to_le_bytes());
+        for (field, number) in bytes[9..].as_chunks_mut().0.iter_mut().zip(numbers) {
+            *field = number.to_le_bytes();
         }
         let crc = crc32fast::hash(&bytes[..LENGTH - 4]);
         bytes[LENGTH - 4..].copy_from_slice(&crc.to_le_bytes());

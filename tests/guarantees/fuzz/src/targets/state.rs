@@ -98,7 +98,11 @@ pub(crate) fn checkpoint(input: &[u8]) {
     let Some((seal, records)) = pieces.split_first() else {
         return;
     };
-    let records = records.chunks_exact(2).map(|pair| (pair[0].to_vec(), pair[1].to_vec()));
+    let records = records
+        .as_chunks()
+        .0
+        .iter()
+        .map(|[key, value]| (key.to_vec(), value.to_vec()));
     if let Ok((records, seal)) = read_and_write_checkpoint(records.collect(), seal) {
         let again = read_and_write_checkpoint(records.clone(), &seal);
         assert_eq!(again, Ok((records, seal)));

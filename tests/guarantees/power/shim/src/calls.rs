@@ -180,16 +180,17 @@ fn do_allocate(fd: c_int, mode: c_int, at: libc::off_t, bytes: libc::off_t) -> c
 /// # Safety
 /// As libc's.
 #[unsafe(no_mangle)]
-pub(crate) unsafe extern "C" fn open(path: *const c_char, flags: c_int, mode: libc::mode_t) -> c_int {
-    // SAFETY: the arguments of the caller; the kernel ignores `mode` if no file is created
-    unsafe { do_open(HERE, path, flags, mode) }
+pub(crate) unsafe extern "C" fn open(path: *const c_char, flags: c_int, mut rest: ...) -> c_int {
+    let creates = flags & libc::O_CREAT != 0 || flags & libc::O_TMPFILE == libc::O_TMPFILE;
+    // SAFETY: the arguments of the caller, which passes a mode with these flags
+    unsafe { do_open(HERE, path, flags, if creates { rest.next_arg() } else { 0 }) }
 }
 
 /// # Safety
 /// As libc's.
 #[unsafe(no_mangle)]
 pub(crate) unsafe extern "C" fn open64(path: *const c_char, flags: c_int, mode: libc::mode_t) -> c_int {
-    // SAFETY: as above
+    // SAFETY: the arguments of the caller; the kernel ignores `mode` if no file is created
     unsafe { do_open(HERE, path, flags, mode) }
 }
 

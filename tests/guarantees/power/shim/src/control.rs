@@ -42,7 +42,7 @@ impl Control {
         let mut got = 0;
         let taken = self
             .word(word)
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
                 got = left.min(wanted);
                 (left != ENDLESS && got > 0).then(|| left - got)
             });

@@ -7,10 +7,9 @@ use super::rollback_goal::row_of;
 use crate::connection::Connection;
 use crate::output::{Output, counted, note};
 use anyhow::{Context, bail, ensure};
-use md5::{Digest, Md5};
 use muster_config_files::{
     Baseline, Bundle, Fingerprint, Item, Limits, METADATA_FILE, ReplacedFile, ZipFormat, has_dropped_versions,
-    has_stamp, read_folder, read_zip, replaced_files, stamped, write_folder, write_zip,
+    has_stamp, md5_of, read_folder, read_zip, replaced_files, stamped, write_folder, write_zip,
 };
 use muster_model::{ConfigKey, NamespaceId};
 use muster_runtime::files::{self, Existing, Readers};
@@ -159,7 +158,7 @@ impl Export<'_> {
 
     /// Copies a file to a hidden name, which imports ignore.
     fn keep_aside(&self, file: &ReplacedFile) -> anyhow::Result<()> {
-        let path = self.target.join(format!(".replaced-{:x}", Md5::digest(&file.content)));
+        let path = self.target.join(format!(".replaced-{}", md5_of(&file.content)));
         files::write(&path, &file.content, Existing::Replace, Readers::Owner)
             .with_context(|| path.display().to_string())?;
         note(format!(
@@ -263,7 +262,7 @@ impl Export<'_> {
 
     async fn search_history(&self, key: &ConfigKey, content: &[u8]) -> anyhow::Result<InHistory> {
         let writes = self.client.config_history(key).await?.writes;
-        let md5 = format!("{:x}", Md5::digest(content));
+        let md5 = md5_of(content);
         Ok(if writes.iter().any(|write| write.written.md5 == md5) {
             InHistory::Found
         } else if has_dropped_versions(&Vec::from_iter(writes.iter().map(row_of))) {

@@ -11,8 +11,7 @@ use crate::connection::{Connection, Rank};
 use crate::output::{ask_or_warn, note};
 use crate::tokens::Claims;
 use anyhow::bail;
-use md5::{Digest, Md5};
-use muster_config_files::{BASELINE_FILE, Baseline, Fingerprint, Item, Limits, METADATA_FILE, read_folder};
+use muster_config_files::{BASELINE_FILE, Baseline, Fingerprint, Item, Limits, METADATA_FILE, md5_of, read_folder};
 use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
 use muster_sdk::configs::{AnnotatedWrite, ConfigOperation, ConfigVersion};
 use muster_sdk::{Client, ConfigFilter, Error};
@@ -43,10 +42,6 @@ pub(super) async fn cluster_id(client: &Client) -> anyhow::Result<Option<String>
 
 fn fingerprint_of(stored: &ConfigVersion) -> Fingerprint {
     Fingerprint::with_md5(&stored.md5, &stored.value.clone().into())
-}
-
-fn md5_of(content: &str) -> String {
-    format!("{:x}", Md5::digest(content))
 }
 
 /// Whether `version` has the details of `file`. A detail that the file leaves out keeps its stored value.

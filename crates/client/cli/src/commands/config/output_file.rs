@@ -3,7 +3,7 @@
 //! While the command checks a new content, a backup file has the previous one. So a watcher that is killed then loses nothing.
 
 use anyhow::{Context, bail, ensure};
-use md5::{Digest, Md5};
+use muster_config_files::md5_of;
 use muster_runtime::files::{self, Existing, Readers};
 use muster_runtime::{Clock, system};
 use std::ffi::OsStr;
@@ -138,7 +138,7 @@ fn stamp_of(file: PathBuf) -> Option<FileStamp> {
 
 /// The places for the previous content: beside the file, or in the home folder if the folder of the file is not writable.
 fn backup_paths(file: &Path) -> impl Iterator<Item = PathBuf> {
-    let name = |of: &OsStr| format!(".muster-previous-{:x}", Md5::digest(of.as_encoded_bytes()));
+    let name = |of: &OsStr| format!(".muster-previous-{}", md5_of(of.as_encoded_bytes()));
     let beside = file.with_file_name(name(file.file_name().unwrap_or_default()));
     let at_home = std::env::home_dir().map(|home| home.join(name(file.as_os_str())));
     [beside].into_iter().chain(at_home)
@@ -146,7 +146,7 @@ fn backup_paths(file: &Path) -> impl Iterator<Item = PathBuf> {
 
 /// The first line of a backup names the content that has replaced it.
 fn header(unchecked: &[u8]) -> String {
-    format!("replaced by {:x}\n", Md5::digest(unchecked))
+    format!("replaced by {}\n", md5_of(unchecked))
 }
 
 /// In a shared folder, another user could leave a file or a link with the name of the backup.

@@ -1,7 +1,7 @@
 //! Asks Git about a checkout. It only reads. Without Git, or outside a repository, each function returns `None`.
 
 use super::seen::{Ancestry, Commit};
-use md5::{Digest, Md5};
+use muster_config_files::md5_of;
 use std::collections::HashSet;
 use std::io::Write;
 use std::path::Path;
@@ -80,7 +80,7 @@ pub(crate) fn log(file: &Path) -> Option<Vec<FileCommit>> {
         rest = after;
         // The commit that deletes the file has no size and no content.
         if let Ok(bytes) = String::from_utf8_lossy(header).trim().parse::<usize>() {
-            let md5 = format!("{:x}", Md5::digest(rest.get(..bytes)?));
+            let md5 = md5_of(rest.get(..bytes)?);
             log.push(FileCommit {
                 time_s: time_s.parse().ok()?,
                 md5,

@@ -9,7 +9,7 @@
 //! Histories keep these parts, so a new meaning needs a new word.
 
 use super::seen::{Commit, Writer};
-use md5::{Digest, Md5};
+use muster_config_files::md5_of;
 
 /// The longest note that servers accept.
 const NOTE_CHARS_MAX: usize = 256;
@@ -23,7 +23,7 @@ pub(crate) struct ImportMark {
 impl ImportMark {
     /// `user` is empty without a login.
     pub(crate) fn of_import(folder: &str, user: &str, commit: Option<Commit>) -> Self {
-        let user_hash = format!("{:x}", Md5::digest(user));
+        let user_hash = md5_of(user);
         Self {
             folder: folder.to_owned(),
             last_part: format!("[folder {folder}-{user_hash:.8}]"),

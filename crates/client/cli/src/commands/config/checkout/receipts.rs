@@ -4,8 +4,7 @@
 //! folder, with one file for each path of a checkout. Without them, an import only has less evidence.
 
 use super::seen::{Commit, Receipt};
-use md5::{Digest, Md5};
-use muster_config_files::{BASELINE_FILE, Baseline};
+use muster_config_files::{BASELINE_FILE, Baseline, md5_of_parts};
 use muster_model::ConfigKey;
 use muster_runtime::files::{self, Existing, Readers};
 use serde::{Deserialize, Serialize};
@@ -44,13 +43,12 @@ struct Entry {
 impl Receipts {
     /// Returns `None` without a home folder.
     pub(crate) fn load(export: &Path, baseline: &Baseline) -> Option<Self> {
-        let name = Md5::new()
-            .chain_update(baseline.cluster.as_ref()?)
-            .chain_update(&baseline.folder)
-            .chain_update(export.canonicalize().ok()?.as_os_str().as_encoded_bytes());
-        let path = std::env::home_dir()?
-            .join(FOLDER)
-            .join(format!("{:x}.json", name.finalize()));
+        let name = md5_of_parts([
+            baseline.cluster.as_ref()?.as_bytes(),
+            baseline.folder.as_bytes(),
+            export.canonicalize().ok()?.as_os_str().as_encoded_bytes(),
+        ]);
+        let path = std::env::home_dir()?.join(FOLDER).join(format!("{name}.json"));
         let metadata = export.join(BASELINE_FILE).metadata().ok()?;
         let copied = metadata.created().ok().max(metadata.modified().ok())?;
         Some(Self::read(
