@@ -32,12 +32,33 @@ is_new_enough() {
 conda_install() {
   local program programs=("$1")
   [ "$1" != node ] || programs+=(npm npx)
+  [ "$1" != javac ] || programs+=(java jar)
   echo "installing $2"
   micromamba create --quiet --yes --root-prefix target/tools/conda --name "$1" --channel conda-forge "$2" || return
   mkdir -p target/tools/newer
   for program in "${programs[@]}"; do
     ln -sf "../conda/envs/$1/bin/$program" target/tools/newer/
   done
+  # Like Debian's JDK, it trusts the certificates that the machine trusts.
+  if [ "$1" = javac ] && [ -e /etc/ssl/certs/java/cacerts ]; then
+    ln -sf /etc/ssl/certs/java/cacerts target/tools/conda/envs/javac/lib/jvm/lib/security/
+  fi
+}
+
+# fetch_go PACKAGE: Go takes its own releases from the module proxy, so conda-forge's older one can install a newer one.
+fetch_go() {
+  local root
+  conda_install go go-nocgo || return
+  root=$(GOPATH=$PWD/target/tools/go GOFLAGS=-modcacherw GOTOOLCHAIN=$1 target/tools/newer/go env GOROOT) || return
+  ln -sf "$root/bin/go" target/tools/newer/
+}
+
+# fetch_maven PACKAGE: conda-forge's older Maven fetches a newer one from Maven Central.
+fetch_maven() {
+  conda_install mvn maven || return
+  target/tools/newer/mvn --batch-mode --quiet -Dmaven.repo.local=target/tools/m2 org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy \
+    -Dartifact="org.apache.maven:apache-maven:${1##*-}:tar.gz:bin" -DoutputDirectory=target/tools || return
+  tar --extract --file "target/tools/$1-bin.tar.gz" --directory target/tools && ln -sf "../$1/bin/mvn" target/tools/newer/
 }
 
 # require COMMAND...: installs each tool that is missing or older than .ci/versions.txt allows.
@@ -49,6 +70,8 @@ require() {
     case $source in
       apt) apt_install "$package" ;;
       conda) conda_install "$tool" "$package=$least" ;;
+      go) fetch_go "$package" ;;
+      maven) fetch_maven "$package" ;;
     esac
     hash -r
     is_new_enough "$tool" "$least" || { echo "error: the tests need $tool $least or newer, and $source has not installed it" >&2; return 1; }
