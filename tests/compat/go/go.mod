@@ -1,6 +1,6 @@
 module muster/compat
 
-go 1.21
+go 1.27
 
 require github.com/nacos-group/nacos-sdk-go v1.1.6
 

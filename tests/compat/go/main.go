@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
-	"io/ioutil"
 	"net"
 	"os"
 	"os/exec"
@@ -52,7 +51,7 @@ func connect(to ...string) naming_client.INamingClient {
 		servers = append(servers, *constant.NewServerConfig(host, number(port)))
 	}
 	// A cache folder of its own: the client would else start from what another one wrote.
-	cache, err := ioutil.TempDir(os.Getenv("COMPAT_LOGS"), "go-cache-")
+	cache, err := os.MkdirTemp(os.Getenv("COMPAT_LOGS"), "go-cache-")
 	if err != nil {
 		panic(err)
 	}
@@ -186,7 +185,7 @@ func steps() {
 
 func pushTimes(publisher naming_client.INamingClient, seen *watch, service string) (outcome, error) {
 	var taken []float64
-	for round := uint64(0); round < 10; round++ {
+	for round := range uint64(10) {
 		time.Sleep(700 * time.Millisecond)
 		offset := 10 + round/2
 		change, wanted := func() error { return register(publisher, service, group, offset, 1, nil, true) }, with(first+offset)
@@ -425,11 +424,9 @@ func failover() {
 
 	dead := ask("kill")
 	var alone sync.WaitGroup
-	alone.Add(1)
-	go func() {
-		defer alone.Done()
+	alone.Go(func() {
 		run("failover_stays_listed", func() (outcome, error) { return failoverStays(seen, service, dead) })
-	}()
+	})
 	run("failover_register", func() (outcome, error) { return outcome{}, register(everywhere, service, group, 52, 1, nil, true) })
 	run("failover_list", func() (outcome, error) {
 		// A client of its own, with all three in its list: what an application sees that starts now.
@@ -500,9 +497,9 @@ func mixed() {
 			sort.Strings(hosts)
 		}
 		if err != nil {
-			say(map[string]interface{}{"done": words[0], "error": err.Error()})
+			say(map[string]any{"done": words[0], "error": err.Error()})
 		} else {
-			say(map[string]interface{}{"done": words[0], "hosts": hosts})
+			say(map[string]any{"done": words[0], "hosts": hosts})
 		}
 	}
 }

@@ -36,7 +36,7 @@ func listen() {
 	}()
 }
 
-func say(value interface{}) {
+func say(value any) {
 	text, err := json.Marshal(value)
 	if err != nil {
 		panic(err)
@@ -63,7 +63,7 @@ func run(step string, body func() (outcome, error)) bool {
 	if err != nil {
 		result, ms, detail = "fail", since(start), err.Error()
 	}
-	say(map[string]interface{}{
+	say(map[string]any{
 		"client": client, "version": os.Getenv("COMPAT_VERSION"), "step": step, "result": result, "ms": ms, "detail": detail,
 	})
 	return err == nil

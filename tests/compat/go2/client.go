@@ -123,7 +123,7 @@ func connections() map[uint64]uint64 {
 	found := map[uint64]uint64{}
 	for _, path := range []string{"/proc/self/net/tcp", "/proc/self/net/tcp6"} {
 		table, _ := os.ReadFile(path)
-		for _, line := range strings.Split(string(table), "\n") {
+		for line := range strings.SplitSeq(string(table), "\n") {
 			// The fourth field is the state, 01 established; the tenth the socket's inode.
 			fields := strings.Fields(line)
 			if len(fields) > 9 && fields[3] == "01" && own[fields[9]] {

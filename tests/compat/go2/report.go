@@ -71,11 +71,9 @@ func run(step string, body func() (outcome, error)) bool {
 func together(bodies ...func()) {
 	var all sync.WaitGroup
 	for _, body := range bodies {
-		all.Add(1)
-		go func() {
-			defer all.Done()
+		all.Go(func() {
 			body()
-		}()
+		})
 	}
 	all.Wait()
 }

@@ -33,7 +33,7 @@ func attempt[T any](_ T, err error) {
 
 func main() {
 	var servers []constant.ServerConfig
-	for _, address := range strings.Split(os.Args[1], ",") {
+	for address := range strings.SplitSeq(os.Args[1], ",") {
 		host, port, _ := net.SplitHostPort(address)
 		servers = append(servers, *constant.NewServerConfig(host, must(strconv.ParseUint(port, 10, 16))))
 	}
