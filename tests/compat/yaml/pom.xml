@@ -2,10 +2,11 @@
 <!-- Spring Boot's loader of YAML, with the version of SnakeYAML that it uses, and Spring Cloud Alibaba's merge for bootstrap.yml. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
+  <!-- muster refuses what Spring Boot 4.0 refuses. Version 4.2 is less strict: it accepts tabs between brackets. -->
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-dependencies</artifactId>
-    <version>4.0.8</version>
+    <version>4.0.11</version>
     <relativePath/>
   </parent>
   <groupId>muster.compat</groupId>
@@ -40,7 +41,7 @@
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.6.1</version>
+        <version>3.11.0</version>
       </plugin>
     </plugins>
   </build>
