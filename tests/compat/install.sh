@@ -45,7 +45,7 @@ install_java() {
   if ! fresh java java/pom.xml java/src/*.java; then
     rm -rf "$cache/java/classes"
     mkdir -p "$cache/java/classes"
-    javac --release 11 -Xlint:all -cp "$cache/java/lib/*" -d "$cache/java/classes" java/src/*.java
+    javac --release 25 -Xlint:all -cp "$cache/java/lib/*" -d "$cache/java/classes" java/src/*.java
     stamp java
   fi
 }
@@ -89,7 +89,7 @@ install_zipkin() {
   need java mvn python3
   fresh zipkin zipkin/version && return
   rm -rf "$cache/zipkin"
-  mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy -Dmaven.repo.local="$cache/m2" \
+  mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy -Dmaven.repo.local="$cache/m2" \
     -Dartifact="io.zipkin:zipkin-server:$(cat zipkin/version):jar:exec" -Dmdep.stripVersion=true -DoutputDirectory="$cache/zipkin"
   stamp zipkin
 }
@@ -109,7 +109,7 @@ install_zipkin_java() {
   if ! fresh zipkin-java zipkin/pom.xml java/src/Report.java zipkin/src/*.java; then
     rm -rf "$cache/zipkin-java/classes"
     mkdir -p "$cache/zipkin-java/classes"
-    javac --release 11 -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$cache/zipkin-java/lib/*" -d "$cache/zipkin-java/classes" \
+    javac --release 25 -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$cache/zipkin-java/lib/*" -d "$cache/zipkin-java/classes" \
       java/src/Report.java zipkin/src/*.java
     stamp zipkin-java
   fi
@@ -140,10 +140,11 @@ install_one() {
     yaml) install_yaml ;;
     dubbo) install_dubbo 3.3 ;;
     dubbo-2.7) install_dubbo 2.7 ;;
-    eureka-spring) install_eureka_spring eureka-spring eureka/pom.xml ;;
-    eureka-spring-2021) install_eureka_spring eureka-spring-2021 eureka/pom-2021.xml ;;
+    eureka-spring) install_eureka_spring eureka-spring eureka/pom.xml 25 ;;
+    # Spring 5 cannot read classes of Java 25.
+    eureka-spring-2021) install_eureka_spring eureka-spring-2021 eureka/pom-2021.xml 17 ;;
     eureka-server)
-      install_eureka_spring eureka-spring eureka/pom.xml
+      install_eureka_spring eureka-spring eureka/pom.xml 25
       install_eureka_server
       ;;
     eureka-server-only) install_eureka_server ;;

@@ -7,9 +7,9 @@ install_collector() {
   fresh collector collector/jars collector/src/*.java && return
   local jar
   while read -r jar; do
-    mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy -Dmaven.repo.local="$cache/m2" \
+    mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy -Dmaven.repo.local="$cache/m2" \
       -Dartifact="$jar" -Dmdep.stripVersion=true -DoutputDirectory="$cache/collector/lib" < /dev/null
   done < collector/jars
-  javac --release 11 -proc:none -cp "$cache/collector/lib/*" -d "$cache/collector/classes" collector/src/*.java
+  javac --release 25 -proc:none -cp "$cache/collector/lib/*" -d "$cache/collector/classes" collector/src/*.java
   stamp collector
 }

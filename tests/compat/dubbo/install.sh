@@ -14,7 +14,7 @@ install_dubbo() {
   if ! fresh "dubbo-$1" dubbo/pom.xml "$pom" dubbo/src/*.java java/src/Report.java; then
     rm -rf "$out/classes"
     mkdir -p "$out/classes"
-    javac --release 11 -Xlint:all -Xlint:-classfile -Xlint:-processing -Xlint:-try -cp "$out/lib/*" -d "$out/classes" \
+    javac --release 25 -Xlint:all -Xlint:-classfile -Xlint:-processing -Xlint:-try -cp "$out/lib/*" -d "$out/classes" \
       java/src/Report.java dubbo/src/*.java
     stamp "dubbo-$1"
   fi

@@ -11,7 +11,7 @@ eureka_jars() {
   stamp "$1-lib"
 }
 
-# install_eureka_spring NAME POM
+# install_eureka_spring NAME POM JAVA_RELEASE
 install_eureka_spring() {
   need java javac mvn
   # Brings the applications with Nacos's client, and the class Report.
@@ -22,7 +22,8 @@ install_eureka_spring() {
   if ! fresh "$1" "$2" "${sources[@]}"; then
     rm -rf "${cache:?}/$1/classes"
     mkdir -p "$cache/$1/classes"
-    javac --release 17 -parameters -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$cache/$1/lib/*" -d "$cache/$1/classes" "${sources[@]}"
+    javac --release "$3" -parameters -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$cache/$1/lib/*" -d "$cache/$1/classes" \
+      "${sources[@]}"
     stamp "$1"
   fi
 }
@@ -35,7 +36,7 @@ install_eureka_netflix() {
   if ! fresh "$name" "$pom" "${sources[@]}"; then
     rm -rf "${cache:?}/$name/classes"
     mkdir -p "$cache/$name/classes"
-    javac --release 11 -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$cache/$name/lib/*" -d "$cache/$name/classes" "${sources[@]}"
+    javac --release 25 -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$cache/$name/lib/*" -d "$cache/$name/classes" "${sources[@]}"
     stamp "$name"
   fi
 }
@@ -46,6 +47,7 @@ install_eureka_server() {
   if ! fresh eureka-server eureka/pom-server.xml eureka/server/*.java; then
     rm -rf "$cache/eureka-server/classes"
     mkdir -p "$cache/eureka-server/classes"
+    # Spring 5 cannot read classes of Java 25.
     javac --release 17 -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$cache/eureka-server/lib/*" -d "$cache/eureka-server/classes" \
       eureka/server/*.java
     stamp eureka-server

@@ -7,7 +7,7 @@ install_frameworks() {
   if ! fresh frameworks frameworks/pom.xml frameworks/Frameworks.java; then
     rm -rf "${cache:?}/frameworks/classes"
     mkdir -p "$cache/frameworks/classes"
-    javac --release 11 -parameters -proc:none -cp "$cache/frameworks/lib/*" -d "$cache/frameworks/classes" frameworks/Frameworks.java
+    javac --release 25 -parameters -proc:none -cp "$cache/frameworks/lib/*" -d "$cache/frameworks/classes" frameworks/Frameworks.java
     stamp frameworks
   fi
 }

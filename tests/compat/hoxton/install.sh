@@ -7,6 +7,7 @@ install_hoxton() {
   if ! fresh hoxton hoxton/pom.xml hoxton/src/*.java; then
     rm -rf "${cache:?}/hoxton/classes"
     mkdir -p "$cache/hoxton/classes"
+    # Spring 5 cannot read classes of Java 25.
     javac --release 11 -parameters -proc:none -cp "$cache/hoxton/lib/*" -d "$cache/hoxton/classes" hoxton/src/*.java
     stamp hoxton
   fi

@@ -41,7 +41,7 @@ ask() { curl --silent --max-time 60 --write-out ' %{http_code}' "$@"; }
 
 token() { curl --silent --user "$1" --request POST "$node/oauth/token?grant_type=client_credentials&scope=$2" | cut -d '"' -f 4; }
 
-# start MAIN PROFILE PORT. The JAXB of this release train needs the property on JDK 17.
+# start MAIN PROFILE PORT. The JAXB of this release train needs the property on JDK 17 and later.
 start() {
   java -Xmx160m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dcom.sun.xml.bind.v2.bytecode.ClassTailor.noOptimize=true \
     -cp "$installed/classes:$installed/lib/*" "$1" --spring.profiles.active="$2" --server.port="$3" > "$work/$2.log" 2>&1 &

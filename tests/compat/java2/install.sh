@@ -8,7 +8,7 @@ java2_compile() {
   fresh "java2-$version" java2/pom*.xml java/src/Report.java "$@" && return
   rm -rf "$out/classes"
   mkdir -p "$out/classes"
-  javac --release 11 -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$out/lib/*" -d "$out/classes" java/src/Report.java "$@"
+  javac --release 25 -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$out/lib/*" -d "$out/classes" java/src/Report.java "$@"
   stamp "java2-$version"
 }
 

@@ -7,6 +7,7 @@ install_spring_shop() {
   if ! fresh spring-shop migration/pom.xml migration/Shop.java; then
     rm -rf "${cache:?}/spring-shop/classes"
     mkdir -p "$cache/spring-shop/classes"
+    # Spring 5 cannot read classes of Java 25.
     javac --release 11 -parameters -proc:none -cp "$cache/spring-shop/lib/*" -d "$cache/spring-shop/classes" migration/Shop.java
     stamp spring-shop
   fi

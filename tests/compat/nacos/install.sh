@@ -8,7 +8,7 @@ install_nacos() {
   if ! fresh "$name-lib" "$pom"; then
     rm -rf "${cache:?}/$name/lib"
     mvn --batch-mode --quiet -f "$pom" -Dmaven.repo.local="$cache/m2" -DincludeScope=runtime -DoutputDirectory="$cache/$name/lib" \
-      org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies
+      org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
     stamp "$name-lib"
   fi
   if ! fresh "$name" "$pom" "${sources[@]}"; then
@@ -23,7 +23,10 @@ install_nacos() {
       (cd "$cache/$name/classes" && jar --extract --file ../lib/nacos-core-*-sources.jar "${patched[0]#*/classes/}")
       sed -i 's|//\(raftServer.createMultiRaftGroup\)|\1|' "${patched[0]}"
     fi
-    javac -sourcepath '' --release 11 -proc:none -cp "$cache/$name/lib/*" -d "$cache/$name/classes" "${sources[@]}" "${patched[@]}"
+    # Nacos 1 and 2 use Spring 5, which cannot read classes of Java 25.
+    local release=25
+    [[ $1 != [12].* ]] || release=11
+    javac -sourcepath '' --release "$release" -proc:none -cp "$cache/$name/lib/*" -d "$cache/$name/classes" "${sources[@]}" "${patched[@]}"
     stamp "$name"
   fi
 }

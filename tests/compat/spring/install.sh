@@ -18,7 +18,7 @@ install_spring() {
     mkdir -p "$cache/spring/classes" "$cache/spring/src"
     # Spring needs its beans in a package, and the report's words are those of the other Java programs.
     { echo 'package compat;'; cat java/src/Report.java; } > "$cache/spring/src/Report.java"
-    javac --release 17 -parameters -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$cache/spring/lib/*" -d "$cache/spring/classes" \
+    javac --release 25 -parameters -Xlint:all -Xlint:-classfile -Xlint:-processing -cp "$cache/spring/lib/*" -d "$cache/spring/classes" \
       "$cache/spring/src/Report.java" spring/src/*.java
     stamp spring
   fi

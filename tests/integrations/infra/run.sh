@@ -24,7 +24,7 @@ build_go() {
 if [[ $* == *test_go_moves* ]]; then build_go roamer; fi
 if [[ $* == *test_one_port* || $* == *test_moves* ]]; then
   ../../compat/install.sh java2 go2 python-3
-  javac --release 11 -cp "$clients/java2/3/lib/*" -d .cache/classes clients/*.java
+  javac --release 25 -cp "$clients/java2/3/lib/*" -d .cache/classes clients/*.java
   build_go client
 fi
 root=$PWD/.cache/root/usr

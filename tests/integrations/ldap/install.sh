@@ -25,4 +25,4 @@ if ! cmp -s ../../interfaces/console/package-lock.json .cache/package-lock.json 
   (cd .cache && npm ci --ignore-scripts --no-bin-links --no-audit --no-fund)
 fi
 ../../compat/install.sh java2
-javac --release 11 -cp "../../compat/.cache/java2/3/lib/*" -d .cache/classes ../infra/clients/Client.java Listener.java
+javac --release 25 -cp "../../compat/.cache/java2/3/lib/*" -d .cache/classes ../infra/clients/Client.java Listener.java

@@ -27,7 +27,7 @@ if [ -n "$spring" ]; then
     rm -rf "$cache/spring"
     mvn --batch-mode --quiet -f spring/pom.xml -Dmaven.repo.local="$cache/m2" dependency:copy-dependencies \
       -DincludeScope=runtime -DoutputDirectory="$cache/spring/lib"
-    javac --release 17 -cp "$cache/spring/lib/*" -d "$cache/spring/classes" spring/Spring.java
+    javac --release 25 -cp "$cache/spring/lib/*" -d "$cache/spring/classes" spring/Spring.java
     echo "$now" > "$cache/spring.stamp"
   fi
 fi

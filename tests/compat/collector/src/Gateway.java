@@ -1,5 +1,5 @@
 import java.net.HttpURLConnection;
-import java.net.URL;
+import java.net.URI;
 import org.apache.skywalking.apm.agent.core.context.CarrierItem;
 import org.apache.skywalking.apm.agent.core.context.ContextCarrier;
 import org.apache.skywalking.apm.agent.core.context.ContextManager;
@@ -15,7 +15,7 @@ public final class Gateway {
             ContextManager.createEntrySpan("GET:/java", null);
             ContextCarrier carrier = new ContextCarrier();
             ContextManager.createExitSpan("/java", carrier, next);
-            HttpURLConnection call = (HttpURLConnection) new URL("http://" + next + "/java").openConnection();
+            HttpURLConnection call = (HttpURLConnection) URI.create("http://" + next + "/java").toURL().openConnection();
             for (CarrierItem item = carrier.items(); item.hasNext(); ) {
                 item = item.next();
                 call.setRequestProperty(item.getHeadKey(), item.getHeadValue());

@@ -1,5 +1,6 @@
 import com.alibaba.nacos.api.naming.NamingService;
 import java.net.HttpURLConnection;
+import java.net.URI;
 import java.net.URL;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -39,7 +40,7 @@ final class Extra {
                 String query = "serviceName=" + Clients.GROUP + "@@" + service + "&ip=10.77." + number / 250 + "." + (1 + number % 250) + "&port=80";
                 Callable<Integer> post = () -> {
                     // Not through nginx, which makes a TLS handshake for each write. These instances send no beats, and expire soon.
-                    URL url = new URL("http://" + Clients.MEMBERS[0] + "/nacos/v1/ns/instance?" + query);
+                    URL url = URI.create("http://" + Clients.MEMBERS[0] + "/nacos/v1/ns/instance?" + query).toURL();
                     HttpURLConnection call = (HttpURLConnection) url.openConnection();
                     call.setRequestMethod("POST");
                     call.setRequestProperty("Authorization", "Bearer " + token);
@@ -67,7 +68,7 @@ final class Extra {
         }
         String password = URLEncoder.encode(System.getenv("COMPAT_PASSWORD"), StandardCharsets.UTF_8);
         String login = "username=" + System.getenv("COMPAT_USER") + "&password=" + password;
-        HttpURLConnection call = (HttpURLConnection) new URL("http://" + Clients.NODES[0] + "/nacos/v1/auth/login").openConnection();
+        HttpURLConnection call = (HttpURLConnection) URI.create("http://" + Clients.NODES[0] + "/nacos/v1/auth/login").toURL().openConnection();
         call.setDoOutput(true);
         call.getOutputStream().write(login.getBytes(StandardCharsets.UTF_8));
         String answer = new String(call.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
