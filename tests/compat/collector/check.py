@@ -122,6 +122,8 @@ def skywalking() -> None:
     settings |= {f"collector.{key}": "1" for key in each_second} | {"collector.backend_service": rpc(1), "logging.level": "INFO"}
     (WORK / "agent.config").write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
     options = [f"-javaagent:{INSTALLED}/lib/apm-agent.jar", f"-Dskywalking_config={WORK}/agent.config", "-cp", f"{INSTALLED}/classes"]
+    # Without it, the agent's Byte Buddy refuses the classes of a JDK that is newer than 22.
+    options.append("-Dorg.apache.skywalking.apm.dependencies.net.bytebuddy.experimental=true")
     start("gateway", [*JAVA, *options, "Gateway", str(SHOP)])
     whole = ["gateway", "shop", "relay", "bank"]
     # Five seconds, in which each agent makes each of its other calls.
