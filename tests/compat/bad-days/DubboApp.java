@@ -79,6 +79,8 @@ public final class DubboApp {
     }
 
     public static void main(String[] arguments) throws Exception {
+        // On JDK 25, Dubbo 3.3.6 fails if its search for a JSON library goes on to one that is missing.
+        System.setProperty("dubbo.json-framework.prefer", "fastjson2");
         BufferedReader lines = new BufferedReader(new InputStreamReader(System.in));
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
             String[] words = line.split(" ");

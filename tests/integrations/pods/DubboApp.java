@@ -29,6 +29,8 @@ public final class DubboApp {
     }
 
     public static void main(String[] args) throws Exception {
+        // On JDK 25, Dubbo 3.3.6 fails if its search for a JSON library goes on to one that is missing.
+        System.setProperty("dubbo.json-framework.prefer", "fastjson2");
         ApplicationConfig application = new ApplicationConfig(args[0]);
         application.setQosEnable(false);
         DubboBootstrap bootstrap = DubboBootstrap.getInstance().application(application).registry(new RegistryConfig(args[1]));

@@ -22,6 +22,8 @@ public final class App {
     private App() {}
 
     public static void main(String[] args) throws Exception {
+        // On JDK 25, Dubbo 3.3.6 fails if its search for a JSON library goes on to one that is missing.
+        System.setProperty("dubbo.json-framework.prefer", "fastjson2");
         long start = System.nanoTime();
         ApplicationConfig application = new ApplicationConfig(args[1]);
         application.setQosEnable(false);
