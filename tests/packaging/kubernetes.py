@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """kubernetes.py PROGRAM: installs the Helm chart in a real Kubernetes, upgrades it, uses it from a pod, scales it, and restores a backup.
 
-Kubernetes runs on this machine, in namespaces that end with the command. This needs root, micromamba, target/tools/debian,
-and the Debian packages buildah, containerd, containernetworking-plugins, dnsmasq-base, python3-yaml and runc. The programs of
+Kubernetes runs on this machine, in namespaces that end with the command. This needs root, micromamba, PyYAML, target/tools/debian,
+and the Debian packages buildah, containerd, containernetworking-plugins, dnsmasq-base and runc. The programs of
 Kubernetes come from conda-forge, and are installed to target/tools/kubernetes (800 MB). `.ci/run --full kubernetes` prepares and runs this.
 With --install instead of PROGRAM, it only installs them. With --without-kubelet before PROGRAM, it runs only the checks that need no
-containers: upgrades against the API server, and nodes with IPv4 and IPv6. These need only root, micromamba and python3-yaml.
+containers: upgrades against the API server, and nodes with IPv4 and IPv6. These need only root, micromamba and PyYAML.
 """
 
 import argparse
