@@ -20,6 +20,9 @@ TOOLS = ROOT / "target/lint"
 SKIPPED = {".cache", ".git", ".venv", "node_modules", "target"}
 SUFFIXES = {".py": "python", ".sh": "shell", ".bash": "shell", ".js": "javascript", ".mjs": "javascript", ".cjs": "javascript"}
 INTERPRETERS = {b"python": "python", b"python3": "python", b"sh": "shell", b"bash": "shell", b"node": "javascript"}
+# Users run the examples and the scripts in deploy, also with the Python of Debian 12.
+FOR_USERS = "per-file-target-version = {'examples/**' = 'py311', 'deploy/**' = 'py311'}"
+RUFF = ["--target-version", "py" + (ROOT / ".python-version").read_text().strip().replace(".", ""), "--config", FOR_USERS]
 # Strict, but code may use exempt modules and libraries that have no types.
 MYPY = ["--strict", "--allow-untyped-calls", "--no-warn-return-any", "--follow-imports=silent", "--ignore-missing-imports"]
 
@@ -66,7 +69,7 @@ def python(scripts: list[Path]) -> Iterator[Command]:
     folder = TOOLS / "python"
     pip: Command = [folder / "bin/pip", "install", "--quiet", "--disable-pip-version-check", "--requirement", "requirements.txt"]
     install(folder, ["requirements.txt"], [sys.executable, "-m", "venv", "."], pip)
-    yield [folder / "bin/ruff", "check", "--no-cache", *scripts]
+    yield [folder / "bin/ruff", "check", "--no-cache", *RUFF, *scripts]
     # One at a time, because scripts in different folders may have the same name.
     for script in scripts:
         if not is_test(script):

@@ -105,7 +105,7 @@ class Recording:
     facts: list[Fact] = field(default_factory=list)
 
     @classmethod
-    def load(cls, saved: dict[str, Any]) -> "Recording":
+    def load(cls, saved: dict[str, Any]) -> Recording:
         kinds = {"periods": Period, "calls": Call, "views": View, "facts": Fact}
         return cls(**{name: [kind(*row) for row in saved[name]] for name, kind in kinds.items()})
 

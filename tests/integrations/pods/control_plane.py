@@ -26,7 +26,7 @@ def timestamp(seconds_ago: int = 0) -> str:
 class SlowProxy(http.server.ThreadingHTTPServer):
     """Passes requests on to the API server. It delays the pages of lists, and can let a watch expire."""
 
-    def __init__(self, case: "KubernetesCase", page_seconds: float) -> None:
+    def __init__(self, case: KubernetesCase, page_seconds: float) -> None:
         super().__init__(("127.0.0.1", 6444), Forwarder)
         self.to_server = case.tls
         self.page_seconds = page_seconds
