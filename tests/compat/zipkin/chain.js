@@ -11,16 +11,16 @@ const { ROOT_CONTEXT, SpanKind, defaultTextMapGetter } = from('@opentelemetry/ap
 const { W3CTraceContextPropagator } = from('@opentelemetry/core');
 const { ZipkinExporter } = from('@opentelemetry/exporter-zipkin');
 const { resourceFromAttributes } = from('@opentelemetry/resources');
-const { BasicTracerProvider, SimpleSpanProcessor } = from('@opentelemetry/sdk-trace-base');
+const { TracerProvider, SimpleSpanProcessor } = from('@opentelemetry/sdk-trace');
 
 const [service, next] = process.argv.slice(2);
 const { COMPAT_USER: user, COMPAT_PASSWORD: password } = process.env;
 const login = user ? `${encodeURIComponent(user)}:${encodeURIComponent(password)}@` : '';
 const collectors = [login + process.env.COMPAT_NODES.split(',')[0], `${process.env.COMPAT_IP}:9411`];
 const exporters = collectors.map(collector => new ZipkinExporter({ url: `http://${collector}/api/v2/spans` }));
-const spanProcessors = exporters.map(exporter => new SimpleSpanProcessor(exporter));
+const spanProcessors = exporters.map(exporter => new SimpleSpanProcessor({ exporter }));
 const resource = resourceFromAttributes({ 'service.name': service });
-const tracer = new BasicTracerProvider({ resource, spanProcessors }).getTracer('compat');
+const tracer = new TracerProvider({ resource, spanProcessors }).getTracer('compat');
 
 const server = http.createServer(async (request, response) => {
   const context = new W3CTraceContextPropagator().extract(ROOT_CONTEXT, request.headers, defaultTextMapGetter);

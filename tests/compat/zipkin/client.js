@@ -12,7 +12,7 @@ const { HttpLogger } = from('zipkin-transport-http');
 const { ROOT_CONTEXT, SpanKind, trace } = from('@opentelemetry/api');
 const { ZipkinExporter } = from('@opentelemetry/exporter-zipkin');
 const { resourceFromAttributes } = from('@opentelemetry/resources');
-const { BasicTracerProvider, SimpleSpanProcessor } = from('@opentelemetry/sdk-trace-base');
+const { TracerProvider, SimpleSpanProcessor } = from('@opentelemetry/sdk-trace');
 
 const { COMPAT_USER: user, COMPAT_PASSWORD: password, COMPAT_RUN: word } = process.env;
 const node = process.env.COMPAT_NODES.split(',')[0];
@@ -49,7 +49,7 @@ function tracer(name) {
 function provider(name) {
   const exporter = new ZipkinExporter({ url: `http://${login}${node}/api/v2/spans` });
   const resource = resourceFromAttributes({ 'service.name': service(name) });
-  return new BasicTracerProvider({ resource, spanProcessors: [new SimpleSpanProcessor(exporter)] });
+  return new TracerProvider({ resource, spanProcessors: [new SimpleSpanProcessor({ exporter })] });
 }
 
 async function steps() {
