@@ -50,12 +50,17 @@ install_java() {
   fi
 }
 
-# install_python NAME REQUIREMENTS: into a virtual environment of that name
+# install_python NAME REQUIREMENTS [VERSION]: into a virtual environment of that name. Another version of Python comes from conda-forge.
 install_python() {
   need python3
   fresh "$1" "$2" && return
   rm -rf "${cache:?}/$1"
-  python3 -m venv "$cache/$1"
+  if [ -n "${3-}" ]; then
+    need micromamba
+    micromamba create --quiet --yes --root-prefix "$cache/conda" --prefix "$cache/$1" --channel conda-forge "python=$3" pip
+  else
+    python3 -m venv "$cache/$1"
+  fi
   "$cache/$1/bin/pip" install --quiet --requirement "$2"
   stamp "$1"
 }
@@ -99,7 +104,8 @@ install_zipkin_java() {
   need java javac mvn
   install_zipkin
   install_node zipkin-java/node zipkin
-  install_python zipkin-java/python zipkin/requirements-chain.txt
+  # rotel has no build for a newer Python.
+  install_python zipkin-java/python zipkin/requirements-chain.txt 3.13
   if ! fresh zipkin-java-lib zipkin/pom.xml; then
     rm -rf "$cache/zipkin-java/lib"
     mvn --batch-mode --quiet -f zipkin/pom.xml -Dmaven.repo.local="$cache/m2" dependency:copy-dependencies \
