@@ -89,7 +89,7 @@ fn to_http1(mut request: Request<Incoming>) -> Option<Request<Incoming>> {
     if let Some(authority) = uri.authority {
         request
             .headers_mut()
-            .insert(HOST, HeaderValue::from_str(authority.as_str()).ok()?);
+            .insert(HOST, HeaderValue::from_bytes(authority.as_str().as_bytes()).ok()?);
     }
     *request.uri_mut() = uri.path_and_query?.into();
     *request.version_mut() = Version::HTTP_11;

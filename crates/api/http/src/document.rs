@@ -21,7 +21,7 @@ impl Document {
         let tag = format!("\"{:016x}\"", hasher.finish());
         Self {
             bytes: Bytes::from(bytes),
-            tag: HeaderValue::from_str(&tag).expect("sixteen digits in quotes are a valid header value"),
+            tag: HeaderValue::from_bytes(tag.as_bytes()).expect("sixteen digits in quotes are a valid header value"),
         }
     }
 

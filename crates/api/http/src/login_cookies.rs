@@ -18,7 +18,7 @@ pub(crate) fn prefer_own(auth: &Auth, headers: &mut HeaderMap) {
     for shared_name in [SESSION_COOKIE, ORIGIN_COOKIE] {
         if let Some(name) = own_name(auth, shared_name)
             && let Some(value) = cookie(headers, &name)
-            && let Ok(repeated) = HeaderValue::try_from(format!("{shared_name}={value}"))
+            && let Ok(repeated) = HeaderValue::from_bytes(format!("{shared_name}={value}").as_bytes())
         {
             headers.append(header::COOKIE, repeated);
         }

@@ -124,7 +124,7 @@ pub(crate) struct Redirects(Mutex<Evidence>);
 impl Redirects {
     /// Returns the redirect of a read, or `None` if this node answers it. `is_last_resort`: this node may lack the newest data.
     pub(crate) fn of(&self, uri: &Uri, is_last_resort: bool, now: Instant) -> Option<Reply> {
-        let location = HeaderValue::try_from(self.location(uri, is_last_resort, now)?).ok()?;
+        let location = HeaderValue::from_bytes(self.location(uri, is_last_resort, now)?.as_bytes()).ok()?;
         let reply = Reply::empty(StatusCode::TEMPORARY_REDIRECT).with_header(LOCATION, location);
         // A balancer of TCP connections chooses another node only for a new connection.
         Some(reply.with_header(CONNECTION, HeaderValue::from_static("close")))
@@ -164,6 +164,12 @@ mod tests {
 
     fn round_robin() -> impl Iterator<Item = bool> {
         [true, true, false].into_iter().cycle()
+    }
+
+    #[test]
+    fn a_read_with_raw_utf8_in_its_query_is_redirected_too() {
+        let uri = "/nacos/v1/cs/configs?dataId=Zürich".parse().unwrap();
+        assert!(Redirects::default().of(&uri, true, Clock::system().now()).is_some());
     }
 
     #[test]

@@ -188,7 +188,7 @@ impl Reply {
 
     /// Adds a note for the operator to a successful answer, in the form that Kubernetes uses too.
     pub fn with_warning(self, note: &'static str) -> Self {
-        let value = HeaderValue::from_str(&format!("299 - \"{note}\"")).expect("notes are plain text");
+        let value = HeaderValue::from_bytes(format!("299 - \"{note}\"").as_bytes()).expect("notes are plain text");
         self.with_header(header::WARNING, value)
     }
 

@@ -169,7 +169,8 @@ impl<'a> Login<'a> {
         query.append_pair("iss", &url(self.oauth, self.headers)?);
         let separator = if self.redirect_uri.contains('?') { '&' } else { '?' };
         let target = format!("{}{separator}{}", self.redirect_uri, query.finish());
-        let location = HeaderValue::try_from(target).expect("a registered address and an encoded query are plain text");
+        let location = HeaderValue::from_bytes(target.as_bytes())
+            .expect("a registered address and an encoded query are plain text");
         let reply = Reply::empty(StatusCode::SEE_OTHER).not_cached();
         Ok(reply.with_header(header::LOCATION, location))
     }

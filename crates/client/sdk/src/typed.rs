@@ -137,7 +137,10 @@ impl Request {
         let Some(value) = value else {
             return self;
         };
-        let name_and_value = (HeaderName::try_from(name), HeaderValue::try_from(value.to_string()));
+        let name_and_value = (
+            HeaderName::try_from(name),
+            HeaderValue::from_bytes(value.to_string().as_bytes()),
+        );
         let (Ok(name), Ok(value)) = name_and_value else {
             // Without the value: it can be a secret.
             return self.refuse(format!("header `{name}` has a character that is not allowed"));
@@ -274,4 +277,16 @@ impl<A: Answer> Reader<A> {
 
 async fn exchange<S: Transport, A: Answer>(service: &S, request: http::Request<Body>) -> Result<A::Output, CallError> {
     A::read(service.send(request).await?).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_header_may_have_any_letters_but_no_line_break() {
+        let with = |value: &str| Request::new(Method::GET).header("x-user", Some(&value));
+        assert_eq!(with("José").headers["x-user"].as_bytes(), "José".as_bytes());
+        assert!(with("a\r\nb").wrong.is_some());
+    }
 }

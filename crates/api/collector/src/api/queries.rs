@@ -28,7 +28,10 @@ fn json(reader: Reader<'_>, found: &impl Serialize) -> Reply {
 fn with_warnings(reader: Reader<'_>, reply: Reply) -> Reply {
     reader.finish().into_iter().fold(reply, |reply, (member, reason)| {
         let text = format!("299 - \"spans may be missing: node {member} {reason}\"");
-        reply.with_header(header::WARNING, HeaderValue::try_from(text).expect("it is plain text"))
+        reply.with_header(
+            header::WARNING,
+            HeaderValue::from_bytes(text.as_bytes()).expect("it is plain text"),
+        )
     })
 }
 

@@ -24,7 +24,7 @@ pub(crate) async fn zip(call: Visit) -> Result<Reply, Failure> {
         .chars()
         .filter(|it| it.is_ascii_alphanumeric() || "-_".contains(*it))
         .collect();
-    let file = HeaderValue::try_from(format!("attachment; filename=\"configs-{name}.zip\""))
+    let file = HeaderValue::from_bytes(format!("attachment; filename=\"configs-{name}.zip\"").as_bytes())
         .map_err(|error| Refusal::Text(error.to_string()))?;
     let reply = Reply::of_type("application/zip", zip);
     Ok(reply.with_header(header::CONTENT_DISPOSITION, file).not_cached())

@@ -210,7 +210,7 @@ pub(crate) fn packed(headers: &HeaderMap, mut reply: Reply) -> Reply {
 pub(crate) fn see_other(to: &str) -> Reply {
     let stays = to.split(['?', '#']).next().is_some_and(is_page_name);
     let to = if stays { to } else { "services" };
-    let target = HeaderValue::try_from(to).unwrap_or(HeaderValue::from_static("services"));
+    let target = HeaderValue::from_bytes(to.as_bytes()).unwrap_or(HeaderValue::from_static("services"));
     Reply::empty(StatusCode::SEE_OTHER).with_header(header::LOCATION, target)
 }
 

@@ -207,7 +207,7 @@ pub(super) async fn set_options(call: Visit) -> Result<Reply, Failure> {
 /// Removes the cookie of a login, also one that version 0.2.0 has set with a path.
 fn without_session(call: &Visit, reply: Reply) -> Reply {
     let prefix = call.server.config.prefix.trim_end_matches('/');
-    let with_path = HeaderValue::try_from(format!("{SESSION_COOKIE}=; Path={prefix}/ui/; Max-Age=0"));
+    let with_path = HeaderValue::from_bytes(format!("{SESSION_COOKIE}=; Path={prefix}/ui/; Max-Age=0").as_bytes());
     let own = [SESSION_COOKIE, ORIGIN_COOKIE].map(|name| own_name(&call.auth, name));
     let cookies = [cookie(call, SESSION_COOKIE, "", Duration::ZERO)]
         .into_iter()
@@ -234,5 +234,5 @@ pub(super) fn cookie_with(name: &str, value: &str, kept: Duration, same_site: Sa
         .http_only(true)
         .same_site(same_site)
         .secure(has_tls);
-    HeaderValue::try_from(cookie.to_string()).unwrap_or(HeaderValue::from_static("invalid="))
+    HeaderValue::from_bytes(cookie.to_string().as_bytes()).unwrap_or(HeaderValue::from_static("invalid="))
 }

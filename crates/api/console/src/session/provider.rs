@@ -27,7 +27,7 @@ pub(super) async fn begin(call: Visit) -> Result<Reply, Failure> {
         Ok(redirect) => redirect,
         Err(error) => return Ok(refused(&call, &error)),
     };
-    let Ok(location) = HeaderValue::try_from(redirect.url) else {
+    let Ok(location) = HeaderValue::from_bytes(redirect.url.as_bytes()) else {
         return Ok(refused(&call, &ProviderError::Unavailable));
     };
     // Lax, because a page of the provider sends the browser back.

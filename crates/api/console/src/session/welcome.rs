@@ -28,7 +28,7 @@ fn redirect(path: &str, prefix: &str) -> Reply {
     let folder = &path[..path.rfind('/').map_or(0, |at| at + 1)];
     let target = format!("{}/ui/services", prefix.trim_end_matches('/'));
     let target = target.strip_prefix(folder).unwrap_or(&target);
-    let target = HeaderValue::try_from(target).unwrap_or(HeaderValue::from_static("/"));
+    let target = HeaderValue::from_bytes(target.as_bytes()).unwrap_or(HeaderValue::from_static("/"));
     Reply::empty(StatusCode::FOUND)
         .with_header(header::LOCATION, target)
         .with_header(header::VARY, HeaderValue::from_static("Accept"))

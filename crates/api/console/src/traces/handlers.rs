@@ -216,7 +216,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
 pub(super) async fn export(call: Visit) -> Result<Reply, Failure> {
     let (id, trace, missing) = named_trace(&call).await?;
     let part = if missing.is_empty() { "" } else { "-incomplete" };
-    let file = HeaderValue::try_from(format!("attachment; filename=\"trace-{id}{part}.json\""));
+    let file = HeaderValue::from_bytes(format!("attachment; filename=\"trace-{id}{part}.json\"").as_bytes());
     let file = file.expect("an id has only digits");
     let answer = || {
         Ok(Reply::json(&trace)

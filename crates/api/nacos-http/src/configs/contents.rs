@@ -62,7 +62,7 @@ fn described(reply: Reply, entry: &Entry) -> Reply {
     ];
     let mut reply = reply.not_cached();
     for (name, value) in headers {
-        if let Some(Ok(value)) = value.map(HeaderValue::from_str) {
+        if let Some(Ok(value)) = value.map(str::as_bytes).map(HeaderValue::from_bytes) {
             reply = reply.with_header(name, value);
         }
     }

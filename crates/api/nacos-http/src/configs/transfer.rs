@@ -64,7 +64,7 @@ pub(super) async fn export(call: &Call<'_>, format: ZipFormat) -> Result<Reply, 
     };
     let reply = Reply::binary(call.server.budget.export(&call.context, pack).await?);
     let time = utc_date_time(call.server.clock.wall_ms()).replace(['-', 'T', ':'], "");
-    let name = HeaderValue::from_str(&format!("attachment;filename=nacos_config_export_{time}.zip"));
+    let name = HeaderValue::from_bytes(format!("attachment;filename=nacos_config_export_{time}.zip").as_bytes());
     Ok(reply.with_header(CONTENT_DISPOSITION, name.expect("the name is ASCII")))
 }
 

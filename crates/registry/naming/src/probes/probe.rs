@@ -137,7 +137,7 @@ impl HttpProbe {
                 return None;
             }
             let name = HeaderName::from_bytes(name.trim().as_bytes()).ok()?;
-            let value = HeaderValue::from_str(value.trim()).ok()?;
+            let value = HeaderValue::from_bytes(value.trim().as_bytes()).ok()?;
             request.headers_mut().insert(name, value);
         }
         Some(request)
@@ -188,6 +188,12 @@ mod tests {
             String::from_utf8_lossy(&asked[..read]).into_owned()
         };
         tokio::join!(run(&probe), serve)
+    }
+
+    #[tokio::test]
+    async fn a_header_of_a_check_may_have_any_letters() {
+        let (_, asked) = against("HTTP/1.1 200 OK\r\n\r\n", "/", "X-City:Zürich").await;
+        assert!(asked.contains("Zürich\r\n"), "{asked}");
     }
 
     #[tokio::test]
