@@ -41,13 +41,10 @@ pub fn is_debug_server() -> bool {
 /// # Errors
 /// Fails if cargo does.
 pub fn build(selection: &[&str]) -> anyhow::Result<PathBuf> {
-    // <target>/<profile>/deps/<test>, or <target>/<profile>/<program>
     let program = env::current_exe().context("the path of this program")?;
-    let folder = program.parent().context("the folder of this program")?;
-    let folder = match folder.parent() {
-        Some(above) if folder.ends_with("deps") => above,
-        _ => folder,
-    };
+    // Programs lie in <target>/<profile>, and tests somewhere below it.
+    let folder = program.ancestors().find(|folder| folder.join(".cargo-lock").exists());
+    let folder = folder.context("this program is not in a folder of cargo: set MUSTER_BIN")?;
     let profile = folder
         .file_name()
         .and_then(|name| name.to_str())
