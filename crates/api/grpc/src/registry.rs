@@ -324,11 +324,11 @@ impl ConnectionRegistry {
         let unanswered = machines(&connections, |connection| connection.is_unanswered(now));
         self.silence_guard.lock().count(&unanswered, connections.len(), now);
         for some in connections.chunks(CHECKS_PER_TURN) {
+            let now = self.clock.now();
             let node = OwnState {
-                has_majority: backend.naming.has_quorum(),
+                contact: backend.naming.membership().contact(now),
                 judges_silence: backend.naming.ephemeral().judges_silence(),
             };
-            let now = self.clock.now();
             let marking = self.silence_guard.lock().marking(node, &self.pauses, now);
             for connection in some {
                 if let Some(answers) = connection.answering_changed(marking, now) {

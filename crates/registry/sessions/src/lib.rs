@@ -39,7 +39,7 @@
 //!
 //! | if | then | rule |
 //! | --- | --- | --- |
-//! | the node has no majority | it takes its marks back, makes none, and ends no lease; the instances of a silent connection get a lease of 30 s | [`Marking`], [`Ending`] |
+//! | the node has no majority | it takes back the marks that the cut may have caused, makes none, and ends no lease; the instances of a silent connection get a lease of 30 s | [`Marking`], [`Ending`] |
 //! | it lost the majority longer ago than an instance's delete timeout: 30 s, or usually 90 s for Eureka | it keeps calls from the instance if its beats are overdue; for another node's connection it waits 180 s | `suspicion` in `muster-ephemeral` |
 //! | it has had no majority since its start | it does so after 15 s without a beat, 30 s for gRPC, or Eureka's lease; a Nacos server that starts alone would not list the stored instances at all | `suspicion` in `muster-ephemeral` |
 //! | the node was paused | clients get their full time again | [`Marking`], [`Ending`] |

@@ -183,8 +183,8 @@ pub struct Session {
     probed_early: Option<Instant>,
     /// Checks in a row that have found the machine of the client silent.
     silent_looks: u8,
-    /// The instances of the client are marked unhealthy, because it does not answer.
-    is_marked: bool,
+    /// Since when the instances of the client are marked unhealthy, because it does not answer.
+    marked: Option<Instant>,
     /// The connection was superseded, and the client has sent nothing since.
     is_suspected: bool,
     departure: Departure,
@@ -205,7 +205,7 @@ impl Session {
             probed: None,
             probed_early: None,
             silent_looks: 0,
-            is_marked: false,
+            marked: None,
             is_suspected: false,
             departure: Departure::default(),
             has_naming_state: false,
@@ -316,11 +316,16 @@ impl Session {
     /// to answer.
     pub fn answering_changed(&mut self, may_mark: bool, now: Instant) -> Option<bool> {
         let is_silent = self.has_ignored_probe_for(QUIET_PROBE_TIMEOUT, now) || self.is_machine_silent();
-        if is_silent == self.is_marked || is_silent && !may_mark {
+        if is_silent == self.marked.is_some() || is_silent && !may_mark {
             return None;
         }
-        self.is_marked = is_silent;
+        self.marked = is_silent.then_some(now);
         Some(!is_silent)
+    }
+
+    /// Returns since when the instances of the client are marked.
+    pub(crate) fn marked(&self) -> Option<Instant> {
+        self.marked
     }
 
     /// Forgets that the client's machine was silent. Returns whether its instances were marked.
@@ -332,7 +337,7 @@ impl Session {
             return false;
         }
         self.silent_looks = 0;
-        std::mem::take(&mut self.is_marked)
+        self.marked.take().is_some()
     }
 
     /// Whether the client was probed because it was silent, and has not answered for a second.
@@ -388,7 +393,7 @@ impl Session {
     /// Suspects the client of being dead. Returns what to do, or `None` if the client counts as alive: it cannot be asked, and its
     /// machine answers.
     pub fn suspect(&mut self, now: Instant) -> Option<Action> {
-        self.is_suspected = self.answers_probes() || self.is_marked || !self.is_registered();
+        self.is_suspected = self.answers_probes() || self.marked.is_some() || !self.is_registered();
         if !self.answers_probes() || self.probed.is_some() {
             return self.is_suspected.then_some(Action::Nothing);
         }

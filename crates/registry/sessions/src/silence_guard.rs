@@ -2,6 +2,7 @@
 
 use crate::session::{Session, UNANSWERED_AFTER};
 use muster_ephemeral::Ending;
+use muster_membership::Contact;
 use muster_runtime::Pauses;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
@@ -11,6 +12,10 @@ const LATE: Duration = Duration::from_secs(1);
 
 /// The time that each client has after that, as if it had just sent something.
 const FULL_PERIOD: Duration = UNANSWERED_AFTER;
+
+/// A mark is older than a cut if the node has still heard its majority this long after it. The links of a node do not all fail in the
+/// same moment.
+const CONFIRMED_AFTER: Duration = Duration::from_secs(3);
 
 /// If this many clients, and this percentage of all, are silent together, the cause is more likely the network or this node than
 /// the clients.
@@ -34,8 +39,12 @@ fn was_late(pauses: &Pauses, now: Instant) -> bool {
 /// The silent clients whose instances the node may mark as unhealthy now.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Marking {
-    /// This node may be the one that is cut off, and can have marked clients for that before it has noticed.
-    TakeBack,
+    /// This node may be the one that is cut off, and can have marked clients for that before it has noticed. Older marks stay, or a
+    /// dead instance would return to the lists.
+    TakeBack {
+        /// When the node last heard a majority.
+        last_contact: Option<Instant>,
+    },
     Nobody,
     /// This node was late itself. But the kernels answer each other, however late it is.
     SilentMachines,
@@ -46,8 +55,10 @@ impl Marking {
     /// Returns whether the client counts as answering, if that changes now.
     pub fn apply(self, session: &mut Session, now: Instant) -> Option<bool> {
         let may_mark = match self {
-            Marking::TakeBack => return session.take_mark_back().then_some(true),
-            Marking::Nobody => false,
+            Marking::TakeBack { last_contact } if !is_confirmed(session, last_contact) => {
+                return session.take_mark_back().then_some(true);
+            }
+            Marking::TakeBack { .. } | Marking::Nobody => false,
             Marking::SilentMachines => session.is_machine_silent(),
             Marking::All => true,
         };
@@ -55,10 +66,16 @@ impl Marking {
     }
 }
 
+/// Whether the client was marked while this node's own network still worked.
+fn is_confirmed(session: &Session, last_contact: Option<Instant>) -> bool {
+    let times = session.marked().zip(last_contact);
+    times.is_some_and(|(marked, last_contact)| marked + CONFIRMED_AFTER <= last_contact)
+}
+
 /// The state of the node that looks at silent clients.
 #[derive(Clone, Copy, Debug)]
 pub struct OwnState {
-    pub has_majority: bool,
+    pub contact: Contact,
     /// See [`judges_silence`](muster_ephemeral::Ephemeral::judges_silence).
     pub judges_silence: bool,
 }
@@ -68,6 +85,8 @@ pub struct OwnState {
 pub struct SilenceGuard {
     /// When many clients were last silent together.
     together: Option<Instant>,
+    /// When the node's contact with a majority was last fresh.
+    last_contact: Option<Instant>,
 }
 
 impl SilenceGuard {
@@ -79,9 +98,14 @@ impl SilenceGuard {
     }
 
     /// Returns whose instances may be marked.
-    pub fn marking(&self, node: OwnState, pauses: &Pauses, now: Instant) -> Marking {
-        if !node.has_majority {
-            Marking::TakeBack
+    pub fn marking(&mut self, node: OwnState, pauses: &Pauses, now: Instant) -> Marking {
+        if node.contact == Contact::Fresh {
+            self.last_contact = Some(now);
+        }
+        if matches!(node.contact, Contact::Lost | Contact::CutOff) {
+            Marking::TakeBack {
+                last_contact: self.last_contact,
+            }
         } else if !node.judges_silence || self.are_silent_together(now) {
             Marking::Nobody
         } else if was_late(pauses, now) {
@@ -183,13 +207,41 @@ mod tests {
         for _ in 0..3 {
             session.look(true);
         }
-        let mut look = |node| {
-            SilenceGuard::default()
-                .marking(node, &pauses, now)
-                .apply(&mut session, now)
-        };
+        let mut guard = SilenceGuard::default();
+        let mut look = |node| guard.marking(node, &pauses, now).apply(&mut session, now);
         assert_eq!([SERVING, STOPPING].map(&mut look), [Some(false), None]);
         assert_eq!([CUT_OFF, CUT_OFF, SERVING].map(&mut look), [Some(true), None, None]);
+    }
+
+    /// Each character is one second, in which the node's contact is fresh (`=`), fading (`~`) or lost (`-`). The client's machine is
+    /// silent until the second `answers_at`. The result has `x` while the client is marked.
+    fn marks(contacts: &str, answers_at: u64) -> String {
+        let clock = Clock::manual(0);
+        let pauses = Pauses::watch(clock.clone(), &Tasks::new(Shutdown::new()), Duration::from_secs(1));
+        let (start, mut guard) = (clock.now(), SilenceGuard::default());
+        let mut session = Session::new(start);
+        let second = |(second, contact)| {
+            let now = start + Duration::from_secs(second);
+            for _ in 0..3 {
+                session.look(second < answers_at);
+            }
+            let node = match contact {
+                '=' => SERVING,
+                '~' => FADING,
+                _ => CUT_OFF,
+            };
+            guard.marking(node, &pauses, now).apply(&mut session, now);
+            if session.marked().is_some() { 'x' } else { '.' }
+        };
+        (0..).zip(contacts.chars()).map(second).collect()
+    }
+
+    #[tokio::test]
+    async fn a_mark_that_is_older_than_a_cut_stays_until_the_client_answers() {
+        assert_eq!(marks("====~~----", 10), "xxxxxxxxxx");
+        assert_eq!(marks("====~~----", 8), "xxxxxxxx..");
+        assert_eq!(marks("===~~~----", 10), "xxxxxx....");
+        assert_eq!(marks("~~~~~~----", 10), "xxxxxx....");
     }
 
     #[test]
@@ -201,21 +253,26 @@ mod tests {
         }
         assert_eq!(Marking::All.apply(&mut session, now), Some(false));
         assert!(session.suspect(now).is_some());
-        assert_eq!(Marking::TakeBack.apply(&mut session, now), None);
+        let take_back = Marking::TakeBack { last_contact: None };
+        assert_eq!(take_back.apply(&mut session, now), None);
         assert!(session.heard(now));
-        assert_eq!(Marking::TakeBack.apply(&mut session, now), Some(true));
+        assert_eq!(take_back.apply(&mut session, now), Some(true));
     }
 
     const SERVING: OwnState = OwnState {
-        has_majority: true,
+        contact: Contact::Fresh,
+        judges_silence: true,
+    };
+    const FADING: OwnState = OwnState {
+        contact: Contact::Fading,
         judges_silence: true,
     };
     const STOPPING: OwnState = OwnState {
-        has_majority: true,
+        contact: Contact::Fresh,
         judges_silence: false,
     };
     const CUT_OFF: OwnState = OwnState {
-        has_majority: false,
+        contact: Contact::Lost,
         judges_silence: false,
     };
 

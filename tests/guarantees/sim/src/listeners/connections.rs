@@ -257,7 +257,7 @@ impl Connections {
         let unanswered = open.values().filter(|it| it.session.is_unanswered(now));
         guard.count(&Vec::from_iter(unanswered.map(|it| it.peer)), open.len(), now);
         let own = OwnState {
-            has_majority: node.naming.has_quorum(),
+            contact: node.naming.membership().contact(now),
             judges_silence: node.naming.ephemeral().judges_silence(),
         };
         let marking = guard.marking(own, &node.pauses, now);
