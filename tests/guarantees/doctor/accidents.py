@@ -95,6 +95,19 @@ def proxy_without_stream(deployment: Reference) -> Mishap:
 
 
 @mishap
+def stale_proxy(deployment: Reference) -> Mishap:
+    """nginx has the address of a dead machine in place of that of node 3, as after a replacement."""
+    whole, node, old = written_proxy_configuration(deployment), deployment.nodes[2], deployment.add("retired")
+    deployment.network.cut(old)
+    stale = whole.replace(f"server {node.name}:", f"server {old.ip}:").replace(f"server {node.machine.ip}:", f"server {old.ip}:")
+    assert stale != whole
+    configure_proxy(deployment, stale)
+    # The other two nodes serve all applications, so only `--production` minds.
+    cause = all_of("proxy", "member 3", "nginx.conf")
+    return Mishap(cause, lambda _: configure_proxy(deployment, whole), NODE_IS_DOWN, ("--production",), consoles=())
+
+
+@mishap
 def moved_proxy(deployment: Reference) -> Mishap:
     """nginx has moved to another machine, and `sources.proxies` of all nodes still has the old address."""
     nginx, old, new = deployment.nginx, deployment.nginx.machine, deployment.add("gateway")

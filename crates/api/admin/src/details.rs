@@ -6,7 +6,10 @@ use muster_resolver::{Cause, Resolver, Trouble};
 use muster_transport::FailureKind;
 use std::time::Duration;
 
-/// Leaves out the comparison of the secrets, for which the other members must be asked.
+/// In a storm of logins, the report must not wait behind their passwords.
+const HASHING_WAIT: Duration = Duration::from_millis(500);
+
+/// Leaves out what takes time: the comparison of the secrets with other members, and that of the first password.
 pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
     let clock = &admin.server.clock;
     let mut details = NodeDetails::default();
@@ -27,6 +30,13 @@ pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
         details.failed_calls.extend(call);
     }
     details
+}
+
+pub(crate) async fn has_first_password(admin: &Admin) -> bool {
+    let Some(first) = &admin.settings.first_password else {
+        return false;
+    };
+    admin.auth.has_first_password(first, HASHING_WAIT).await == Some(true)
 }
 
 /// Opens a socket, which sends nothing.

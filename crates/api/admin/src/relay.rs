@@ -5,7 +5,7 @@
 
 use crate::access::{Filter, own_events};
 use crate::cluster::status_of;
-use crate::details::own_details;
+use crate::details::{has_first_password, own_details};
 use crate::node::metrics_text;
 use crate::state::Admin;
 use axum::Json;
@@ -325,11 +325,16 @@ fn quick_write_wait(admin: &Admin) -> Duration {
 
 async fn own_report(admin: &Admin, write_wait: Duration) -> Result<MemberReport, String> {
     // First, because the node also finds out whether its disk is slow.
-    let (write_error, secrets) = tokio::join!(try_write(admin, write_wait), compare_secrets(admin));
+    let (write_error, secrets, has_first_password) = tokio::join!(
+        try_write(admin, write_wait),
+        compare_secrets(admin),
+        has_first_password(admin)
+    );
     let metrics = metrics_text().map_err(|error| error.to_string())?;
     let mut report = MemberReport::new(status_of(admin), metrics, write_error);
     let mut details = own_details(admin);
     details.secrets = secrets;
+    details.has_first_password = has_first_password;
     report.details = Some(details);
     Ok(report)
 }

@@ -1,6 +1,6 @@
 //! What the handlers of the admin API share.
 
-use muster_auth::Auth;
+use muster_auth::{Auth, FirstPassword};
 use muster_config::Store;
 use muster_http::stage::ServerState;
 use muster_link::Link;
@@ -26,6 +26,8 @@ pub struct OwnSettings {
     pub values: BTreeMap<String, String>,
     /// The digests of the files with secrets. Only other members get them, and `None` keeps them from those too.
     pub digests: Option<BTreeMap<String, Vec<u8>>>,
+    /// The content of `access.first_admin_password_file`.
+    pub first_password: Option<Arc<FirstPassword>>,
 }
 
 /// The state of the admin API. A handler takes it as `State<Arc<Admin>>`.

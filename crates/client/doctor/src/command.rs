@@ -34,11 +34,11 @@ pub async fn examine(connection: &Connection, goal: &Goal, time: Time) -> anyhow
         }
         survey
     };
-    let (survey, mut data) = tokio::join!(settling, data_survey::collect(connection, &first, &routes, time));
+    let (survey, mut data) = tokio::join!(settling, data_survey::collect(connection, &first, &routes, goal, time));
     // A fault that has ended since may have disturbed these questions, or have left no member to ask.
     let was_disturbed = !data.unexamined.is_empty() || first.ready_members() != survey.ready_members();
     if was_disturbed && time.has_a_second_left() {
-        data = data_survey::collect(connection, &survey, &surveyor.routes, time).await;
+        data = data_survey::collect(connection, &survey, &surveyor.routes, goal, time).await;
     }
 
     let now_ms = Clock::system().wall_ms();

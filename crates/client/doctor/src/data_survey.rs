@@ -4,6 +4,7 @@ use crate::entrances;
 use crate::facts::{Data, DisabledService, Survey};
 use crate::knock::connect;
 use crate::polling;
+use crate::rules::Goal;
 use crate::survey::Route;
 use crate::timing::Time;
 use futures_util::future::join_all;
@@ -33,6 +34,7 @@ pub(crate) async fn collect(
     connection: &Connection,
     survey: &Survey,
     routes: &BTreeMap<u64, Route>,
+    goal: &Goal,
     time: Time,
 ) -> Data {
     let ready = survey.ready_members().into_iter();
@@ -48,7 +50,7 @@ pub(crate) async fn collect(
     let asker = Asker { time, data };
     let of_members = ready.iter().map(|(id, route)| asker.of_member(*id, route, survey));
     let (entrances, ..) = tokio::join!(
-        entrances::collect(connection, survey, time),
+        entrances::collect(connection, survey, goal, time),
         asker.of_cluster(route),
         asker.of_clients(route, survey),
         asker.of_services(route),

@@ -3,6 +3,7 @@
 use crate::facts::{Entrance, Grpc, Survey};
 use crate::knock::{connect, knock};
 use crate::report::{cluster_id_in, parse};
+use crate::rules::{Check, Goal};
 use crate::timing::Time;
 use futures_util::future::join_all;
 use muster_cli::Connection;
@@ -22,9 +23,11 @@ const WAIT: Duration = Duration::from_secs(2);
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
 /// A proxy that takes turns passes at least one of this many requests for each member to each of its servers.
 const REQUESTS_PER_MEMBER: usize = 3;
+/// Other clients take turns too. With this many requests for each member, chance leaves one out less than once in ten million times.
+const SAMPLES_PER_MEMBER: usize = 18;
 
 /// Tries each address that has led to a node. One on loopback is left out: it is a tunnel, or a node on this machine.
-pub(crate) async fn collect(connection: &Connection, survey: &Survey, time: Time) -> Vec<Entrance> {
+pub(crate) async fn collect(connection: &Connection, survey: &Survey, goal: &Goal, time: Time) -> Vec<Entrance> {
     let mut named = connection.client_of_each_server().unwrap_or_default();
     named.retain(|(address, _)| {
         survey
@@ -36,7 +39,7 @@ pub(crate) async fn collect(connection: &Connection, survey: &Survey, time: Time
     let end = time.end.min(Instant::now() + WAIT);
     let examined = named
         .iter()
-        .map(|(address, client)| examine(address, client, survey, end));
+        .map(|(address, client)| examine(address, client, survey, goal, end));
     join_all(examined).await.into_iter().flatten().collect()
 }
 
@@ -45,13 +48,19 @@ fn is_on_loopback(address: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
-async fn examine(address: &str, client: &Client, survey: &Survey, end: Instant) -> Option<Entrance> {
+async fn examine(address: &str, client: &Client, survey: &Survey, goal: &Goal, end: Instant) -> Option<Entrance> {
     let member = survey.nodes.iter().find(|node| node.address == address);
     let ports = grpc_addresses(address, survey);
     let requests = member.map_or(REQUESTS_PER_MEMBER * survey.nodes.len(), |_| 0);
-    let (tried, strangers) = tokio::join!(
+    let samples = match member.is_none() && goal.has(Check::Proxy) {
+        true => SAMPLES_PER_MEMBER * survey.nodes.len(),
+        false => 0,
+    };
+    let (tried, strangers, answered_by) = tokio::join!(
         join_all(ports.iter().map(|port| try_grpc(port, survey.nodes.len(), end))),
-        join_all((0..requests).map(|_| reaches_stranger(client, survey, end)))
+        join_all((0..requests).map(|_| reaches_stranger(client, survey, end))),
+        // All at once, because those that go to a dead machine hang until the end.
+        join_all((0..samples).map(|_| answering_member(client, end)))
     );
     let tried = ports.into_iter().zip(tried);
     let (grpc_address, grpc) = tried.min_by_key(|(_, grpc)| match grpc {
@@ -69,6 +78,7 @@ async fn examine(address: &str, client: &Client, survey: &Survey, end: Instant) 
         grpc_address,
         grpc,
         has_stranger: strangers.contains(&true),
+        answered_by,
     })
 }
 
@@ -138,6 +148,11 @@ fn client_hello(address: &str) -> Option<Vec<u8>> {
 async fn is_still_ready(address: &str) -> bool {
     let knocked = knock(address, Instant::now() + WAIT / 4).await;
     knocked.is_ok_and(|readiness| readiness.is_none_or(|it| it.ready))
+}
+
+async fn answering_member(client: &Client, end: Instant) -> Option<u64> {
+    let status = timeout_at(end, client.cluster_status()).await.ok()?.ok()?;
+    Some(status.local)
 }
 
 /// Whether one request reaches a node of another cluster, or one that refuses the login which the members accept.

@@ -62,6 +62,8 @@ pub struct Entrance {
     pub(crate) grpc: Grpc,
     /// Whether some requests reach a node of another cluster.
     pub(crate) has_stranger: bool,
+    /// For each request that was sent to a proxy, the member that has answered it. Only the check for production sends them.
+    pub(crate) answered_by: Vec<Option<u64>>,
 }
 
 /// What becomes of a new connection to a port for gRPC.

@@ -19,6 +19,8 @@ pub struct NodeDetails {
     pub lookups: Vec<LookupTrouble>,
     /// Whether the node has reached its limit of open files, or the machine has.
     pub is_out_of_files: bool,
+    /// Whether the first administrator is known to have the password in this node's `access.first_admin_password_file`.
+    pub has_first_password: bool,
     /// The time since the start of the node.
     pub uptime_ms: u64,
     /// The clock of the node, in milliseconds since the epoch.

@@ -8,15 +8,17 @@
 
 use crate::auth::{Auth, Mode};
 use crate::manage::Request;
-use crate::password::{hex, random};
+use crate::password::{hex, random, verify};
 use crate::records::USERS;
 use crate::{AccountError, NAME_BYTES_MAX};
 use muster_model::AuditAction;
 use muster_runtime::blocking;
+use parking_lot::Mutex;
 use ring::hmac;
 use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
+use std::time::Duration;
 
 /// The name of the first administrator, as in Nacos.
 pub const FIRST_ADMIN: &str = "nacos";
@@ -28,7 +30,43 @@ const SECRET_BYTES_MIN: usize = 32;
 
 const _: () = assert!(FIRST_ADMIN.len() <= NAME_BYTES_MAX);
 
+/// The password with which a node creates the first administrator.
+pub struct FirstPassword {
+    text: String,
+    /// The administrator's hash that was last compared, with the result. The console asks every few seconds, and hashing is slow.
+    compared: Mutex<Option<(String, bool)>>,
+}
+
+impl FirstPassword {
+    pub fn new(text: String) -> Self {
+        Self {
+            text,
+            compared: Mutex::default(),
+        }
+    }
+
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+}
+
 impl Auth {
+    /// Whether the administrator [`FIRST_ADMIN`] still has this password. `None` if the comparison gets no turn within `wait`.
+    pub async fn has_first_password(&self, first: &FirstPassword, wait: Duration) -> Option<bool> {
+        let Some(hash) = self.inner.accounts.user(FIRST_ADMIN).map(|user| user.password_hash) else {
+            return Some(false);
+        };
+        let known = first.compared.lock().clone();
+        if let Some((_, is_same)) = known.filter(|(compared, _)| *compared == hash) {
+            return Some(is_same);
+        }
+        let (text, stored) = (first.text.clone(), hash.clone());
+        let comparing = self.inner.hashing.run(wait, move || verify(&text, Some(&stored)));
+        let is_same = comparing.await.ok()?;
+        *first.compared.lock() = Some((hash, is_same));
+        Some(is_same)
+    }
+
     /// Creates the administrator [`FIRST_ADMIN`], if there is no administrator. Returns its password, which is random if none is given.
     ///
     /// `is_local` says that the request was sent on this machine, and not through a proxy. `secret` is the content of the file

@@ -92,7 +92,7 @@ pub use authorizations::Authorization;
 pub use client_table::{ClientInfo, ClientKind, ConnectedClients, HttpRequest};
 pub use clients::{ChosenSecret, OAuthClient, OAuthClientEdit};
 pub use error::{AccountError, LoginError, OAuthError, ProviderError, TokenFault};
-pub use first_admin::FIRST_ADMIN;
+pub use first_admin::{FIRST_ADMIN, FirstPassword};
 pub use grant_types::{AUTHORIZATION_CODE, CLIENT_CREDENTIALS, GRANT_TYPES, PASSWORD, REFRESH_TOKEN};
 pub use issuers::{ConsoleClient, IssuerConfig, RoleRule};
 pub use last_token::LastToken;

@@ -171,6 +171,20 @@ async fn a_login_gives_a_token_with_the_permissions_of_the_user() {
 }
 
 #[tokio::test]
+async fn a_member_knows_whether_the_administrator_still_has_the_first_password() {
+    let (first, wait) = (crate::FirstPassword::new("top".to_owned()), Duration::from_secs(120));
+    let empty = Member::start(Config::default());
+    assert_eq!(empty.auth.has_first_password(&first, wait).await, Some(false));
+    let member = Member::with_admin(Config::default()).await;
+    assert_eq!(member.auth.has_first_password(&first, wait).await, Some(true));
+    for (password, is_first) in [("new", false), ("top", true)] {
+        let auth = &member.auth;
+        auth.set_password(&member.admin(), FIRST_ADMIN, password).await.unwrap();
+        assert_eq!(auth.has_first_password(&first, wait).await, Some(is_first));
+    }
+}
+
+#[tokio::test]
 async fn a_new_password_or_a_deletion_ends_all_tokens_on_all_members() {
     let member = Member::with_admin(Config::default()).await;
     let other = Member::on(member.persistent.clone(), Config::default(), member.clock.clone());

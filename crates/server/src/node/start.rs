@@ -115,7 +115,6 @@ pub(super) struct Node {
     client_tls: [ClientTls; 2],
     /// `None` if the lists do not follow pods.
     pods: Option<Follower>,
-    first_password: Option<String>,
     _peer_threads: Arc<Threads>,
 }
 
@@ -135,6 +134,7 @@ impl Node {
         let pods = settings.pods.config()?;
         let password_file = settings.access.first_admin_password_file.as_deref();
         let first_password = password_file.map(first_admin::read_password).transpose()?;
+        let first_password = first_password.map(muster_auth::FirstPassword::new).map(Arc::new);
         backup::read_key(settings.backup.key_file.as_deref())?;
         let limits = limits::raise_open_files(limits::ConnectionLimits {
             http: settings.http.connections_max,
@@ -205,13 +205,12 @@ impl Node {
             deadlines,
             caller_cache: settings.drains.caller_cache(),
             console_label: settings.console_label(),
-            reported_settings: settings.reported(),
+            reported_settings: settings.reported(first_password),
             leave_file,
             leave_by: None,
             last_stop,
             client_tls: settings.tls.demands(),
             pods,
-            first_password,
             _peer_threads: Arc::new(peer_threads),
         };
         node.log_start(settings, &udp);
@@ -314,10 +313,10 @@ impl Node {
             let saving = backups.run(core.clone(), self.clock.clone());
             tasks.spawn_until_shutdown("backups", TaskKind::Contained, saving);
         }
-        let (password, clock) = (self.first_password.clone(), self.clock.clone());
+        let (password, clock) = (self.reported_settings.first_password.clone(), self.clock.clone());
         let offering = async move {
             if let Some(password) = password {
-                first_admin::create(&auth, &password, &clock).await;
+                first_admin::create(&auth, password.text(), &clock).await;
             }
             auth.offer_bootstrap_token().await;
         };

@@ -4,15 +4,16 @@
 
 use super::tree::Settings;
 use muster_admin::OwnSettings;
-use muster_auth::Mode;
+use muster_auth::{FirstPassword, Mode};
 use muster_link::ClientTls;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 impl Settings {
     /// Reads the files with secrets. Blocks.
-    pub(crate) fn reported(&self) -> OwnSettings {
+    pub(crate) fn reported(&self, first_password: Option<Arc<FirstPassword>>) -> OwnSettings {
         let tree = serde_json::to_value(self).expect("settings hold texts, numbers and lists");
         let (mut values, mut digests) = (BTreeMap::new(), BTreeMap::new());
         for key in muster_doctor::reported_settings() {
@@ -33,6 +34,7 @@ impl Settings {
         OwnSettings {
             values,
             digests: is_protected.then_some(digests),
+            first_password,
         }
     }
 
@@ -129,7 +131,7 @@ mod tests {
         settings.eureka.peers = vec!["http://ann:hunter2@eureka/".to_owned()];
         let digest = |settings: &Settings, password: &str| {
             std::fs::write(file.path(), password).unwrap();
-            let reported = settings.reported();
+            let reported = settings.reported(None);
             assert_eq!(reported.values["ldap.bind_password_file"], "set");
             assert!(!format!("{:?}", reported.values).contains("hunter2"));
             reported.digests.map(|all| all["ldap.bind_password_file"].clone())

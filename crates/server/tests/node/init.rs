@@ -65,6 +65,7 @@ async fn the_printed_steps_start_an_encrypted_cluster_with_logins_and_tls_and_re
         found.contains("keys of the data folders") && !found.contains("none"),
         "{found}"
     );
+    assert!(found.contains("still has the first password"), "{found}");
     let refused = operator.run(&format!("service list --server {one} --token wrong"));
     assert!(refused.unwrap_err().to_string().contains("token"));
 

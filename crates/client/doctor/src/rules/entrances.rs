@@ -1,9 +1,10 @@
 //! Whether applications get to the cluster at the addresses that the operator has named.
 
-use crate::facts::{Entrance, Facts, Grpc};
-use crate::finding::{Findings, Stage};
+use crate::facts::{Entrance, Facts, Grpc, Survey};
+use crate::finding::{Findings, Stage, members};
 use crate::report::NodeReport;
 use muster_resolver::split_port;
+use std::collections::BTreeSet;
 
 const CLOSES: &str = "the connection is closed";
 const HANGS: &str = "no answer on an open connection";
@@ -82,6 +83,27 @@ fn named_proxies<'a>(entrance: &Entrance, facts: &'a Facts) -> Option<&'a str> {
     let mut reports = facts.survey.reports().into_iter();
     let named = reports.find_map(|told| told.setting("sources.proxies"))?;
     (has_their_port && named != "[]").then_some(named)
+}
+
+/// Names the ready members that a proxy has not called, as after a machine was replaced and the proxy has kept its old file.
+pub(super) fn left_out_members(entrance: &Entrance, survey: &Survey) -> Option<String> {
+    let (sent, answers) = (
+        entrance.answered_by.len(),
+        entrance.answered_by.iter().flatten().count(),
+    );
+    let called: BTreeSet<u64> = entrance.answered_by.iter().flatten().copied().collect();
+    // Few answers can miss a member by chance. And a proxy can keep each client at one node on purpose.
+    if 2 * answers < sent || called.len() < 2 {
+        return None;
+    }
+    let left_out = members(survey.ready_members().into_iter().filter(|id| !called.contains(id)));
+    (!left_out.is_empty()).then(|| {
+        format!(
+            "none of {sent} requests to the proxy at {} was answered by {left_out}: give the proxy the addresses of all members, as in the \
+             newest nginx.conf of `muster cluster init`, and reload it. If it has them, check the firewalls between the proxy and the nodes",
+            entrance.address
+        )
+    })
 }
 
 /// Says that an address has no gRPC. That can be on purpose, as with an Ingress.

@@ -1,7 +1,7 @@
 //! The checklist for production, as far as a program can check it.
 
 use super::backups;
-use super::entrances::missing_grpc;
+use super::entrances::{left_out_members, missing_grpc};
 use super::symptoms::{DAY_SECONDS, certificate_ends, ending_certificate};
 use crate::facts::Facts;
 use crate::finding::{Findings, Stage, members};
@@ -36,6 +36,8 @@ pub enum Check {
     Clocks,
     /// Each address in --server also leads to gRPC
     Grpc,
+    /// Each proxy in --server passes requests to all members
+    Proxy,
 }
 
 /// What a cluster is examined for.
@@ -49,7 +51,7 @@ pub enum Goal {
 }
 
 impl Goal {
-    pub(super) fn has(&self, check: Check) -> bool {
+    pub(crate) fn has(&self, check: Check) -> bool {
         matches!(self, Self::Production { waived } if !waived.contains(&check))
     }
 }
@@ -71,6 +73,7 @@ pub(super) fn judge(facts: &Facts, goal: &Goal, found: &mut Findings) {
             found.extend(Stage::Production, gaps.into_iter().map(sentence));
         }
     }
+    found.note(first_password(&facts.survey.reports()));
     // Beside a dead member, "passed" would read as a good result.
     if found.has_cause_of(Stage::Production) {
         passed.clear();
@@ -82,7 +85,7 @@ pub(super) fn judge(facts: &Facts, goal: &Goal, found: &mut Findings) {
 
 impl Check {
     fn gaps(self, facts: &Facts) -> Vec<String> {
-        let reports = &facts.survey.reports();
+        let (reports, entrances) = (&facts.survey.reports(), facts.data.entrances.iter());
         let gaps = match self {
             Self::Nodes => vec![too_few_nodes(reports)],
             Self::Access => vec![untold(reports), open_access(reports)],
@@ -92,7 +95,8 @@ impl Check {
             Self::Backups => return backups::gaps(reports),
             Self::OpenFiles => vec![few_files(reports)],
             Self::Clocks => vec![untold(reports), wrong_clocks(reports, facts.now_ms)],
-            Self::Grpc => facts.data.entrances.iter().map(missing_grpc).collect(),
+            Self::Grpc => entrances.map(missing_grpc).collect(),
+            Self::Proxy => entrances.map(|it| left_out_members(it, &facts.survey)).collect(),
         };
         gaps.into_iter().flatten().collect()
     }
@@ -133,6 +137,16 @@ fn open_access(reports: &[&NodeReport]) -> Option<String> {
     Some(format!(
         "anybody who can connect may change services and configurations at {names}: give each application a user, set access.mode = \
          \"enforced\", and restart one node at a time"
+    ))
+}
+
+/// Only a note: the nodes also have the cluster key, and a team can keep the lasting password in that file on purpose.
+fn first_password(reports: &[&NodeReport]) -> Option<String> {
+    let names = those(reports, |told| {
+        told.details.as_ref().is_some_and(|details| details.has_first_password)
+    })?;
+    Some(format!(
+        "the administrator nacos still has the first password, which is in a file at {names}: change it with `muster user password nacos`"
     ))
 }
 

@@ -183,9 +183,47 @@ fn with_entrances(entrances: &[(Option<u64>, Grpc, bool)]) -> Cluster {
             grpc_address: "given:9848".to_owned(),
             grpc,
             has_stranger,
+            answered_by: Vec::new(),
         });
     }
     cluster
+}
+
+/// Each character of `turn` is the member that answers a request to the proxy, or `-` for no answer.
+fn behind_proxy(turn: &str) -> Cluster {
+    let mut cluster = with_entrances(&[(None, Grpc::Answers, false)]);
+    let answers = turn.chars().map(|member| member.to_digit(10).map(u64::from));
+    cluster.0.data.entrances[0].answered_by = answers.cycle().take(54).collect();
+    cluster
+}
+
+#[test]
+fn a_proxy_is_said_to_leave_out_a_member_only_if_it_takes_turns_and_most_requests_are_answered() {
+    let found = |cluster: Cluster| {
+        cluster
+            .verdict(&Goal::Production { waived: Vec::new() })
+            .problems
+            .concat()
+    };
+    for stale in ["12", "12-"] {
+        let found = found(behind_proxy(stale));
+        assert!(found.contains("given:8848 was answered by member 3:"), "{found}");
+    }
+    for fine in ["123", "1112223-", "1", "12---", "-"] {
+        assert_eq!(found(behind_proxy(fine)), "", "{fine}");
+    }
+    let starting = behind_proxy("12").at(&[3], |told| told.status.ready = false);
+    assert!(!found(starting).contains("check proxy"));
+}
+
+#[test]
+fn an_unchanged_first_password_is_a_note_of_the_check_for_production() {
+    let production = Goal::Production { waived: Vec::new() };
+    let is_named = |cluster: &Cluster, goal| cluster.verdict(goal).notes.concat().contains("first password");
+    let unchanged = Cluster::new().details(&[1, 2, 3], |it| it.has_first_password = true);
+    assert_eq!(unchanged.verdict(&production).problems, [""; 0]);
+    assert!(is_named(&unchanged, &production));
+    assert!(!is_named(&unchanged, &Goal::Health) && !is_named(&Cluster::new(), &production));
 }
 
 #[test]
@@ -321,6 +359,7 @@ fn each_gap_fails_only_its_own_check_for_production_unless_that_is_waived() {
         (Check::Backups,      new().metric(&[2], "muster_backup_newest_items", 0)),
         (Check::OpenFiles,    new().metric(&[2], "muster_open_files_max", 4_096)),
         (Check::Clocks,       new().details(all, |it| it.clock_ms += 60_000)),
+        (Check::Proxy,        behind_proxy("12")),
     ] {
         assert_eq!(cluster.verdict(&production(&[])).problems.len(), 1, "{check:?}");
         assert_eq!(cluster.verdict(&production(&[check])).problems, [""; 0], "{check:?}");
