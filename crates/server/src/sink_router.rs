@@ -73,6 +73,7 @@ mod tests {
                 delays_beat_after_change: false,
                 fetches_gzip: false,
                 takes_deltas: false,
+                keeps_own_list: false,
                 earliest_ms: 0,
                 reported_ip: None,
                 source: std::net::Ipv4Addr::LOCALHOST.into(),

@@ -9,10 +9,15 @@ pub(crate) fn may_be_unknown(isolation: &Isolation, list: &ServiceSnapshot) -> b
     is_empty_without_cause(list) && isolation.is_alone_since_start()
 }
 
-/// Whether a list may be empty only because its providers have not registered again yet. A node that starts cannot tell whether the
-/// cluster has lost its disks, or the last changes before a power failure. Every start comes here, so it waits only for three heartbeats.
+/// Whether a list may be empty only because its providers have not registered again yet.
 pub(crate) fn may_refill(isolation: &Isolation, list: &ServiceSnapshot, now: Instant) -> bool {
-    is_empty_without_cause(list) && isolation.has_opened_within(3 * BeatTimings::default().interval, now)
+    is_empty_without_cause(list) && is_refilling(isolation, now)
+}
+
+/// A node that starts cannot tell whether the cluster has lost its disks, or the last changes before a power failure. Every start comes
+/// here, so it waits only for three heartbeats.
+pub(crate) fn is_refilling(isolation: &Isolation, now: Instant) -> bool {
+    isolation.has_opened_within(3 * BeatTimings::default().interval, now)
 }
 
 /// See [`muster_push::Snapshots::may_mislead`].

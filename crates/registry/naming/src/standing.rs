@@ -42,6 +42,7 @@ struct Published {
     standing: Option<Standing>,
     is_open: bool,
     is_isolated: bool,
+    is_refilling: bool,
     start_problems: Vec<String>,
 }
 
@@ -135,11 +136,10 @@ impl StandingTracker {
         let mut published = self.published.lock();
         let is_isolated = self.isolation().began().is_some();
         let was_isolated = std::mem::replace(&mut published.is_isolated, is_isolated);
-        if was_isolated && !is_isolated {
-            // Pushes were held back.
-            for service in self.model.services_kept() {
-                self.components.push.changed(&service);
-            }
+        let is_refilling = partial_lists::is_refilling(self.isolation(), self.now());
+        let was_refilling = std::mem::replace(&mut published.is_refilling, is_refilling);
+        if was_isolated && !is_isolated || was_refilling && !is_refilling {
+            self.components.push.resume();
         }
         let facts = self.facts();
         let is_open = facts.has_started && !self.is_held_back();

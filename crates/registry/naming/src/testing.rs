@@ -95,9 +95,14 @@ impl Snapshots for WeakChanges {
         self.0.upgrade().map_or_else(unknown, |model| model.snapshot(service))
     }
 
-    fn may_mislead(&self, list: &ServiceSnapshot, polled: Option<Instant>) -> bool {
+    fn may_mislead(
+        &self,
+        list: &ServiceSnapshot,
+        subscriber: &muster_push::SubscriptionInfo,
+        polled: Option<Instant>,
+    ) -> bool {
         let model = self.0.upgrade();
-        model.is_some_and(|model| Changes(model).may_mislead(list, polled))
+        model.is_some_and(|model| Changes(model).may_mislead(list, subscriber, polled))
     }
 }
 

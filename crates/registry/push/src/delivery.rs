@@ -98,8 +98,8 @@ pub trait Snapshots: Send + Sync + 'static {
     fn newest(&self, service: &ServiceKey) -> Arc<ServiceSnapshot>;
 
     /// Whether a subscriber may have a newer list than `list` from another node. `polled` is its last poll here, and `None` on a
-    /// connection. The push then waits for the next poll or change. Must not block.
-    fn may_mislead(&self, _list: &ServiceSnapshot, _polled: Option<Instant>) -> bool {
+    /// connection. The push then waits for the next poll or change, or for [`Push::resume`](crate::Push::resume). Must not block.
+    fn may_mislead(&self, _list: &ServiceSnapshot, _subscriber: &SubscriptionInfo, _polled: Option<Instant>) -> bool {
         false
     }
 

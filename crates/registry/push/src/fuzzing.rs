@@ -92,6 +92,7 @@ fn info() -> SubscriptionInfo {
         delays_beat_after_change: false,
         fetches_gzip: false,
         takes_deltas: false,
+        keeps_own_list: false,
         earliest_ms: 0,
         reported_ip: None,
         source: std::net::Ipv4Addr::LOCALHOST.into(),

@@ -108,6 +108,12 @@ impl Push {
         self.0.set_gate(|gate| gate.is_behind = is_behind);
     }
 
+    /// Tries the pushes again that were held because they [might mislead](crate::Snapshots::may_mislead).
+    pub fn resume(&self) {
+        // An open gate queues each subscription that waits for a list.
+        self.0.set_gate(|_| {});
+    }
+
     /// Adds or renews a subscription. `seen` is the snapshot that the caller answers with.
     ///
     /// A subscriber with an address is not pushed that list again, unless a datagram was sent since its last poll: Java

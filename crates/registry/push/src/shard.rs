@@ -191,7 +191,7 @@ impl Shard {
             begun
                 .filter_map(|((id, _), snapshot)| {
                     if engine.leave_to_poll(*id, |host| shared.snapshots.can_change_sides(snapshot, host))
-                        || engine.hold_back(*id, |polled| shared.snapshots.may_mislead(snapshot, polled))
+                        || engine.hold_back(*id, |info, polled| shared.snapshots.may_mislead(snapshot, info, polled))
                     {
                         return None;
                     }

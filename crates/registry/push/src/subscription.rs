@@ -40,6 +40,8 @@ pub struct SubscriptionInfo {
     pub fetches_gzip: bool,
     /// Whether the client can apply the difference between two lists. Only for connections.
     pub takes_deltas: bool,
+    /// Whether the client may still use the list from its previous connection, which the first push replaces. Only for connections.
+    pub keeps_own_list: bool,
     /// A list with an earlier stamp is sent with this time. Otherwise a client that comes from another node would ignore it, if that
     /// node has made an outdated list later. Only for connections; 0 changes no time.
     pub earliest_ms: u64,

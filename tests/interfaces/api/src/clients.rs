@@ -237,6 +237,7 @@ async fn a_connection_is_one_client_and_its_instances_are_none() {
         delays_beat_after_change: false,
         fetches_gzip: false,
         takes_deltas: false,
+        keeps_own_list: false,
         earliest_ms: 0,
         reported_ip: None,
         source: std::net::Ipv4Addr::LOCALHOST.into(),

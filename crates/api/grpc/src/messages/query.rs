@@ -61,7 +61,7 @@ pub(super) fn subscribe(call: &Call<'_>) -> HandlerResult {
     let request = SubscribeServiceRequest::decode(call.json)?;
     call.record_service(&request.service);
     let info = info(call);
-    let earliest_ms = info.earliest_ms;
+    let (earliest_ms, keeps_own_list) = (info.earliest_ms, info.keeps_own_list);
     let snapshot = if request.subscribe {
         require_naming(call)?;
         let key = SubscriptionKey {
@@ -85,9 +85,11 @@ pub(super) fn subscribe(call: &Call<'_>) -> HandlerResult {
         clusters: &request.clusters,
         healthy_only: false,
     };
-    let library = call.connection.library();
+    let (library, standing) = (call.connection.library(), call.naming.standing());
+    let may_be_unknown = library.skips_nameless_lists && standing.may_be_unknown(&snapshot);
+    let may_refill = keeps_own_list && standing.may_refill(&snapshot);
     // An error would keep applications from starting, and an empty list would replace the copies of those that run.
-    if library.skips_nameless_lists && call.naming.standing().may_be_unknown(&snapshot) {
+    if may_be_unknown || may_refill {
         return Ok(nameless_subscribe_response());
     }
     let time_ms = subscription_time_ms(&snapshot, call.received_ms, library).max(earliest_ms);
@@ -118,6 +120,8 @@ fn info(call: &Call<'_>) -> SubscriptionInfo {
         delays_beat_after_change: false,
         fetches_gzip: false,
         takes_deltas: call.connection.takes_deltas(),
+        // This matters after each start of a node. Programs that only borrow the version of Java's library do not send this header.
+        keeps_own_list: call.connection.library().skips_nameless_lists && call.headers.contains_key("app"),
         reported_ip: call.connection.reported_ip(),
         source: call.connection.peer.ip(),
     }

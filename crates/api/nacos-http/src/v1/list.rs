@@ -248,6 +248,7 @@ fn subscribe(
         delays_beat_after_change: library.delays_beat_after_change,
         fetches_gzip: query.opt_in.is_some() && unpacks_gzip(call),
         takes_deltas: false,
+        keeps_own_list: false,
         earliest_ms: 0,
         reported_ip: None,
         source: call.peer.ip(),

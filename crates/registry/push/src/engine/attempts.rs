@@ -5,7 +5,7 @@ use super::probes::UNFRAGMENTED_BYTES_MAX;
 use super::subscription::{InFlight, Repeat, Subscription};
 use crate::address::FAILURES_MAX;
 use crate::delivery::SnapshotId;
-use crate::subscription::SubscriptionId;
+use crate::subscription::{SubscriptionId, SubscriptionInfo};
 use crate::target::Recipient;
 use crate::{Config, Delivery, Right, SendOutcome, Target};
 use muster_model::ServiceSnapshot;
@@ -184,9 +184,13 @@ impl Engine {
     }
 
     /// Drops a due push that [may mislead](crate::Snapshots::may_mislead) its subscriber. Returns whether it has.
-    pub(crate) fn hold_back(&mut self, id: SubscriptionId, may_mislead: impl FnOnce(Option<Instant>) -> bool) -> bool {
+    pub(crate) fn hold_back(
+        &mut self,
+        id: SubscriptionId,
+        may_mislead: impl FnOnce(&SubscriptionInfo, Option<Instant>) -> bool,
+    ) -> bool {
         let subscription = self.subscriptions.get(&id);
-        let is_held = subscription.is_some_and(|it| may_mislead((!it.is_connected()).then_some(it.asked)));
+        let is_held = subscription.is_some_and(|it| may_mislead(&it.info, (!it.is_connected()).then_some(it.asked)));
         if is_held {
             self.abandon(id);
         }

@@ -273,6 +273,7 @@ impl Listeners {
             delays_beat_after_change: false,
             fetches_gzip: false,
             takes_deltas: false,
+            keeps_own_list: false,
             earliest_ms: match target {
                 Target::Connection { .. } => naming.before_next_list_ms(),
                 Target::Udp(_) | Target::UdpById { .. } => 0,

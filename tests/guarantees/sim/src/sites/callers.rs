@@ -167,6 +167,7 @@ impl Caller {
             delays_beat_after_change: false,
             fetches_gzip: false,
             takes_deltas: false,
+            keeps_own_list: false,
             earliest_ms: 0,
             reported_ip: None,
             source: context.source,

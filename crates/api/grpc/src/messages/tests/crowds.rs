@@ -78,6 +78,7 @@ async fn a_change_of_one_of_five_thousand_instances_is_encoded_once_for_five_tho
             delays_beat_after_change: false,
             fetches_gzip: false,
             takes_deltas: false,
+            keeps_own_list: false,
             earliest_ms: 0,
             reported_ip: None,
             source: std::net::Ipv4Addr::LOCALHOST.into(),

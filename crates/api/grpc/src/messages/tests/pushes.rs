@@ -64,6 +64,41 @@ async fn register(rig: &Rig, address: &str) {
     rig.bed.naming.register(&context, &service("s"), one).await.unwrap();
 }
 
+/// Subscribes to the service `s`, and returns the list in the answer.
+async fn subscribe(rig: &Rig, connection: &Arc<Connection>) -> Value {
+    let body = r#"{"serviceName":"s","subscribe":true}"#;
+    let answer = rig.json(connection, "SubscribeServiceRequest", "SubscribeServiceResponse", body);
+    answer.await["serviceInfo"].clone()
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_a_start_java_keeps_its_list_until_a_provider_has_registered_again() {
+    let (rig, mut sent) = rig();
+    let (java, _asked) = rig.connect(1);
+    assert_eq!(subscribe(&rig, &java).await, json!({"hosts": []}));
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    assert!(sent.is_empty(), "an empty list was pushed");
+    let registered = tokio::time::Instant::now();
+    register(&rig, "10.0.0.1:80").await;
+    assert_eq!(next(&rig, &mut sent).await.1["hosts"][0]["port"], 80);
+    assert!(registered.elapsed() < Duration::from_millis(100));
+}
+
+#[tokio::test(start_paused = true)]
+async fn java_gets_an_empty_list_15_s_after_a_start_and_other_libraries_at_once() {
+    let (rig, mut sent) = rig();
+    let started = tokio::time::Instant::now();
+    let ((java, _asked), (go, _asked_go)) = (rig.connect(1), rig.connect_as(GO, 2));
+    subscribe(&rig, &java).await;
+    assert_eq!(subscribe(&rig, &go).await["name"], "s");
+    for (connection, seconds) in [(2, 0), (1, 15)] {
+        let (to, list) = next(&rig, &mut sent).await;
+        assert_eq!((to, started.elapsed().as_secs()), (connection, seconds));
+        assert_eq!((&list["name"], &list["hosts"]), (&json!("s"), &json!([])));
+    }
+    assert_eq!(subscribe(&rig, &java).await["name"], "s");
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_subscriber_gets_one_push_and_then_every_change_with_later_times_than_the_response() {
     let (mut rig, mut sent) = rig();
