@@ -53,7 +53,7 @@ impl FirstPassword {
 impl Auth {
     /// Whether the administrator [`FIRST_ADMIN`] still has this password. `None` if the comparison gets no turn within `wait`.
     pub async fn has_first_password(&self, first: &FirstPassword, wait: Duration) -> Option<bool> {
-        let Some(hash) = self.inner.accounts.user(FIRST_ADMIN).map(|user| user.password_hash) else {
+        let Some(hash) = self.inner.accounts.password_hash(FIRST_ADMIN) else {
             return Some(false);
         };
         let known = first.compared.lock().clone();
