@@ -90,9 +90,10 @@ async fn every_response_has_a_later_time_and_the_next_list_an_even_later_one() {
     assert!(answer["serviceInfo"]["lastRefTime"].as_u64().unwrap() < next.stamp_ms);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn subscribing_returns_the_list_and_replaces_an_earlier_subscription() {
     let rig = Rig::start();
+    tokio::time::sleep(AFTER_START).await;
     let (one, _asked) = rig.connect(1);
     for (clusters, hosts) in [("", 0), ("other", 0), ("DEFAULT", 1)] {
         if clusters == "DEFAULT" {

@@ -33,6 +33,9 @@ type ServerRequests = UnboundedReceiver<(&'static str, Bytes)>;
 const GO: &str = "Nacos-Go-Client:v2.3.5";
 const RUST: &str = "Nacos-Rust-Client:0.8.3";
 
+/// A node that is this old tells Java's library that an unknown service is empty.
+const AFTER_START: std::time::Duration = std::time::Duration::from_secs(16);
+
 fn peer() -> SocketAddr {
     "10.0.0.5:51234".parse().unwrap()
 }

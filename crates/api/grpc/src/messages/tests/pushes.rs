@@ -102,6 +102,7 @@ async fn java_gets_an_empty_list_15_s_after_a_start_and_other_libraries_at_once(
 #[tokio::test(start_paused = true)]
 async fn a_subscriber_gets_one_push_and_then_every_change_with_later_times_than_the_response() {
     let (mut rig, mut sent) = rig();
+    tokio::time::sleep(AFTER_START).await;
     let (one, _asked) = rig.connect(1);
     rig.received_ms = rig.bed.clock.wall_ms();
     let body = json!({"serviceName":"s","subscribe":true,"clusters":"DEFAULT"}).to_string();
