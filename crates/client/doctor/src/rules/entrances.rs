@@ -85,25 +85,41 @@ fn named_proxies<'a>(entrance: &Entrance, facts: &'a Facts) -> Option<&'a str> {
     (has_their_port && named != "[]").then_some(named)
 }
 
-/// Names the ready members that a proxy has not called, as after a machine was replaced and the proxy has kept its old file.
-pub(super) fn left_out_members(entrance: &Entrance, survey: &Survey) -> Option<String> {
-    let (sent, answers) = (
-        entrance.answered_by.len(),
-        entrance.answered_by.iter().flatten().count(),
-    );
-    let called: BTreeSet<u64> = entrance.answered_by.iter().flatten().copied().collect();
-    // Few answers can miss a member by chance. And a proxy can keep each client at one node on purpose.
-    if 2 * answers < sent || called.len() < 2 {
-        return None;
-    }
+/// Whether a proxy passes requests to all ready members. It does not if it has kept its old file after a machine was replaced.
+pub(super) fn spread(entrance: &Entrance, survey: &Survey) -> Spread {
+    let (address, sent) = (&entrance.address, entrance.answered_by.len());
+    let answers: Vec<u64> = entrance.answered_by.iter().flatten().copied().collect();
+    let called = BTreeSet::from_iter(answers.iter().copied());
     let left_out = members(survey.ready_members().into_iter().filter(|id| !called.contains(id)));
-    (!left_out.is_empty()).then(|| {
-        format!(
-            "none of {sent} requests to the proxy at {} was answered by {left_out}: give the proxy the addresses of all members, as in the \
-             newest nginx.conf of `muster cluster init`, and reload it. If it has them, check the firewalls between the proxy and the nodes",
-            entrance.address
-        )
-    })
+    if sent == 0 || left_out.is_empty() {
+        return Spread::Whole;
+    }
+    // Few answers can miss a member by chance.
+    if 2 * answers.len() < sent {
+        return Spread::Unknown(format!(
+            "only {} of {sent} requests to {address} were answered in time, and none by {left_out}. If that stays so, look for dead \
+             machines in the proxy's list of servers",
+            answers.len()
+        ));
+    }
+    if called.len() == 1 {
+        return Spread::Unknown(format!(
+            "all answers at {address} came from {}. That is right for another name of this member, and for a proxy that keeps each \
+             client at one node. Any other proxy lacks the addresses of {left_out}",
+            members(called)
+        ));
+    }
+    Spread::Partial(format!(
+        "none of {sent} requests to the proxy at {address} was answered by {left_out}: give the proxy the addresses of all members, as in \
+         the newest nginx.conf of `muster cluster init`, and reload it. If it has them, check the firewalls between the proxy and the nodes"
+    ))
+}
+
+/// The members to which a proxy passes requests, with what was seen.
+pub(super) enum Spread {
+    Whole,
+    Partial(String),
+    Unknown(String),
 }
 
 /// Says that an address has no gRPC. That can be on purpose, as with an Ingress.

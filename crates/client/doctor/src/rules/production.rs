@@ -1,7 +1,7 @@
 //! The checklist for production, as far as a program can check it.
 
 use super::backups;
-use super::entrances::{left_out_members, missing_grpc};
+use super::entrances::{Spread, missing_grpc, spread};
 use super::symptoms::{DAY_SECONDS, certificate_ends, ending_certificate};
 use crate::facts::Facts;
 use crate::finding::{Findings, Stage, members};
@@ -66,11 +66,13 @@ pub(super) fn judge(facts: &Facts, goal: &Goal, found: &mut Findings) {
         let (name, gaps) = (value.get_name().to_owned(), check.gaps(facts));
         if !goal.has(*check) {
             waived.push(name);
-        } else if gaps.is_empty() {
-            passed.push(name);
-        } else {
+        } else if !gaps.is_empty() {
             let sentence = |gap| format!("production check {name}: {gap}");
             found.extend(Stage::Production, gaps.into_iter().map(sentence));
+        } else if let Some(seen) = check.doubt(facts) {
+            found.note(Some(format!("production check {name} has no result: {seen}")));
+        } else {
+            passed.push(name);
         }
     }
     found.note(first_password(&facts.survey.reports()));
@@ -96,9 +98,23 @@ impl Check {
             Self::OpenFiles => vec![few_files(reports)],
             Self::Clocks => vec![untold(reports), wrong_clocks(reports, facts.now_ms)],
             Self::Grpc => entrances.map(missing_grpc).collect(),
-            Self::Proxy => entrances.map(|it| left_out_members(it, &facts.survey)).collect(),
+            Self::Proxy => entrances
+                .map(|entrance| match spread(entrance, &facts.survey) {
+                    Spread::Partial(gap) => Some(gap),
+                    Spread::Whole | Spread::Unknown(_) => None,
+                })
+                .collect(),
         };
         gaps.into_iter().flatten().collect()
+    }
+
+    /// Returns what was seen, if that neither passes the check nor shows a gap.
+    fn doubt(self, facts: &Facts) -> Option<String> {
+        let mut proxies = facts.data.entrances.iter().filter(|_| self == Self::Proxy);
+        proxies.find_map(|entrance| match spread(entrance, &facts.survey) {
+            Spread::Unknown(seen) => Some(seen),
+            Spread::Whole | Spread::Partial(_) => None,
+        })
     }
 }
 

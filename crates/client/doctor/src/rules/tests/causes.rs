@@ -198,22 +198,30 @@ fn behind_proxy(turn: &str) -> Cluster {
 }
 
 #[test]
-fn a_proxy_is_said_to_leave_out_a_member_only_if_it_takes_turns_and_most_requests_are_answered() {
-    let found = |cluster: Cluster| {
-        cluster
-            .verdict(&Goal::Production { waived: Vec::new() })
-            .problems
-            .concat()
+fn a_proxy_passes_only_if_all_ready_members_answer_and_fails_only_if_it_takes_turns() {
+    let outcome = |cluster: Cluster| {
+        let verdict = cluster.verdict(&Goal::Production { waived: Vec::new() });
+        let (problems, notes) = (verdict.problems.concat(), verdict.notes.concat());
+        let outcomes = [
+            ("passes", notes.contains("grpc, proxy")),
+            ("unknown", notes.contains("check proxy has no result")),
+            ("fails", problems.contains("given:8848 was answered by member 3:")),
+        ];
+        String::from_iter(outcomes.iter().filter(|(_, is_so)| *is_so).map(|(word, _)| *word))
     };
-    for stale in ["12", "12-"] {
-        let found = found(behind_proxy(stale));
-        assert!(found.contains("given:8848 was answered by member 3:"), "{found}");
-    }
-    for fine in ["123", "1112223-", "1", "12---", "-"] {
-        assert_eq!(found(behind_proxy(fine)), "", "{fine}");
+    for (turn, expected) in [
+        ("123", "passes"),
+        ("1112223-", "passes"),
+        ("12", "fails"),
+        ("12-", "fails"),
+        ("1", "unknown"),
+        ("12---", "unknown"),
+        ("-", "unknown"),
+    ] {
+        assert_eq!(outcome(behind_proxy(turn)), expected, "{turn}");
     }
     let starting = behind_proxy("12").at(&[3], |told| told.status.ready = false);
-    assert!(!found(starting).contains("check proxy"));
+    assert_ne!(outcome(starting), "fails");
 }
 
 #[test]
