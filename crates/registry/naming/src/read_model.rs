@@ -24,7 +24,7 @@ use muster_ephemeral::Ephemeral;
 use muster_model::{
     ChangeId, ChangeSink, InstanceChange, InstanceEvent, Renders, ServiceKey, ServiceSnapshot, Stamp, Trace, Withheld,
 };
-use muster_push::{Snapshots, SubscriptionInfo};
+use muster_push::Snapshots;
 use muster_runtime::{HybridClock, long_work};
 use parking_lot::Mutex;
 use std::collections::HashSet;
@@ -101,13 +101,13 @@ impl Snapshots for Changes {
         self.0.snapshot(service)
     }
 
-    fn may_mislead(&self, list: &ServiceSnapshot, subscriber: &SubscriptionInfo, polled: Option<Instant>) -> bool {
+    fn may_mislead(&self, list: &ServiceSnapshot, polled: Option<Instant>, has_own_list: bool) -> bool {
         let Some(components) = self.0.components.get() else {
             return false;
         };
         let isolation = components.membership.isolation();
         partial_lists::may_mislead(isolation, list, polled)
-            || subscriber.keeps_own_list && partial_lists::may_refill(isolation, list, self.0.hybrid.clock().now())
+            || has_own_list && partial_lists::may_refill(isolation, list, self.0.hybrid.clock().now())
     }
 
     fn can_change_sides(&self, list: &ServiceSnapshot, host: IpAddr) -> bool {

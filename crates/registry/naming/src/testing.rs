@@ -95,14 +95,9 @@ impl Snapshots for WeakChanges {
         self.0.upgrade().map_or_else(unknown, |model| model.snapshot(service))
     }
 
-    fn may_mislead(
-        &self,
-        list: &ServiceSnapshot,
-        subscriber: &muster_push::SubscriptionInfo,
-        polled: Option<Instant>,
-    ) -> bool {
+    fn may_mislead(&self, list: &ServiceSnapshot, polled: Option<Instant>, has_own_list: bool) -> bool {
         let model = self.0.upgrade();
-        model.is_some_and(|model| Changes(model).may_mislead(list, subscriber, polled))
+        model.is_some_and(|model| Changes(model).may_mislead(list, polled, has_own_list))
     }
 }
 

@@ -97,9 +97,12 @@ pub trait Sink: Send + Sync + 'static {
 pub trait Snapshots: Send + Sync + 'static {
     fn newest(&self, service: &ServiceKey) -> Arc<ServiceSnapshot>;
 
-    /// Whether a subscriber may have a newer list than `list` from another node. `polled` is its last poll here, and `None` on a
-    /// connection. The push then waits for the next poll or change, or for [`Push::resume`](crate::Push::resume). Must not block.
-    fn may_mislead(&self, _list: &ServiceSnapshot, _subscriber: &SubscriptionInfo, _polled: Option<Instant>) -> bool {
+    /// Whether a subscriber may have a newer list than `list` from another node. The push then waits for the next poll or change, or
+    /// for [`Push::resume`](crate::Push::resume). Must not block.
+    ///
+    /// `polled` is its last poll here, and `None` on a connection. `has_own_list` says that it
+    /// [keeps its own list](SubscriptionInfo::keeps_own_list), and that this node has pushed none yet.
+    fn may_mislead(&self, _list: &ServiceSnapshot, _polled: Option<Instant>, _has_own_list: bool) -> bool {
         false
     }
 

@@ -191,7 +191,9 @@ impl Shard {
             begun
                 .filter_map(|((id, _), snapshot)| {
                     if engine.leave_to_poll(*id, |host| shared.snapshots.can_change_sides(snapshot, host))
-                        || engine.hold_back(*id, |info, polled| shared.snapshots.may_mislead(snapshot, info, polled))
+                        || engine.hold_back(*id, |polled, has_own_list| {
+                            shared.snapshots.may_mislead(snapshot, polled, has_own_list)
+                        })
                     {
                         return None;
                     }

@@ -5,7 +5,7 @@ use super::probes::UNFRAGMENTED_BYTES_MAX;
 use super::subscription::{InFlight, Repeat, Subscription};
 use crate::address::FAILURES_MAX;
 use crate::delivery::SnapshotId;
-use crate::subscription::{SubscriptionId, SubscriptionInfo};
+use crate::subscription::SubscriptionId;
 use crate::target::Recipient;
 use crate::{Config, Delivery, Right, SendOutcome, Target};
 use muster_model::ServiceSnapshot;
@@ -187,10 +187,14 @@ impl Engine {
     pub(crate) fn hold_back(
         &mut self,
         id: SubscriptionId,
-        may_mislead: impl FnOnce(&SubscriptionInfo, Option<Instant>) -> bool,
+        may_mislead: impl FnOnce(Option<Instant>, bool) -> bool,
     ) -> bool {
-        let subscription = self.subscriptions.get(&id);
-        let is_held = subscription.is_some_and(|it| may_mislead(&it.info, (!it.is_connected()).then_some(it.asked)));
+        let Some(subscription) = self.subscriptions.get(&id) else {
+            return false;
+        };
+        let polled = (!subscription.is_connected()).then_some(subscription.asked);
+        let has_own_list = subscription.info.keeps_own_list && subscription.last_push.is_none();
+        let is_held = may_mislead(polled, has_own_list);
         if is_held {
             self.abandon(id);
         }

@@ -226,9 +226,10 @@ async fn a_node_that_has_started_alone_calls_no_service_empty_that_it_has_not_he
     assert_eq!(query("orders").await["serviceInfo"]["hosts"], json!([]));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_node_that_has_started_alone_lets_java_subscribe_without_replacing_its_list() {
     let rig = Rig::start();
+    tokio::time::sleep(AFTER_START).await;
     rig.bed.naming.standing().note_started_alone();
     let (connection, _requests) = rig.connect(1);
     let subscribe = async || {

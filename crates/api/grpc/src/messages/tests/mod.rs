@@ -47,6 +47,7 @@ struct Rig {
     config_listeners: ConfigListeners,
     fair_queue: FairQueue,
     received_ms: u64,
+    headers: HashMap<String, String>,
 }
 
 impl Rig {
@@ -61,6 +62,7 @@ impl Rig {
             config_listeners: ConfigListeners::new(bed.tasks.clone()),
             fair_queue: FairQueue::new(&SourceShare::default()),
             received_ms: bed.clock.wall_ms(),
+            headers: HashMap::from([("app".to_owned(), "header".to_owned())]),
             bed,
         }
     }
@@ -89,7 +91,7 @@ impl Rig {
             fuzzy_watches: &self.fuzzy_watches,
             config_listeners: &self.config_listeners,
             fair_queue: &self.fair_queue,
-            headers: &HashMap::from([("app".to_owned(), "header".to_owned())]),
+            headers: &self.headers,
             json: &Bytes::copy_from_slice(json.as_bytes()),
             context: self.bed.context(),
             received_ms: self.received_ms,

@@ -85,6 +85,29 @@ async fn after_a_start_java_keeps_its_list_until_a_provider_has_registered_again
 }
 
 #[tokio::test(start_paused = true)]
+async fn after_a_start_a_program_that_only_borrows_the_version_of_java_gets_the_empty_list() {
+    let (mut rig, _sent) = rig();
+    rig.headers.clear();
+    let (program, _asked) = rig.connect(1);
+    assert_eq!(subscribe(&rig, &program).await["name"], "s");
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_a_start_java_hears_at_once_that_the_last_copy_of_a_pushed_list_has_left() {
+    let (rig, mut sent) = rig();
+    let (java, _asked) = rig.connect(1);
+    let started = tokio::time::Instant::now();
+    subscribe(&rig, &java).await;
+    let copy = instance("10.0.0.1:80", Kind::Ephemeral).with_origin(muster_model::Origin::Nacos);
+    for copies in [vec![Arc::new(copy)], Vec::new()] {
+        let count = copies.len();
+        rig.bed.naming.set_copies(&service("s"), copies);
+        assert_eq!(next(&rig, &mut sent).await.1["hosts"].as_array().unwrap().len(), count);
+    }
+    assert_eq!(started.elapsed().as_secs(), 0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn java_gets_an_empty_list_15_s_after_a_start_and_other_libraries_at_once() {
     let (rig, mut sent) = rig();
     let started = tokio::time::Instant::now();
