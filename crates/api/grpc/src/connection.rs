@@ -310,6 +310,10 @@ impl Connection {
         (!ip.is_unspecified() && (!ip.is_loopback() || is_local)).then_some(ip)
     }
 
+    pub(crate) fn opened(&self) -> Instant {
+        self.state.lock().session.opened()
+    }
+
     /// Whether a stream was set up for naming.
     pub(crate) fn is_naming(&self) -> bool {
         self.state.lock().session.is_naming()

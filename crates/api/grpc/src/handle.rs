@@ -27,6 +27,9 @@ const STEP: Duration = Duration::from_millis(50);
 /// Time in which a client sets up a connection that it has just opened.
 const SETUP_TIME: Duration = Duration::from_secs(1);
 
+/// Time in which a client repeats its subscriptions on a new connection. Java's timer for that runs every 3 s.
+const RESUBSCRIBE_TIME: Duration = Duration::from_millis(3_500);
+
 /// All connections of this node. Cheap to clone.
 #[derive(Clone)]
 pub struct Connections(pub(crate) Arc<ConnectionRegistry>);
@@ -46,6 +49,19 @@ impl Connections {
     /// Whether there is no connection, registered or not.
     pub fn is_empty(&self) -> bool {
         self.0.len() == 0
+    }
+
+    /// Refuses new connections, and waits until the clients that have just come have had the time to subscribe again.
+    ///
+    /// For a node that stops while no other one is ready. Without their subscriptions, these clients could not even use their copies of
+    /// the lists until a node is back.
+    pub async fn finish_arrivals(&self) {
+        self.0.leave();
+        let connections = self.0.all().into_iter();
+        let affected = connections.filter(|it| it.is_naming() && it.library().subscribes_before_lookup);
+        if let Some(latest) = affected.map(|it| it.opened()).max() {
+            tokio::time::sleep_until((latest + RESUBSCRIBE_TIME).into()).await;
+        }
     }
 
     /// Asks every client to connect to one of `servers` (main HTTP addresses), a few at a time, and closes the connections of those that

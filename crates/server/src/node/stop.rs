@@ -59,6 +59,21 @@ impl Node {
         self.last_stop.note_stopping(&self.core.membership.view()).await;
     }
 
+    async fn send_grpc_clients_to_peers(&self) {
+        let until = self.until(self.deadlines.grpc);
+        let servers = ready_peers(&self.core.membership.view()).await;
+        if servers.is_empty() {
+            tracing::info!("no other member is ready, gRPC clients are not moved");
+            return;
+        }
+        let left = until.saturating_duration_since(self.clock.now());
+        // The last tenth of the time is for closing the connections that are left.
+        tokio::select! {
+            () = self.listeners.connections.drain(servers, left * 9 / 10) => {}
+            () = self.until_no_peer_is_ready() => tracing::info!("no other member is ready any more, gRPC clients cannot move"),
+        }
+    }
+
     /// If all nodes stop together, each one learns that only after it has asked its clients to move.
     async fn until_no_peer_is_ready(&self) {
         let mut looks = 0;
@@ -116,17 +131,10 @@ impl Parts for Node {
         if self.listeners.connections.is_empty() {
             return;
         }
-        let until = self.until(self.deadlines.grpc);
-        let servers = ready_peers(&self.core.membership.view()).await;
-        if servers.is_empty() {
-            tracing::info!("no other member is ready, gRPC clients are not moved");
-            return;
-        }
-        let left = until.saturating_duration_since(self.clock.now());
-        // The last tenth of the time is for closing the connections that are left.
-        tokio::select! {
-            () = self.listeners.connections.drain(servers, left * 9 / 10) => {}
-            () = self.until_no_peer_is_ready() => tracing::info!("no other member is ready any more, gRPC clients cannot move"),
+        self.send_grpc_clients_to_peers().await;
+        // A single node sends nobody away, so no client has just come back to it.
+        if self.core.membership.view().members.len() > 1 {
+            self.listeners.connections.finish_arrivals().await;
         }
     }
 

@@ -62,6 +62,33 @@ async fn draining_names_another_node_to_every_client_and_then_closes_its_connect
 }
 
 #[tokio::test]
+async fn a_node_without_a_successor_serves_a_new_client_of_java_until_it_can_have_subscribed_again() {
+    let rig = Rig::open().await;
+    let time = StillTime::begin();
+    let (mut client, _stream, _) = rig.java().await;
+    let mut finishing = pin!(rig.connections.finish_arrivals());
+    assert!(futures_util::poll!(&mut finishing).is_pending());
+    time.pass(Duration::from_secs(3)).await;
+    let request = r#"{"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"s","subscribe":true}"#;
+    assert_eq!(client.call("SubscribeServiceRequest", request).await.codes(), (200, 0));
+    assert!(futures_util::poll!(&mut finishing).is_pending());
+    time.pass(Duration::from_secs(1)).await;
+    assert!(futures_util::poll!(&mut finishing).is_ready());
+}
+
+#[tokio::test]
+async fn a_node_without_a_successor_waits_for_no_old_client_and_no_other_library() {
+    let rig = Rig::open().await;
+    let time = StillTime::begin();
+    let _old = rig.java().await;
+    time.pass(Duration::from_secs(4)).await;
+    let mut python = rig.connect().await;
+    let mut stream = python.set_up(&JAVA_SETUP.replace("Java", "Python")).await;
+    assert_eq!(stream.next().await.unwrap().0, "SetupAckRequest");
+    assert!(futures_util::poll!(pin!(rig.connections.finish_arrivals())).is_ready());
+}
+
+#[tokio::test]
 async fn draining_ends_as_soon_as_the_last_client_has_moved() {
     let rig = Rig::open().await;
     let (client, mut stream, _) = rig.java().await;

@@ -78,6 +78,8 @@ pub struct Library {
     pub ignores_older_lists: bool,
     /// Keeps its copy of a list if the answer to its subscription names no service.
     pub skips_nameless_lists: bool,
+    /// After a move to another node, a lookup of a list fails instead of using the copy, until the library has subscribed again.
+    pub subscribes_before_lookup: bool,
     /// Drops a list with the time that it knows, also after a move to another node.
     pub ignores_same_time: bool,
     /// Understands the refusal of a registration, query or subscription only as an `ErrorResponse`.
@@ -139,6 +141,7 @@ const UNKNOWN: Library = Library {
     computes_instance_times: false,
     ignores_older_lists: false,
     skips_nameless_lists: false,
+    subscribes_before_lookup: false,
     ignores_same_time: false,
     needs_error_response: false,
     drops_typed_reasons: false,
@@ -172,6 +175,7 @@ const JAVA: Library = Library {
     computes_instance_times: true,
     ignores_older_lists: true,
     skips_nameless_lists: true,
+    subscribes_before_lookup: true,
     after_misdirected: AfterMisdirected::Repeats,
     ..NACOS
 };

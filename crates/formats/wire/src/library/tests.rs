@@ -13,7 +13,7 @@ const AGENTS: &[(&[&str], &str)] = &[
         &["Nacos-Java-Client:v1.0.0"],
         "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls \
          renews_on_time delays_beat_after_change warns_of_older_lists answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
-         skips_nameless_lists after_misdirected=Repeats",
+         skips_nameless_lists subscribes_before_lookup after_misdirected=Repeats",
     ),
     (
         &[
@@ -24,13 +24,13 @@ const AGENTS: &[(&[&str], &str)] = &[
         ],
         "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls follows_redirects accepts_not_modified \
          renews_on_time delays_beat_after_change warns_of_older_lists answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
-         skips_nameless_lists after_misdirected=Repeats",
+         skips_nameless_lists subscribes_before_lookup after_misdirected=Repeats",
     ),
     (
         &["Nacos-Java-Client:v0.9.9", "Nacos-Java-Client:v", "Nacos-Java-Client"],
         "may_cache_lists retries_in_background repeats_long_polls \
          renews_on_time delays_beat_after_change warns_of_older_lists answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
-         skips_nameless_lists after_misdirected=Repeats",
+         skips_nameless_lists subscribes_before_lookup after_misdirected=Repeats",
     ),
     (
         &["Nacos-Go-Client:v1.1.4", "Nacos-Go-Client:v2.3.5"],
