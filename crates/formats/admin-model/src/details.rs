@@ -19,7 +19,7 @@ pub struct NodeDetails {
     pub lookups: Vec<LookupTrouble>,
     /// Whether the node has reached its limit of open files, or the machine has.
     pub is_out_of_files: bool,
-    /// Whether the first administrator is known to have the password in this node's `access.first_admin_password_file`.
+    /// Whether the password in this node's `access.first_admin_password_file` is known to log in as the first administrator.
     pub has_first_password: bool,
     /// The time since the start of the node.
     pub uptime_ms: u64,

@@ -33,8 +33,8 @@ const _: () = assert!(FIRST_ADMIN.len() <= NAME_BYTES_MAX);
 /// The password with which a node creates the first administrator.
 pub struct FirstPassword {
     text: String,
-    /// The administrator's hash that was last compared, with the result. The console asks every few seconds, and hashing is slow.
-    compared: Mutex<Option<(String, bool)>>,
+    /// The administrator's hashes that were last compared, with the result. The console asks every few seconds, and hashing is slow.
+    compared: Mutex<Option<(Vec<String>, bool)>>,
 }
 
 impl FirstPassword {
@@ -51,20 +51,19 @@ impl FirstPassword {
 }
 
 impl Auth {
-    /// Whether the administrator [`FIRST_ADMIN`] still has this password. `None` if the comparison gets no turn within `wait`.
+    /// Whether this password still logs in as [`FIRST_ADMIN`]. `None` if the comparison gets no turn within `wait`.
     pub async fn has_first_password(&self, first: &FirstPassword, wait: Duration) -> Option<bool> {
-        let Some(hash) = self.inner.accounts.password_hash(FIRST_ADMIN) else {
-            return Some(false);
-        };
+        let valid = self.inner.accounts.valid_passwords(FIRST_ADMIN).into_iter();
+        let hashes: Vec<String> = valid.map(|password| password.hash).collect();
         let known = first.compared.lock().clone();
-        if let Some((_, is_same)) = known.filter(|(compared, _)| *compared == hash) {
-            return Some(is_same);
+        if let Some((_, is_valid)) = known.filter(|(compared, _)| *compared == hashes) {
+            return Some(is_valid);
         }
-        let (text, stored) = (first.text.clone(), hash.clone());
-        let comparing = self.inner.hashing.run(wait, move || verify(&text, Some(&stored)));
-        let is_same = comparing.await.ok()?;
-        *first.compared.lock() = Some((hash, is_same));
-        Some(is_same)
+        let (text, stored) = (first.text.clone(), hashes.clone());
+        let compare = move || stored.iter().any(|hash| verify(&text, Some(hash)));
+        let is_valid = self.inner.hashing.run(wait, compare).await.ok()?;
+        *first.compared.lock() = Some((hashes, is_valid));
+        Some(is_valid)
     }
 
     /// Creates the administrator [`FIRST_ADMIN`], if there is no administrator. Returns its password, which is random if none is given.

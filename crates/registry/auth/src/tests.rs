@@ -182,6 +182,15 @@ async fn a_member_knows_whether_the_administrator_still_has_the_first_password()
         auth.set_password(&member.admin(), FIRST_ADMIN, password).await.unwrap();
         assert_eq!(auth.has_first_password(&first, wait).await, Some(is_first));
     }
+    let (auth, keep) = (&member.auth, OldLogins::Keep(Duration::from_secs(3_600)));
+    auth.change_password(&member.admin(), FIRST_ADMIN, "new", keep)
+        .await
+        .unwrap();
+    assert_eq!(
+        auth.has_first_password(&first, wait).await,
+        Some(true),
+        "it still logs in"
+    );
 }
 
 #[tokio::test]

@@ -162,7 +162,7 @@ fn first_password(reports: &[&NodeReport]) -> Option<String> {
         told.details.as_ref().is_some_and(|details| details.has_first_password)
     })?;
     Some(format!(
-        "the administrator nacos still has the first password, which is in a file at {names}: change it with `muster user password nacos`"
+        "the administrator nacos still has the first password, which is in a file at {names}: change it with `muster user password nacos`, without --keep-logins"
     ))
 }
 
