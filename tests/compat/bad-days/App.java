@@ -6,6 +6,8 @@ import com.alibaba.nacos.api.naming.NamingService;
 import com.alibaba.nacos.api.naming.pojo.Instance;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
+import java.lang.reflect.Field;
+import java.util.AbstractList;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -16,6 +18,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Collectors;
 
 /**
@@ -27,6 +30,7 @@ import java.util.stream.Collectors;
  * watch APP SERVICE                  subscribes, and reports each change of the healthy instances
  * listen APP CONFIG                  reports each content that the listener gets
  * health APP                         reports each change of the status that Spring Cloud Alibaba shows in /actuator/health
+ * take-turns APP                     lets the queries and registrations of a client 1.x begin at one node after the other
  * call APP SERVICE CONFIG PLACE      makes a call every 2 s from now on. PLACE is 0, 1 or 2, and spreads the calls of three applications
  * start APP SERVICE CONFIG           does what a starting application does, and reports that as one call
  * rest                               makes no further calls, and waits for those that are open
@@ -60,6 +64,39 @@ public final class App {
         void run() throws Exception;
     }
 
+    /**
+     * The servers of a client 1.x. The library begins each request at a random one, so chance would decide how many calls meet a node
+     * that hangs. With this list, exactly every third call does. Polls and heartbeats stay random.
+     */
+    private static final class ServersInTurn extends AbstractList<String> {
+        private static final AtomicInteger CALLS = new AtomicInteger();
+        /** Counts on for each server that the running call tries. */
+        private static final ScopedValue<AtomicInteger> NEXT = ScopedValue.newInstance();
+        private final List<?> servers;
+
+        ServersInTurn(List<?> servers) {
+            this.servers = servers;
+        }
+
+        static Call withTurn(Call call) {
+            AtomicInteger next = new AtomicInteger(CALLS.getAndIncrement());
+            return () -> ScopedValue.where(NEXT, next).call(() -> {
+                call.run();
+                return null;
+            });
+        }
+
+        @Override
+        public String get(int chosen) {
+            return (String) servers.get(NEXT.isBound() ? NEXT.get().getAndIncrement() % size() : chosen);
+        }
+
+        @Override
+        public int size() {
+            return servers.size();
+        }
+    }
+
     private App(String[] words) {
         name = words[1];
         settings.put("serverAddr", words[2]);
@@ -82,6 +119,18 @@ public final class App {
             configs = NacosFactory.createConfigService(settings);
         }
         return configs;
+    }
+
+    private static Field field(Object owner, String name) throws NoSuchFieldException {
+        Field field = owner.getClass().getDeclaredField(name);
+        field.setAccessible(true);
+        return field;
+    }
+
+    private void takeTurns() throws NacosException, ReflectiveOperationException {
+        Object proxy = field(naming(), "serverProxy").get(naming);
+        Field servers = field(proxy, "serverList");
+        servers.set(proxy, new ServersInTurn((List<?>) servers.get(proxy)));
     }
 
     private void report(String what, long atMs, String subject, String value) {
@@ -168,9 +217,9 @@ public final class App {
         String content = Integer.toString(++turn);
         switch (turn % 6) {
             case 1 -> attempt("read", CALL_DEADLINE_S, () -> read(config));
-            case 3 -> attempt("register", CALL_DEADLINE_S, () -> register(own, 9000 + Math.floorMod(name.hashCode(), 1000)));
+            case 3 -> attempt("register", CALL_DEADLINE_S, ServersInTurn.withTurn(() -> register(own, 9000 + Math.floorMod(name.hashCode(), 1000))));
             case 5 -> attempt("publish", CALL_DEADLINE_S, () -> require(configs.publishConfig(own, GROUP, content), "publishConfig gave false"));
-            default -> attempt("query", CALL_DEADLINE_S, () -> naming.getAllInstances(service, false));
+            default -> attempt("query", CALL_DEADLINE_S, ServersInTurn.withTurn(() -> naming.getAllInstances(service, false)));
         }
     }
 
@@ -219,6 +268,7 @@ public final class App {
             case "watch" -> app.watch(words[2]);
             case "listen" -> app.listen(words[2]);
             case "health" -> app.watchHealth();
+            case "take-turns" -> app.takeTurns();
             case "call" -> app.keepCalling(words[2], words[3], Integer.parseInt(words[4]));
             case "start" -> app.attempt("start", START_DEADLINE_S, () -> app.start(words[2], words[3]));
             case "rest" -> rest();

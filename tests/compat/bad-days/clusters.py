@@ -89,8 +89,11 @@ class Cluster(ABC):
             assert node in self.running(), f"the server in {node.folder} has ended"
 
     def kill(self, *nodes: Machine) -> None:
+        """Kills the nodes in the same moment. Otherwise a client of the first one could move to the last one."""
         for node in nodes:
-            self.services[node].kill()
+            self.services[node].signal(signal.SIGKILL)
+        for node in nodes:
+            self.services[node].process.wait()
 
     def stop(self, *nodes: Machine) -> None:
         for node in nodes:

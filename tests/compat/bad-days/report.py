@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 from statistics import mean
@@ -84,13 +84,24 @@ def table(scenes: list[Scene], muster: Results) -> str:
     return markdown(["scene", "way", *(it.value for it in Measure if it != Measure.DOWN)], lines)
 
 
+def reasons_table(scenes: list[Scene]) -> str:
+    """Has one row for each reason why a limit is above Nacos's figure."""
+    cases: dict[str, list[tuple[str, str]]] = defaultdict(list)
+    for scene in scenes:
+        for way, limits in scene.limits.items():
+            is_of_all_ways = all(other.above_nacos == limits.above_nacos for other in scene.limits.values())
+            for measure, why in limits.above_nacos.items():
+                cases[why].append((f"`{scene.name}`" if is_of_all_ways else f"`{scene.name}` ({way})", measure.value))
+    rows = [[*(", ".join(dict.fromkeys(column)) for column in zip(*found, strict=True)), why] for why, found in cases.items()]
+    return markdown(["scenes", "figures", "why muster has more"], rows)
+
+
 def write_manual(page: Path, scenes: list[Scene], muster: Results) -> None:
     """Replaces the tables of the page."""
-    reasons = [[f"`{it.name}`", way, measure.value, why] for it in scenes for way, own in it.limits.items() for measure, why in own.above_nacos.items()]
     tables = {
         "scene | what happens": markdown(["scene", "what happens"], [[f"`{it.name}`", it.description] for it in scenes]),
         "scene | way | failed calls": table(scenes, muster),
-        "scene | way | figure": markdown(["scene", "way", "figure", "why muster has more"], reasons),
+        "scenes | figures": reasons_table(scenes),
     }
     text = page.read_text()
     for head, new in tables.items():

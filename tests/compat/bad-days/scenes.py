@@ -330,7 +330,8 @@ def last_node_restarts(stage: Stage) -> None:
     until("each start has ended", lambda: sum(call.kind == "start" for call in list(stage.recording.calls)) == len(stage.groups) * len(PLACES))
 
 
-@scene(Limits(calls=35, writes=None, short_s=1.9, stale_s=8), Limits(calls=35, writes=None, short_s=1.6, stale_s=8), has_logins=False)
+# A client 2.4.3 gets an empty list for each lookup that subscribes again before the provider has registered again.
+@scene(Limits(calls=35, writes=None, short_s=1, stale_s=8), Limits(calls=35, writes=None, short_s=1, stale_s=8), has_logins=False)
 def lost_volumes(stage: Stage) -> None:
     """All nodes start again with empty disks, and Nacos with an empty database. Access control is off, because the users are lost too."""
     cluster = stage.cluster

@@ -163,6 +163,8 @@ class Stage:
 
     def open_caller(self, group: Group, app: str) -> None:
         group.callers.tell("open", app, group.servers, *self.login)
+        if group.name == "1.4.8-direct":
+            group.callers.tell("take-turns", app)
         for service in (*self.versioned_services, *(self.service(group, place) for place in PLACES)):
             group.callers.tell("watch", app, service)
         for config in (self.changing, self.constant, self.late):
