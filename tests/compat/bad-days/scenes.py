@@ -181,6 +181,7 @@ PAUSE_S = 20
 def paused_node(stage: Stage) -> None:
     """A node pauses for 20 s. At muster, it is the leader."""
     stage.open_applications()
+    stage.spread_calls()
     node = stage.cluster.leader()
     stage.reachable.remove(node)
     with stage.period("pause"):

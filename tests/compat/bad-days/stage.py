@@ -163,8 +163,6 @@ class Stage:
 
     def open_caller(self, group: Group, app: str) -> None:
         group.callers.tell("open", app, group.servers, *self.login)
-        if group.name == "1.4.8-direct":
-            group.callers.tell("take-turns", app)
         for service in (*self.versioned_services, *(self.service(group, place) for place in PLACES)):
             group.callers.tell("watch", app, service)
         for config in (self.changing, self.constant, self.late):
@@ -196,6 +194,12 @@ class Stage:
             group.callers.tell("register", app, self.service(group, place), 6000 + place)
             self.note(self.service(group, place), "alive", 6000 + place)
         self.wait_until_right()
+
+    def spread_calls(self) -> None:
+        """Lets exactly a third of the queries and registrations of the direct callers 1.x begin at each node, instead of a random share."""
+        for group, _, app in self.callers():
+            if group.name == "1.4.8-direct":
+                group.callers.tell("take-turns", app)
 
     def watch_health(self) -> None:
         """Counts the time in which the callers 1.x report the server as DOWN."""
