@@ -128,6 +128,11 @@ impl Push {
         let index = shard_of(key.target.recipient());
         let shard = &inner.shards[index];
         let list = seen;
+        let info = SubscriptionInfo {
+            // An answer with instances replaces the client's own list.
+            keeps_own_list: info.keeps_own_list && list.instances.is_empty(),
+            ..info
+        };
         let (seen, now) = (SnapshotId::of(list), inner.shared.clock.now());
         let (quota, via) = match key.target {
             Target::Udp(_) | Target::UdpById { .. } => (&inner.of_addresses, metrics::UDP),

@@ -108,6 +108,19 @@ async fn after_a_start_java_hears_at_once_that_the_last_copy_of_a_pushed_list_ha
 }
 
 #[tokio::test(start_paused = true)]
+async fn after_a_start_java_hears_at_once_that_the_last_copy_in_the_answer_has_left() {
+    let (rig, mut sent) = rig();
+    let (java, _asked) = rig.connect(1);
+    let started = tokio::time::Instant::now();
+    let copy = instance("10.0.0.1:80", Kind::Ephemeral).with_origin(muster_model::Origin::Nacos);
+    rig.bed.naming.set_copies(&service("s"), vec![Arc::new(copy)]);
+    assert_eq!(subscribe(&rig, &java).await["hosts"][0]["port"], 80);
+    rig.bed.naming.set_copies(&service("s"), Vec::new());
+    assert_eq!(next(&rig, &mut sent).await.1["hosts"], json!([]));
+    assert_eq!(started.elapsed().as_secs(), 0);
+}
+
+#[tokio::test(start_paused = true)]
 async fn java_gets_an_empty_list_15_s_after_a_start_and_other_libraries_at_once() {
     let (rig, mut sent) = rig();
     let started = tokio::time::Instant::now();
