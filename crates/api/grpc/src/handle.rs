@@ -57,10 +57,15 @@ impl Connections {
     /// the lists until a node is back.
     pub async fn finish_arrivals(&self) {
         self.0.leave();
-        let connections = self.0.all().into_iter();
-        let affected = connections.filter(|it| it.is_naming() && it.library().subscribes_before_lookup);
-        if let Some(latest) = affected.map(|it| it.opened()).max() {
-            tokio::time::sleep_until((latest + RESUBSCRIBE_TIME).into()).await;
+        let is_arriving = |connection: &Arc<Connection>| {
+            let age = self.0.clock.now().saturating_duration_since(connection.opened());
+            if !connection.is_registered() {
+                return age < SETUP_TIME;
+            }
+            age < RESUBSCRIBE_TIME && connection.is_naming() && connection.library().subscribes_before_lookup
+        };
+        while self.0.all().iter().any(is_arriving) {
+            tokio::time::sleep(STEP).await;
         }
     }
 

@@ -105,11 +105,19 @@ impl Node {
         }
     }
 
-    fn is_other_voter_ready(&self, status: &Status) -> bool {
+    /// Returns how long a leader tries to hand over. `None` if no other voter runs: the wait would only prolong the outage of the clients.
+    fn successor_wait(&self, status: &Status) -> Option<Duration> {
         let view = self.core.membership.view();
         let is_voter = |id: MemberId| status.members.iter().any(|it| it.voter && it.member.id == id);
-        let mut others = view.members.iter().filter(|seen| seen.member.id != view.local);
-        others.any(|seen| seen.alive && seen.ready && is_voter(seen.member.id))
+        let others = view.members.iter().filter(|seen| seen.member.id != view.local);
+        let running = Vec::from_iter(others.filter(|seen| seen.alive && is_voter(seen.member.id)));
+        if running.iter().any(|seen| seen.ready) {
+            Some(self.deadlines.leadership)
+        } else if running.is_empty() {
+            None
+        } else {
+            Some(self.deadlines.leadership.min(UNREADY_SUCCESSOR_WAIT))
+        }
     }
 
     fn until(&self, deadline: Duration) -> Instant {
@@ -159,11 +167,9 @@ impl Parts for Node {
         if let Some(deadline) = self.leave_by {
             self.leave_cluster(deadline).await;
         }
-        let within = match self.is_other_voter_ready(&self.core.consensus.status()) {
-            true => self.deadlines.leadership,
-            false => self.deadlines.leadership.min(UNREADY_SUCCESSOR_WAIT),
-        };
-        self.core.consensus.step_down(self.until(within)).await;
+        if let Some(within) = self.successor_wait(&self.core.consensus.status()) {
+            self.core.consensus.step_down(self.until(within)).await;
+        }
     }
 
     async fn close_log(&self) {

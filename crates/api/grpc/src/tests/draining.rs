@@ -74,6 +74,9 @@ async fn a_node_without_a_successor_serves_a_new_client_of_java_until_it_can_hav
     assert!(futures_util::poll!(&mut finishing).is_pending());
     time.pass(Duration::from_secs(1)).await;
     assert!(futures_util::poll!(&mut finishing).is_ready());
+    drop(time);
+    let mut late = TcpStream::connect(rig.address).await.unwrap();
+    assert_eq!(late.read(&mut [0; 16]).await.unwrap_or(0), 0);
 }
 
 #[tokio::test]

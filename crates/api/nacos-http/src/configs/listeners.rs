@@ -23,6 +23,8 @@ const ANSWER_AHEAD: Duration = Duration::from_millis(500);
 const WAIT_MIN: Duration = Duration::from_secs(10);
 /// Longest time that a request waits. Clients ask for 30 s.
 pub(super) const WAIT_MAX: Duration = Duration::from_secs(60);
+/// The time that a new request waits at a node that stops.
+const PAUSE_WHILE_STOPPING: Duration = Duration::from_millis(100);
 
 pub(super) const LISTENING: Parameter = Parameter::text(
     "Listening-Configs",
@@ -55,6 +57,10 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
             Failure::detailed(StatusCode::SERVICE_UNAVAILABLE, Code::Server, text)
         })?;
         let was_cut_off = call.is_cut_off();
+        // Clients poll again at once, and the node may answer for some more seconds. Without a pause, they would keep it busy.
+        if call.server.stopping.has_begun() {
+            tokio::time::sleep(PAUSE_WHILE_STOPPING).await;
+        }
         let keys = tokio::select! {
             keys = listener.changed() => keys,
             () = tokio::time::sleep_until(began + wait) => Default::default(),
