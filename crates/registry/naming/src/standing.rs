@@ -134,13 +134,7 @@ impl StandingTracker {
     pub fn publish(&self) {
         // The lock is held to the end, so that an older standing never replaces a newer one.
         let mut published = self.published.lock();
-        let is_isolated = self.isolation().began().is_some();
-        let was_isolated = std::mem::replace(&mut published.is_isolated, is_isolated);
-        let is_refilling = partial_lists::is_refilling(self.isolation(), self.now());
-        let was_refilling = std::mem::replace(&mut published.is_refilling, is_refilling);
-        if was_isolated && !is_isolated || was_refilling && !is_refilling {
-            self.components.push.resume();
-        }
+        self.resume_held_pushes(&mut published);
         let facts = self.facts();
         let is_open = facts.has_started && !self.is_held_back();
         // The shutdown itself tells the members that this node is not ready.
@@ -161,6 +155,17 @@ impl StandingTracker {
         self.changed.notify_waiters();
         muster_standing::metrics::record(standing);
         tracing::info!(standing = standing.word(), "{}", standing.sentence());
+    }
+
+    /// A push of a list that [may be partial](partial_lists) is held. No change of the list follows when that doubt ends.
+    fn resume_held_pushes(&self, published: &mut Published) {
+        let is_isolated = self.isolation().began().is_some();
+        let was_isolated = std::mem::replace(&mut published.is_isolated, is_isolated);
+        let is_refilling = partial_lists::is_refilling(self.isolation(), self.now());
+        let was_refilling = std::mem::replace(&mut published.is_refilling, is_refilling);
+        if was_isolated && !is_isolated || was_refilling && !is_refilling {
+            self.components.push.resume();
+        }
     }
 
     /// Derives the standing from fresh facts. Requests use [`Naming::conduct`](crate::Naming::conduct).
