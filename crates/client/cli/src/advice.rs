@@ -49,7 +49,12 @@ async fn wrong_port(connection: &Connection, reasons: &str) -> Option<String> {
 /// Recognizes a port that takes connections, but does not speak HTTP/1.
 fn other_port(servers: &[String], reasons: &str) -> Option<String> {
     // Which of these the client sees first is a race.
-    let signs = ["unexpected message", "invalid HTTP version", "Connection reset"];
+    let signs = [
+        "unexpected message",
+        "invalid HTTP version",
+        "Connection reset",
+        "connection was not ready",
+    ];
     let is_other_protocol = signs.iter().any(|sign| reasons.contains(sign));
     servers.iter().find_map(|server| {
         let (host, port) = server.rsplit_once(':')?;
@@ -112,6 +117,7 @@ mod tests {
                 .unwrap()
                 .ends_with(" a:30848")
         );
+        assert!(main("a:31848", "connection was not ready").is_some());
         assert_eq!(main("a:31848", "connection refused"), None);
         assert_eq!(main("a:22", "invalid HTTP version parsed"), None);
     }
