@@ -87,6 +87,7 @@ release_scripts() {
 
 release_reference() {
   step surroundings install_surroundings
+  step promtool install_promtool
   step suite tests/packaging/reference/run.py "$packaged"
 }
 

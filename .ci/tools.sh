@@ -141,16 +141,19 @@ install_client_languages() {
   pkg-config --exists openssl 2> /dev/null || apt_install pkg-config libssl-dev
 }
 
+# Only promtool is taken from the package of Prometheus, which needs many others.
+install_promtool() {
+  ! command -v promtool > /dev/null || return 0
+  as_root apt-get update -qq \
+    && (cd target/tools && apt-get download -qq prometheus && dpkg-deb --extract prometheus_*.deb prometheus) \
+    && mv target/tools/prometheus/usr/bin/promtool target/tools/bin/ \
+    && rm -rf target/tools/prometheus*
+}
+
 # The checkers of the dependencies, the alert rules and the manifests.
 install_checkers() {
   install_python || return
-  # Only promtool is taken from the package of Prometheus, which needs many others.
-  if ! command -v promtool > /dev/null; then
-    as_root apt-get update -qq \
-      && (cd target/tools && apt-get download -qq prometheus && dpkg-deb --extract prometheus_*.deb prometheus) \
-      && mv target/tools/prometheus/usr/bin/promtool target/tools/bin/ \
-      && rm -rf target/tools/prometheus* || return
-  fi
+  install_promtool || return
   need systemd-analyze:systemd || return
   if ! command -v helm > /dev/null; then
     micromamba create --quiet --yes --root-prefix target/tools/conda --name helm --channel conda-forge kubernetes-helm=4.2.0 || return
