@@ -111,7 +111,7 @@ async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Progr
         }
         clients.add_records(cluster).await?;
     }
-    finish(cluster, old, old_level, new).await?;
+    finish(cluster, &mut clients, old, old_level, new).await?;
     for leader in NODES {
         lead(cluster, leader).await?;
         clients.load.progress().await?;
@@ -122,8 +122,14 @@ async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Progr
 }
 
 /// Finishes the upgrade. If that raises the feature level above `old_level`, the old program must refuse a data folder from then on, and
-/// leave it as it is. Otherwise it must still run.
-async fn finish(cluster: &mut Cluster, old: &Program, old_level: Option<u64>, new: &Program) -> anyhow::Result<()> {
+/// leave it as it is. Otherwise it must still serve.
+async fn finish(
+    cluster: &mut Cluster,
+    clients: &mut Clients,
+    old: &Program,
+    old_level: Option<u64>,
+    new: &Program,
+) -> anyhow::Result<()> {
     new.ask(&Api::of(cluster, 1), &["cluster", "finish-upgrade"])?;
     let level = eventually(PATIENCE, "node 3 has the newest level", || async {
         let level = &cluster.status(3).await?["feature_level"];
@@ -133,6 +139,8 @@ async fn finish(cluster: &mut Cluster, old: &Program, old_level: Option<u64>, ne
     .await?;
     if level == old_level {
         replace(cluster, 3, old, FLAGS).await?;
+        clients.load.progress().await?;
+        clients.check(cluster).await?;
     } else {
         cluster.stop(3).await?;
         old.install(cluster.node_mut(3), FLAGS);
