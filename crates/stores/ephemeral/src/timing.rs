@@ -51,7 +51,7 @@ pub(crate) struct Timing {
     pub(crate) caught_up_after_pause_ms: u64,
     /// At a start, a member that does not answer may be the one that is ready. After this time it counts as dead.
     pub(crate) unreachable_wait_ms: u64,
-    /// How long a starting node waits for a majority. A running node counts as cut off after the same time.
+    /// How long a starting node waits for a majority: until it counts as cut off, unless the failure detector needs longer.
     pub(crate) majority_wait_ms: u64,
     /// How long a loading member ignores renewals. It must not be longer, because other members ask this one before they end a lease.
     pub(crate) renewals_ignored_ms: u64,
@@ -107,7 +107,7 @@ impl Timing {
             caught_up_after,
             caught_up_after_pause_ms: ms(2 * caught_up_after),
             unreachable_wait_ms: ms(dead_after),
-            majority_wait_ms: ms(dead_after + Contact::CUT_OFF_AFTER),
+            majority_wait_ms: ms(Contact::CUT_OFF_AFTER.max(dead_after + CHECK_EVERY)),
             renewals_ignored_ms: ms(CONNECTION_TIMEOUT.saturating_sub(unrenewed)),
         }
     }
@@ -129,7 +129,7 @@ mod tests {
             caught_up_after: Duration::from_secs(5),
             caught_up_after_pause_ms: 10_000,
             unreachable_wait_ms: 3_000,
-            majority_wait_ms: 10_000,
+            majority_wait_ms: 7_000,
             renewals_ignored_ms: 12_000,
         };
         assert_eq!(Timing::new(&Config::default(), &Default::default()), expected);

@@ -33,7 +33,7 @@ impl Config {
     }
 
     /// Returns the time within which this node hears from a member while the network works.
-    pub(crate) fn fresh_within(&self) -> Duration {
+    pub fn fresh_within(&self) -> Duration {
         self.ping_every + DELAY_MAX
     }
 

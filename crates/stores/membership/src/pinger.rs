@@ -32,7 +32,7 @@ pub(crate) struct Pinger {
     pub(crate) epochs: Mutex<VecDeque<Arc<View>>>,
     /// Starts the next round of pings at once: the list of members or the readiness of this node has changed.
     pub(crate) ping_now: Notify,
-    /// The dead members that have called since the last round, and have got a ping for that.
+    /// The members that have got a ping since the last round because they have called.
     pub(crate) called_back: Mutex<HashSet<MemberId>>,
     pub(crate) tasks: Tasks,
     pub(crate) skew_warned: Mutex<HashMap<MemberId, Instant>>,
@@ -112,9 +112,10 @@ impl Pinger {
 
         self.detector.lock().record_call(from, ping, skew_ms, now);
         self.publish_view();
-        // Perhaps the member counts as dead only because it has not answered a ping of this node yet. It gets only one in a round:
-        // otherwise members that answer too slowly would ping each other without a pause, and become slower still.
-        if !self.is_alive(from) && self.called_back.lock().insert(from) {
+        // After a restart, one of the two can count as dead only because this node has not pinged the member yet. It gets only one ping in
+        // a round: otherwise members that answer too slowly would ping each other without a pause, and become slower still.
+        let lacks_ping = !self.is_alive(from) || !ping.has_heard(self.transport.local());
+        if lacks_ping && self.called_back.lock().insert(from) {
             self.spawn_ping(from);
         }
         Ok(self.own_ping())

@@ -102,6 +102,18 @@ async fn a_crashed_member_is_dead_within_four_seconds_and_alive_again_after_its_
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_member_that_restarts_unnoticed_finds_the_others_before_their_next_round_of_pings() {
+    let network = Network::new();
+    let nodes = cluster(&network, 3);
+    tokio::time::sleep(Duration::from_millis(1_100)).await;
+    nodes[2].tasks.shutdown().begin();
+    network.leave(MemberId(3));
+    let back = node(&network, 3, 3);
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    assert_eq!(alive(&back), [1, 2]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_link_cut_one_way_makes_both_ends_dead_to_each_other() {
     let network = Network::new();
     let nodes = cluster(&network, 3);

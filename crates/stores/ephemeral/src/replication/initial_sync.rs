@@ -5,7 +5,9 @@
 //!
 //! This node becomes ready when it has heard from a majority of the members (including itself) and from every member
 //! that it can reach. It copies the whole store of a member that is ready and compares itself with the others. If no
-//! majority answers for 10 s, it serves what it has, because it may be the last node that runs.
+//! majority answers for 7 s, it serves what it has, because it may be the last node that runs.
+//!
+//! Changes go only to living members. So before this node takes the first one, it waits until the members that have answered count as alive.
 //!
 //! If no member is ready, the whole cluster is starting. Then members that are still loading count as heard. Each one
 //! reads its snapshot file, copies what the others have read, and becomes ready. No lease ends before that, and every
@@ -23,6 +25,7 @@ use super::snapshot_file::{self, RestoreScope};
 use crate::time::MonotonicMs;
 use crate::timing::Timing;
 use bytes::Bytes;
+use muster_membership::View;
 use muster_model::MemberId;
 use muster_transport::{HandlerError, Route};
 use std::collections::HashSet;
@@ -229,7 +232,7 @@ async fn load(node: &Arc<Node>) {
                 if has_older_peer {
                     snapshot_file::read(node, RestoreScope::Details).await;
                 }
-                return become_ready(node, &progress);
+                return become_ready(node, &progress).await;
             }
             Step::ReadFile => {
                 read_file(node).await;
@@ -237,9 +240,9 @@ async fn load(node: &Arc<Node>) {
             }
             Step::ReadFileAndServe => {
                 read_file(node).await;
-                return become_ready(node, &progress);
+                return become_ready(node, &progress).await;
             }
-            Step::Serve => return become_ready(node, &progress),
+            Step::Serve => return become_ready(node, &progress).await,
             Step::Wait => {
                 let reason = progress.reason_to_wait();
                 tracing::debug!(reason, "loading the ephemeral store");
@@ -255,7 +258,18 @@ async fn read_file(node: &Arc<Node>) {
     node.set_stage(Stage::FromFile);
 }
 
-fn become_ready(node: &Node, progress: &Progress) {
+/// Waits for the pings of the members that have answered. Over a link that works in one direction they never come, so the wait is short.
+async fn await_pings(node: &Node, round: &Round) {
+    let all_are_alive = |view: &Arc<View>| {
+        view.peers()
+            .all(|member| view.is_living_peer(member.id) || round.unreachable.contains(&member.id))
+    };
+    let (mut views, within) = (node.membership.watch(), node.membership.config().fresh_within());
+    let _ = tokio::time::timeout(within, views.wait_for(all_are_alive)).await;
+}
+
+async fn become_ready(node: &Node, progress: &Progress) {
+    await_pings(node, &progress.round).await;
     if !progress.has_majority() {
         tracing::warn!(
             heard = progress.heard(),
@@ -372,11 +386,11 @@ mod tests {
         // The other members: (r)eady, (e)mpty, with their (f)ile read, unreachable (-), or answering only (p)ings.
         for (others, force_open, since_start_ms, since_file_ms, expected) in [
             ("r-", false, 0, None, Step::JoinRunning),
-            ("r---", false, 9_000, None, Step::Wait),
+            ("r---", false, 6_999, None, Step::Wait),
             ("r---", true, 0, None, Step::Serve),
-            ("--", false, 9_000, None, Step::Wait),
-            ("r---", false, 10_000, None, Step::Serve),
-            ("--", false, 10_000, None, Step::ReadFileAndServe),
+            ("--", false, 6_999, None, Step::Wait),
+            ("r---", false, 7_000, None, Step::Serve),
+            ("--", false, 7_000, None, Step::ReadFileAndServe),
             ("pp", false, 60_000, None, Step::Wait),
             ("ee", false, 10_000, None, Step::ReadFile),
             ("--", true, 0, None, Step::ReadFileAndServe),

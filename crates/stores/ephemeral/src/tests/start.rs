@@ -6,6 +6,8 @@ use muster_model::MemberId;
 use muster_storage::RealDisk;
 use muster_storage::testing::FaultyDisk;
 use muster_transport::memory::Network;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,13 +34,13 @@ async fn three_nodes_that_start_together_become_ready_together() {
 async fn two_of_three_nodes_become_ready_without_the_third_and_one_alone_after_a_wait() {
     let network = Network::new();
     let one = start(&network, 1, 3, Config::default());
-    seconds(8).await;
+    seconds(6).await;
     let loading = one.store.loading().borrow().clone();
     assert!(
         matches!(&loading, Loading::Waiting { reason } if reason == "heard 1 of 3 members, 0 of them ready; no answer from 2, 3"),
         "{loading:?}"
     );
-    eventually("it serves alone", Duration::from_secs(5), || one.is_ready()).await;
+    eventually("it serves alone", Duration::from_secs(2), || one.is_ready()).await;
     let two = start(&network, 2, 3, Config::default());
     eventually("both are ready", Duration::from_secs(8), || {
         one.is_ready() && two.is_ready()
@@ -118,6 +120,47 @@ async fn an_empty_node_is_not_ready_before_it_has_loaded_from_a_slow_ready_one()
         nodes.iter().all(TestNode::is_ready)
     })
     .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_write_at_a_node_that_has_just_become_ready_outlives_its_stop() {
+    for seed in 0..60 {
+        let mut random = StdRng::seed_from_u64(seed);
+        let network = Network::new();
+        let mut nodes = ready_cluster(&network, 3).await;
+        // The calls of one member can arrive later than its answers.
+        let delay = Duration::from_millis(random.random_range(0..100));
+        network.delay(MemberId(random.random_range(1..=2)), MemberId(3), delay);
+        let s = service("a");
+        for port in 1..=4 {
+            nodes.pop().unwrap().kill(&network);
+            // The others notice only some of these restarts.
+            millis(random.random_range(0..4_000)).await;
+            nodes.push(start(&network, 3, 3, Config::default()));
+            let mut loading = nodes[2].store.loading();
+            loading.wait_for(|it| *it == Loading::Ready).await.unwrap();
+            nodes[2].register_all(&s, [port]);
+            nodes[2].store.drain(Duration::from_secs(2)).await;
+            for node in &nodes {
+                assert!(node.ports(&s).contains(&port), "seed {seed}: {port} at {}", node.id);
+            }
+        }
+        nodes.into_iter().for_each(|node| node.kill(&network));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_starts_and_stops_beside_a_member_that_answers_but_sends_no_pings() {
+    let network = Network::new();
+    let mut nodes = ready_cluster(&network, 3).await;
+    nodes.pop().unwrap().kill(&network);
+    network.close(MemberId(2), MemberId(3));
+    let node = start(&network, 3, 3, Config::default());
+    eventually("it is ready", Duration::from_secs(3), || node.is_ready()).await;
+    node.register_all(&service("a"), [1]);
+    let stopping = tokio::time::timeout(Duration::from_millis(100), node.store.drain(Duration::from_secs(2)));
+    stopping.await.expect("the stop waits for a dead member");
+    assert_eq!(nodes[0].ports(&service("a")), [1]);
 }
 
 #[tokio::test(start_paused = true)]
