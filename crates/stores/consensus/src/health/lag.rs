@@ -30,6 +30,8 @@ pub(super) struct Lag {
     term: u64,
     state: State,
     returned_at: Option<Instant>,
+    /// A member with a full disk rarely catches up by itself, so its clients need not wait for [`BEHIND_AFTER`].
+    pub(super) is_disk_full: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -73,6 +75,7 @@ impl Lag {
             term: 0,
             state: State::Serving,
             returned_at: None,
+            is_disk_full: false,
         }
     }
 
@@ -167,7 +170,12 @@ impl Lag {
     /// Whether this member has been out of step for too long, while the majority has worked long enough for it to catch up.
     fn is_left_behind_by(&self, majority: Period, now: Instant) -> bool {
         let out_of_step_since = self.in_step_at().unwrap_or(self.started);
-        now >= out_of_step_since + BEHIND_AFTER && majority.lasts(CATCH_UP, now)
+        let patience = if self.is_disk_full {
+            IN_STEP_WITHIN
+        } else {
+            BEHIND_AFTER
+        };
+        now >= out_of_step_since + patience && majority.lasts(CATCH_UP, now)
     }
 
     /// How long a member that falls behind now must be in step before it serves again.
@@ -189,8 +197,13 @@ mod tests {
     /// Each character is one second: `=` all are in step, `-` only the others are, ` ` nobody is. The result has `B` for each second
     /// at whose end this member is behind.
     fn behind(seconds: &str) -> String {
+        behind_with(false, seconds)
+    }
+
+    fn behind_with(is_disk_full: bool, seconds: &str) -> String {
         let start = Clock::system().now();
         let mut lag = Lag::new(start);
+        lag.is_disk_full = is_disk_full;
         let second = |(second, state)| {
             let now = start + Duration::from_secs(second);
             if state == '=' {
@@ -211,6 +224,13 @@ mod tests {
     fn a_member_is_behind_after_five_seconds_and_serves_again_after_three_in_step() {
         assert_eq!(behind("==----=="), "........");
         assert_eq!(behind("==------====="), "......BBBBB..");
+    }
+
+    #[test]
+    fn a_member_with_a_full_disk_is_behind_as_soon_as_it_is_out_of_step() {
+        assert_eq!(behind_with(true, "======--=="), "..........");
+        assert_eq!(behind_with(true, "==-----"), "....BBB");
+        assert_eq!(behind_with(true, "===      "), ".........");
     }
 
     #[test]

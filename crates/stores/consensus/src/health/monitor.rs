@@ -144,6 +144,7 @@ impl Monitor {
         if self.is_slow(group) {
             self.slow_at = Some(group.now);
         }
+        self.lag.is_disk_full = group.is_disk_full;
         self.lag.update(group.timing(), group.now);
         self.update_faults(group);
         let probes_all = self.rounds.is_multiple_of(QUIET_ROUNDS) || !self.lag.is_in_step(group.now);
