@@ -3,9 +3,11 @@
 use crate::mistakes::not_ready_because;
 use crate::operators::{change_cluster, muster};
 use anyhow::ensure;
-use muster_testkit::{Cluster, PATIENCE, Spec, cluster, cluster_prepared, eventually};
+use muster_testkit::{Cluster, GrpcClient, PATIENCE, Signal, Spec, cluster, cluster_prepared, eventually};
+use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::time::Instant;
 
 const CONFIGS: &str = "/nacos/v1/cs/configs";
 const KEY: [(&str, &str); 2] = [("dataId", "a"), ("group", "G")];
@@ -224,4 +226,47 @@ async fn the_last_node_refuses_its_waiting_writes_instead_of_delaying_its_stop()
     let mut answer = String::new();
     stream.read_to_string(&mut answer).await.unwrap();
     assert!(answer.contains("did not find the Leader node"), "{answer}");
+}
+
+/// Kills the followers, and returns the leader when it knows that they are dead.
+async fn leave_only_leader(cluster: &mut Cluster) -> u64 {
+    cluster.voters(PATIENCE).await.unwrap();
+    let leader = cluster.leader(PATIENCE).await.unwrap();
+    for id in cluster.ids().into_iter().filter(|id| *id != leader) {
+        cluster.kill(id).await.unwrap();
+    }
+    let knows_it = eventually(PATIENCE, "the followers count as dead", || async {
+        ensure!(cluster.metrics(leader).await?.contains("\nmuster_members_alive 1\n"));
+        Ok(())
+    });
+    knows_it.await.unwrap();
+    leader
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_last_node_looks_for_no_successor_when_it_stops() {
+    let mut cluster = cluster(3).await.unwrap();
+    let last = leave_only_leader(&mut cluster).await;
+    cluster.stop(last).await.unwrap();
+    let log = cluster.node(last).log();
+    let is_attempt = |line: &&str| line.contains("raft leader") && line.contains("Shutdown");
+    assert_eq!(log.lines().find(is_attempt), None);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_last_node_stops_only_when_a_new_client_of_java_can_have_subscribed_again() {
+    // Java repeats its subscriptions with this interval.
+    const REDO_EVERY: Duration = Duration::from_secs(3);
+    let mut cluster = cluster(3).await.unwrap();
+    let last = leave_only_leader(&mut cluster).await;
+    let redone_by = Instant::now() + REDO_EVERY;
+    let client = GrpcClient::connect(&cluster.grpc_address(last)).await.unwrap();
+    cluster.node_mut(last).signal(Signal::Term).unwrap();
+    while Instant::now() < redone_by {
+        let subscribed = client.subscribe("orders").await;
+        // A busy machine can delay the request until the node has stopped.
+        assert!(subscribed.is_ok() || Instant::now() >= redone_by, "{subscribed:?}");
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+    assert!(cluster.node_mut(last).ended(PATIENCE).await.unwrap().success());
 }

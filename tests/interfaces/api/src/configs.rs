@@ -271,6 +271,21 @@ async fn a_node_that_stops_answers_waiting_requests() {
 }
 
 #[tokio::test]
+async fn a_node_that_stops_lets_a_new_long_poll_wait_so_that_its_client_does_not_spin() {
+    let rig = Rig::open().await;
+    rig.handle.drain();
+    let waits = async {
+        while rig.states().nacos.config_polls.used() == 0 {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::select! {
+        () = waits => {}
+        _ = poll(&rig, "", "Long-Pulling-Timeout: 30000\r\n") => panic!("the poll was answered at once"),
+    }
+}
+
+#[tokio::test]
 async fn a_search_returns_pages_and_shows_contents_only_in_v1() {
     let rig = Rig::open().await;
     for number in 0..5 {
