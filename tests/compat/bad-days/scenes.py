@@ -303,11 +303,8 @@ def two_nodes_down(stage: Stage) -> None:
     stage.watch("alone", 45)
 
 
-WAITS_FOR_OTHERS = {Measure.FAILED_CALLS: "A node that starts waits 10 s for the others, which may have newer data. Nacos reads its database."}
-
-
 # The clients of a way make 2.5 calls a second.
-@scene(Limits(calls=27, writes=None, stale_s=17, above_nacos=WAITS_FOR_OTHERS), Limits(calls=31, writes=None, stale_s=18))
+@scene(Limits(calls=21, writes=None, stale_s=17), Limits(calls=31, writes=None, stale_s=18))
 def last_node_restarts(stage: Stage) -> None:
     """Two nodes are down, and the third restarts. After 40 s, new applications start, which have no local copies."""
     cluster = stage.cluster
