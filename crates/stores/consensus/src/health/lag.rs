@@ -30,8 +30,8 @@ pub(super) struct Lag {
     term: u64,
     state: State,
     returned_at: Option<Instant>,
-    /// A member with a full disk rarely catches up by itself, so its clients need not wait for [`BEHIND_AFTER`].
-    pub(super) is_disk_full: bool,
+    /// The disk has no space for entries. Such a member cannot catch up, so its clients need not wait for [`BEHIND_AFTER`].
+    pub(super) refuses_entries: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -75,7 +75,7 @@ impl Lag {
             term: 0,
             state: State::Serving,
             returned_at: None,
-            is_disk_full: false,
+            refuses_entries: false,
         }
     }
 
@@ -170,7 +170,7 @@ impl Lag {
     /// Whether this member has been out of step for too long, while the majority has worked long enough for it to catch up.
     fn is_left_behind_by(&self, majority: Period, now: Instant) -> bool {
         let out_of_step_since = self.in_step_at().unwrap_or(self.started);
-        let patience = if self.is_disk_full {
+        let patience = if self.refuses_entries {
             IN_STEP_WITHIN
         } else {
             BEHIND_AFTER
@@ -200,10 +200,10 @@ mod tests {
         behind_with(false, seconds)
     }
 
-    fn behind_with(is_disk_full: bool, seconds: &str) -> String {
+    fn behind_with(refuses_entries: bool, seconds: &str) -> String {
         let start = Clock::system().now();
         let mut lag = Lag::new(start);
-        lag.is_disk_full = is_disk_full;
+        lag.refuses_entries = refuses_entries;
         let second = |(second, state)| {
             let now = start + Duration::from_secs(second);
             if state == '=' {

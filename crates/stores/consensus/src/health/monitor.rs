@@ -5,6 +5,7 @@ use super::lag::Lag;
 use super::link::Link;
 use super::machine::{STARVED_TIMERS, is_starved, late_timers};
 use super::stray::Strays;
+use crate::disk_space::Free;
 use crate::fault::{Fault, Health, LinkFault};
 use crate::proto::{Complaint, Probe};
 use crate::status::{Role, Status};
@@ -42,7 +43,7 @@ pub(crate) struct Group {
     pub(crate) has_lease: bool,
     /// How long an answered heartbeat lets a leader accept writes.
     pub(crate) lease: Duration,
-    pub(crate) is_disk_full: bool,
+    pub(crate) free_space: Free,
     pub(crate) is_disk_slow: bool,
     pub(crate) now: Instant,
 }
@@ -54,6 +55,10 @@ impl Group {
         let belongs = members.clone().any(|member| member.id == self.local);
         let others = members.filter(move |member| belongs && member.id != self.local);
         others.map(|member| (member.id, &*member.peer_address))
+    }
+
+    fn is_disk_full(&self) -> bool {
+        self.free_space != Free::Enough
     }
 
     fn timing(&self) -> Timing {
@@ -144,7 +149,7 @@ impl Monitor {
         if self.is_slow(group) {
             self.slow_at = Some(group.now);
         }
-        self.lag.is_disk_full = group.is_disk_full;
+        self.lag.refuses_entries = group.free_space == Free::Critical;
         self.lag.update(group.timing(), group.now);
         self.update_faults(group);
         let probes_all = self.rounds.is_multiple_of(QUIET_ROUNDS) || !self.lag.is_in_step(group.now);
@@ -445,7 +450,7 @@ impl Monitor {
     fn can_take_over(&self, group: &Group) -> bool {
         let (_, served_at) = self.served;
         let is_leader_stuck = group.now >= served_at + STUCK_AFTER;
-        let can_lead = !group.is_disk_full && self.has_majority(group, Link::works);
+        let can_lead = !group.is_disk_full() && self.has_majority(group, Link::works);
         can_lead && (is_leader_stuck || !self.was_slow_lately(group))
     }
 
@@ -498,7 +503,7 @@ impl Monitor {
     pub(crate) fn update_faults(&mut self, group: &Group) {
         let is_starved = is_starved(&self.pauses);
         let of_machine = [
-            group.is_disk_full.then_some(Fault::DiskFull),
+            group.is_disk_full().then_some(Fault::DiskFull),
             group.is_disk_slow.then_some(Fault::SlowDisk),
             is_starved.then_some(Fault::Starved),
             self.foreign.fault(),

@@ -1,7 +1,6 @@
 //! Sends and answers the probes of `health`, and acts on what they show.
 
 use crate::disk_io::flushed;
-use crate::disk_space::Free;
 use crate::fault::{Fault, Health};
 use crate::health::{Group, Size};
 use crate::leadership::successor::Cause;
@@ -155,7 +154,7 @@ impl Node {
             has_lease: status.role == Role::Leader && has_lease,
             lease: self.config.election_max,
             status,
-            is_disk_full: self.folder.space.free() != Free::Enough,
+            free_space: self.folder.space.free(),
             is_disk_slow: self.folder.syncs.is_slow(),
             now: self.clock.now(),
         }

@@ -24,7 +24,7 @@ fn follower(clock: &Clock) -> Group {
         },
         has_lease: false,
         lease: Duration::from_secs(1),
-        is_disk_full: false,
+        free_space: Free::Enough,
         is_disk_slow: false,
         now: clock.now(),
     }
@@ -97,6 +97,22 @@ async fn a_follower_that_has_just_recovered_gives_the_leader_time_to_recover_too
     assert!(!monitor.can_take_over(&follower(&clock)));
     sleep(UNSERVED_AFTER).await;
     assert!(monitor.can_take_over(&follower(&clock)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_disk_that_takes_no_entries_makes_a_follower_behind_sooner() {
+    for (free_space, is_behind) in [(Free::Enough, false), (Free::Low, false), (Free::Critical, true)] {
+        let (mut monitor, clock) = monitor(Duration::ZERO);
+        for _ in 0..4 {
+            sleep(Duration::from_secs(1)).await;
+            monitor.lag.majority_worked(clock.now());
+        }
+        monitor.begin_round(&Group {
+            free_space,
+            ..follower(&clock)
+        });
+        assert_eq!(monitor.is_behind(), is_behind, "{free_space:?}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
