@@ -156,7 +156,8 @@ impl Checkpointer {
                 (self.tables.discard(&self.config)?, true)
             }
             Some(table) => (table, false),
-            None => (self.tables.start_over(&self.config)?, true),
+            // The last checkpoint has failed, usually for lack of space. That is no damage whose files an operator would need.
+            None => (self.tables.discard(&self.config)?, true),
         };
         if fresh || work.dirty.everything {
             table.replace(&mut everything(&work.state), &seal)?;

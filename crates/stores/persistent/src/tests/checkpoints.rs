@@ -20,7 +20,7 @@ struct Watched {
     threads: Arc<Mutex<Vec<String>>>,
     panics: Arc<Mutex<bool>>,
     waste_bytes: Arc<Mutex<u64>>,
-    discarded: Arc<Mutex<u64>>,
+    compactions: Arc<Mutex<u64>>,
     rests: Arc<Mutex<u64>>,
 }
 
@@ -51,8 +51,8 @@ impl Tables for Watched {
     }
 
     fn discard(&self, config: &TableConfig) -> Result<Box<dyn StateTable>, TableError> {
-        *self.waste_bytes.lock() = 0;
-        *self.discarded.lock() += 1;
+        let waste_bytes = std::mem::take(&mut *self.waste_bytes.lock());
+        *self.compactions.lock() += u64::from(waste_bytes > 0);
         Ok(self.around(SledTables.discard(config)?))
     }
 
@@ -125,7 +125,7 @@ async fn checkpoints_are_written_on_the_low_priority_thread() {
 }
 
 #[tokio::test]
-async fn after_a_panic_the_next_checkpoint_contains_everything() {
+async fn after_a_panic_the_next_checkpoint_contains_everything_and_nothing_counts_as_damaged() {
     let (dir, watched) = (tempfile::tempdir().unwrap(), Watched::default());
     let (persistent, store) = checkpointed(dir.path(), &watched).await;
     apply(&store, 2, &[register("b")]);
@@ -137,6 +137,7 @@ async fn after_a_panic_the_next_checkpoint_contains_everything() {
     let expected = frozen(&store);
     drop((persistent, store));
     assert_eq!(frozen(&open(dir.path()).1), expected);
+    assert!(!dir.path().join("state.damaged").exists());
 }
 
 #[tokio::test]
@@ -169,7 +170,7 @@ async fn a_table_loses_its_waste_and_no_record_also_across_restarts_and_failures
         }
     }
     // About 380 MiB of waste were added.
-    assert!((3..=12).contains(&*watched.discarded.lock()));
+    assert!((3..=12).contains(&*watched.compactions.lock()));
 }
 
 #[tokio::test(start_paused = true)]
