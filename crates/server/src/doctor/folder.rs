@@ -86,12 +86,14 @@ pub(super) fn examine(folder: &Path, key: Option<&Path>) -> anyhow::Result<Vec<S
             ));
         }
     }
-    let muster_storage::Space { free, total } = disk.space(folder)?;
-    // Some network file systems report no size.
-    if total > 0 && free < Settings::default().raft.disk_reserve_bytes {
+    let space = disk.space(folder)?;
+    if space.is_below(
+        Settings::default().raft.disk_reserve_bytes,
+        muster_consensus::RESERVE_SHARE,
+    ) {
         problems.push(format!(
             "only {} MiB are free on the disk: free some space, or the node refuses persistent writes",
-            free >> 20
+            space.free >> 20
         ));
     }
     if let Some(free) = muster_runtime::system::free_inodes(folder).filter(|free| *free < INODES_MIN) {

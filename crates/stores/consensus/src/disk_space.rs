@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// On a small disk the reserve is at most this share of its size: a quarter.
-const RESERVE_SHARE: u64 = 4;
+pub const RESERVE_SHARE: u64 = 4;
 
 /// The free space of this member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

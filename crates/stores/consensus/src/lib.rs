@@ -115,6 +115,7 @@ mod votes;
 mod wire;
 
 pub use config::{Config, StartError};
+pub use disk_space::RESERVE_SHARE;
 pub use error::{FailedProposal, MemberChangeError, ProposeError};
 pub use fault::{Fault, Health, LinkFault};
 pub use files::{Files, Findings};

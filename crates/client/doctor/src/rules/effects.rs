@@ -17,6 +17,10 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
     reports.retain(|told| !told.is_retired());
     if !survey.has_leader() {
         found.extend(Stage::Effect, without_leader(&reports, has_cause));
+    } else if has_cause && reports.iter().all(|told| told.write_error.is_some()) {
+        let problem =
+            "there is a leader, but persistent writes fail at each member that answers: repair the problems above";
+        found.add(Stage::Effect, problem.to_owned());
     }
     for told in &reports {
         found.extend(Stage::Effect, not_serving(told, has_cause));

@@ -389,3 +389,18 @@ fn memory_is_a_note_from_80_percent_of_the_limit_on_and_a_problem_from_95() {
     assert_eq!(named(475, 500), [false, true]);
     assert_eq!(named(400, 0), [false, false]);
 }
+
+#[test]
+fn a_leader_that_cannot_write_is_named_after_the_causes() {
+    for (failing, is_named) in [(&[1, 2][..], true), (&[1], false)] {
+        let cluster = Cluster::new().silent(FailureKind::Silent(Obstacle::Refused), Obstacle::Refused);
+        let cluster = cluster.metric(&[1], "muster_raft_disk_low", 1);
+        let cluster = cluster.at(failing, |told| told.write_error = Some("outcome unknown".to_owned()));
+        let found = cluster.verdict(&Goal::Health).problems;
+        assert_eq!(
+            found[2..].concat().contains("writes fail at each member that answers"),
+            is_named,
+            "{found:#?}"
+        );
+    }
+}
