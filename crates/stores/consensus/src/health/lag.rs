@@ -30,7 +30,7 @@ pub(super) struct Lag {
     term: u64,
     state: State,
     returned_at: Option<Instant>,
-    /// The disk has no space for entries. Such a member cannot catch up, so its clients need not wait for [`BEHIND_AFTER`].
+    /// Whether the disk of this member has no space for entries.
     pub(super) refuses_entries: bool,
 }
 
@@ -170,12 +170,9 @@ impl Lag {
     /// Whether this member has been out of step for too long, while the majority has worked long enough for it to catch up.
     fn is_left_behind_by(&self, majority: Period, now: Instant) -> bool {
         let out_of_step_since = self.in_step_at().unwrap_or(self.started);
-        let patience = if self.refuses_entries {
-            IN_STEP_WITHIN
-        } else {
-            BEHIND_AFTER
-        };
-        now >= out_of_step_since + patience && majority.lasts(CATCH_UP, now)
+        // Waiting is of no use then. But if the whole cluster stalls, the others are out of step only a little later than this member.
+        let cannot_catch_up = self.refuses_entries && majority.last >= out_of_step_since + IN_STEP_WITHIN;
+        (cannot_catch_up || now >= out_of_step_since + BEHIND_AFTER) && majority.lasts(CATCH_UP, now)
     }
 
     /// How long a member that falls behind now must be in step before it serves again.
@@ -230,7 +227,7 @@ mod tests {
     fn a_member_with_a_full_disk_is_behind_as_soon_as_it_is_out_of_step() {
         assert_eq!(behind_with(true, "======--=="), "..........");
         assert_eq!(behind_with(true, "==-----"), "....BBB");
-        assert_eq!(behind_with(true, "===      "), ".........");
+        assert_eq!(behind_with(true, "===-     "), ".........");
     }
 
     #[test]

@@ -150,6 +150,11 @@ impl Monitor {
             self.slow_at = Some(group.now);
         }
         self.lag.refuses_entries = group.free_space == Free::Critical;
+        let leader_report = self.followed.and_then(|leader| self.recent_report(leader, group.now));
+        // The leader may commit nothing for lack of this member. It still has the writes that this member has missed.
+        if self.lag.refuses_entries && leader_report.is_some() {
+            self.lag.leader_works();
+        }
         self.lag.update(group.timing(), group.now);
         self.update_faults(group);
         let probes_all = self.rounds.is_multiple_of(QUIET_ROUNDS) || !self.lag.is_in_step(group.now);

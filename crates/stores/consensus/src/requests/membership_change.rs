@@ -326,23 +326,38 @@ impl Node {
         self.change_membership(change, false, deadline).await
     }
 
-    /// Refuses a change if no majority of the `remaining` voters answers. Such a change could never be committed, and
-    /// would block all later ones. A new leader has not heard of every member yet, so this waits for a moment.
+    /// Refuses a change if no majority of the `remaining` voters can store it. Such a change would block all later ones, and could take
+    /// effect long after its command has failed. A new leader has not heard of every member yet, so this waits for a moment.
     async fn check_majority(&self, remaining: &BTreeSet<u64>, deadline: Instant) -> Result<(), Outcome> {
-        let is_alive = |metrics: &Metrics, id| id == metrics.id || self.leader.answered_ago(metrics, id).is_some();
-        let alive = |metrics: &Metrics| remaining.iter().filter(|id| is_alive(metrics, **id)).count();
+        let last = current(&self.raft).last_log_index.unwrap_or(0);
+        let answers = |metrics: &Metrics, id| id == metrics.id || self.leader.answered_ago(metrics, id).is_some();
+        // A member with little space still takes entries for a while, so only its lag shows that it is full.
+        let is_full = |metrics: &Metrics, id| {
+            id != metrics.id
+                && !self.folder.space.has_space(id)
+                && matched(metrics, id).is_none_or(|it| it.index < last)
+        };
+        let can_store = |metrics: &Metrics, id| answers(metrics, id) && !is_full(metrics, id);
+        let has_majority =
+            |metrics: &Metrics| remaining.iter().filter(|id| can_store(metrics, **id)).count() * 2 > remaining.len();
         let until = deadline.min(self.clock.now() + self.leader.silence_max());
-        if self
-            .wait_until(until, |metrics| alive(metrics) * 2 > remaining.len())
-            .await
-        {
+        if self.wait_until(until, has_majority).await {
             return Ok(());
         }
-        Err(Outcome::Refused(format!(
-            "only {} of the {} remaining voters answer, which is no majority",
-            alive(&current(&self.raft)),
-            remaining.len()
-        )))
+        let metrics = current(&self.raft);
+        let answering = Vec::from_iter(remaining.iter().filter(|id| answers(&metrics, **id)));
+        Err(Outcome::Refused(
+            match answering.iter().find(|id| is_full(&metrics, ***id)) {
+                Some(id) => format!(
+                    "no majority of the remaining voters can store the change: free some space on the disk of member {id}"
+                ),
+                None => format!(
+                    "only {} of the {} remaining voters answer, which is no majority",
+                    answering.len(),
+                    remaining.len()
+                ),
+            },
+        ))
     }
 
     /// Waits until member `id` has caught up, or cannot, because it does not know the level of the cluster or another member leads.

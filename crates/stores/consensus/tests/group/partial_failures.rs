@@ -139,6 +139,38 @@ async fn a_follower_with_a_full_disk_is_behind_but_serves_again_when_the_others_
     cluster.stop().await;
 }
 
+/// Returns a cluster whose leader has crashed after a write that one follower has missed for its full disk, and the ids of these two.
+async fn without_leader_beside_full_disk() -> (Cluster, u64, u64) {
+    let mut cluster = Cluster::started(3).await;
+    let (leader, full) = (cluster.leader().await, cluster.follower().await);
+    cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
+    until_written(&cluster, leader, command("missed")).await;
+    until_behind(&cluster, full, true).await;
+    cluster.crash(leader).await;
+    tokio::time::sleep(Duration::from_secs(30)).await;
+    (cluster, leader, full)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_with_a_full_disk_stays_behind_a_leader_that_cannot_commit_without_it() {
+    let (cluster, _, full) = without_leader_beside_full_disk().await;
+    let leader = cluster.status(full).leader.unwrap().0;
+    assert!(cluster.status(full).health.is_behind && !cluster.status(leader).health.is_behind);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removal_that_a_full_disk_cannot_store_is_refused_by_name_and_never_takes_effect() {
+    let (cluster, crashed, full) = without_leader_beside_full_disk().await;
+    let removing = cluster.node(full).remove_member(MemberId(crashed), cluster.soon());
+    let refusal = removing.await.unwrap_err().to_string();
+    assert!(refusal.contains(&format!("the disk of member {full}")), "{refusal}");
+    cluster.disks[&full].fill_up_after(u64::MAX);
+    until_written(&cluster, full, command("later")).await;
+    assert_eq!(cluster.status(full).members.len(), 3);
+    cluster.stop().await;
+}
+
 /// How long TCP delays a message if `percent` of the packets are lost: each loss doubles the time until the next attempt.
 fn delay_by_loss(random: &mut Random, percent: u64) -> Duration {
     let (mut delay, mut timeout) = (Duration::ZERO, Duration::from_millis(200));
