@@ -17,7 +17,7 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
     reports.retain(|told| !told.is_retired());
     if !survey.has_leader() {
         found.extend(Stage::Effect, without_leader(&reports, has_cause));
-    } else if has_cause && reports.iter().all(|told| told.write_error.is_some()) {
+    } else if does_full_disk_stop_writes(&reports) {
         let problem =
             "there is a leader, but persistent writes fail at each member that answers: repair the problems above";
         found.add(Stage::Effect, problem.to_owned());
@@ -29,6 +29,15 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
         }
     }
     found.extend(Stage::Effect, held_instances(&reports));
+}
+
+/// Beside other causes, a trial write can fail only because it is slow.
+fn does_full_disk_stop_writes(reports: &[&NodeReport]) -> bool {
+    let has_full_disk = reports.iter().any(|told| told.metric("muster_raft_disk_low") > 0.0);
+    has_full_disk
+        && reports
+            .iter()
+            .all(|told| told.write_error.is_some() && !told.is_partial)
 }
 
 fn without_leader(reports: &[&NodeReport], has_cause: bool) -> Vec<String> {
