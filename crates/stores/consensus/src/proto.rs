@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 77053e7dedc0d261
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 50f882df49060878
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -219,6 +219,9 @@ pub(crate) struct Probe {
     /// A probe of the sender to the leader was late, and the sender finds out whether that link loses packets. Since 0.5.0.
     #[prost(bool, tag = "71")]
     pub examines_leader: bool,
+    /// The sender has had all committed writes at some time since its start, so it no longer waits to serve clients. Since 0.7.0.
+    #[prost(bool, tag = "90")]
+    pub has_loaded: bool,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct Request {

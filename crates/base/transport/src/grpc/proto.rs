@@ -1,4 +1,4 @@
-// Generated from proto/peer/peer.proto by `cargo xtask proto`. Hash: 55da1563e6df2094
+// Generated from proto/peer/peer.proto by `cargo xtask proto`. Hash: 3ca47f4ea37886e6
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -94,7 +94,8 @@ pub mod peer_client {
         dead_code,
         missing_docs,
         clippy::wildcard_imports,
-        clippy::let_unit_value
+        clippy::let_unit_value,
+        clippy::double_must_use
     )]
     use tonic::codegen::http::Uri;
     use tonic::codegen::*;
@@ -196,7 +197,8 @@ pub mod peer_server {
         dead_code,
         missing_docs,
         clippy::wildcard_imports,
-        clippy::let_unit_value
+        clippy::let_unit_value,
+        clippy::double_must_use
     )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with PeerServer.

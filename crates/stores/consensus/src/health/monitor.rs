@@ -82,6 +82,8 @@ struct Peer {
 
 pub(crate) struct Monitor {
     lag: Lag,
+    /// Whether this member has caught up since its start.
+    has_loaded: bool,
     pub(crate) foreign: Strays,
     peers: BTreeMap<MemberId, Peer>,
     pub(crate) pauses: Pauses,
@@ -107,6 +109,7 @@ impl Monitor {
     pub(crate) fn new(pauses: Pauses, now: Instant) -> Self {
         Self {
             lag: Lag::new(now),
+            has_loaded: false,
             foreign: Strays::default(),
             peers: BTreeMap::new(),
             pauses,
@@ -149,13 +152,7 @@ impl Monitor {
         if self.is_slow(group) {
             self.slow_at = Some(group.now);
         }
-        self.lag.refuses_entries = group.free_space == Free::Critical;
-        let leader_report = self.followed.and_then(|leader| self.recent_report(leader, group.now));
-        // The leader may commit nothing for lack of this member. It still has the writes that this member has missed.
-        if self.lag.refuses_entries && leader_report.is_some() {
-            self.lag.leader_works();
-        }
-        self.lag.update(group.timing(), group.now);
+        self.update_lag(group);
         self.update_faults(group);
         let probes_all = self.rounds.is_multiple_of(QUIET_ROUNDS) || !self.lag.is_in_step(group.now);
         let mut probes = Vec::new();
@@ -169,6 +166,17 @@ impl Monitor {
             }
         }
         probes
+    }
+
+    fn update_lag(&mut self, group: &Group) {
+        self.lag.refuses_entries = group.free_space == Free::Critical;
+        let leader_report = self.followed.and_then(|leader| self.recent_report(leader, group.now));
+        // The leader may commit nothing for lack of this member. It still serves the writes that this member has missed, unless it has
+        // restarted meanwhile.
+        if self.lag.refuses_entries && leader_report.is_some_and(|report| report.has_loaded) {
+            self.lag.leader_works();
+        }
+        self.lag.update(group.timing(), group.now);
     }
 
     /// Tells the links of the last pause of this process, which explains late probes.
@@ -254,6 +262,7 @@ impl Monitor {
             late_timers: late_timers(&self.pauses),
             paused_ms_ago: self.pauses.last_of(Pauses::SHORTEST).map(ms_ago),
             examines_leader: self.undecided_link_to_leader().is_some_and(Link::has_late_probes),
+            has_loaded: self.has_loaded,
             padding: bytes::Bytes::new(),
             is_for_voter: false,
         }
@@ -301,6 +310,7 @@ impl Monitor {
 
     /// See [`Lag::has_loaded`].
     pub(crate) fn has_loaded(&mut self, at: Instant) {
+        self.has_loaded = true;
         self.lag.has_loaded(at);
     }
 

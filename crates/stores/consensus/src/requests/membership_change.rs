@@ -330,34 +330,40 @@ impl Node {
     /// effect long after its command has failed. A new leader has not heard of every member yet, so this waits for a moment.
     async fn check_majority(&self, remaining: &BTreeSet<u64>, deadline: Instant) -> Result<(), Outcome> {
         let last = current(&self.raft).last_log_index.unwrap_or(0);
-        let answers = |metrics: &Metrics, id| id == metrics.id || self.leader.answered_ago(metrics, id).is_some();
-        // A member with little space still takes entries for a while, so only its lag shows that it is full.
-        let is_full = |metrics: &Metrics, id| {
-            id != metrics.id
-                && !self.folder.space.has_space(id)
-                && matched(metrics, id).is_none_or(|it| it.index < last)
+        let has_majority = |metrics: &Metrics| {
+            let answering = self.answering(metrics, remaining);
+            let storing = answering.iter().filter(|id| !self.is_full(metrics, **id, last));
+            storing.count() * 2 > remaining.len()
         };
-        let can_store = |metrics: &Metrics, id| answers(metrics, id) && !is_full(metrics, id);
-        let has_majority =
-            |metrics: &Metrics| remaining.iter().filter(|id| can_store(metrics, **id)).count() * 2 > remaining.len();
         let until = deadline.min(self.clock.now() + self.leader.silence_max());
         if self.wait_until(until, has_majority).await {
             return Ok(());
         }
         let metrics = current(&self.raft);
-        let answering = Vec::from_iter(remaining.iter().filter(|id| answers(&metrics, **id)));
-        Err(Outcome::Refused(
-            match answering.iter().find(|id| is_full(&metrics, ***id)) {
-                Some(id) => format!(
-                    "no majority of the remaining voters can store the change: free some space on the disk of member {id}"
-                ),
-                None => format!(
-                    "only {} of the {} remaining voters answer, which is no majority",
-                    answering.len(),
-                    remaining.len()
-                ),
-            },
-        ))
+        let answering = self.answering(&metrics, remaining);
+        let reason = match answering.iter().find(|id| self.is_full(&metrics, **id, last)) {
+            Some(id) => format!(
+                "no majority of the remaining voters can store the change: free some space on the disk of member {id}"
+            ),
+            None => format!(
+                "only {} of the {} remaining voters answer, which is no majority",
+                answering.len(),
+                remaining.len()
+            ),
+        };
+        Err(Outcome::Refused(reason))
+    }
+
+    /// Returns those of `members` that answer this leader, and the leader itself.
+    fn answering(&self, metrics: &Metrics, members: &BTreeSet<u64>) -> Vec<u64> {
+        let answers = |id: &u64| *id == metrics.id || self.leader.answered_ago(metrics, *id).is_some();
+        members.iter().copied().filter(answers).collect()
+    }
+
+    /// A follower with little space still takes entries for a while. So it counts as full only if it also lacks the entry `last`.
+    fn is_full(&self, metrics: &Metrics, id: u64, last: u64) -> bool {
+        let lacks_entry = matched(metrics, id).is_none_or(|stored| stored.index < last);
+        id != metrics.id && lacks_entry && !self.folder.space.has_space(id)
     }
 
     /// Waits until member `id` has caught up, or cannot, because it does not know the level of the cluster or another member leads.

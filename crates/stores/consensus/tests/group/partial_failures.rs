@@ -143,6 +143,9 @@ async fn a_follower_with_a_full_disk_is_behind_but_serves_again_when_the_others_
 async fn without_leader_beside_full_disk() -> (Cluster, u64, u64) {
     let mut cluster = Cluster::started(3).await;
     let (leader, full) = (cluster.leader().await, cluster.follower().await);
+    for id in 1..=3 {
+        cluster.node(id).read_barrier(cluster.soon()).await.unwrap();
+    }
     cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
     until_written(&cluster, leader, command("missed")).await;
     until_behind(&cluster, full, true).await;
@@ -152,10 +155,14 @@ async fn without_leader_beside_full_disk() -> (Cluster, u64, u64) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_follower_with_a_full_disk_stays_behind_a_leader_that_cannot_commit_without_it() {
-    let (cluster, _, full) = without_leader_beside_full_disk().await;
+async fn a_follower_with_a_full_disk_stays_behind_a_leader_that_cannot_commit_until_that_leader_restarts() {
+    let (mut cluster, _, full) = without_leader_beside_full_disk().await;
     let leader = cluster.status(full).leader.unwrap().0;
     assert!(cluster.status(full).health.is_behind && !cluster.status(leader).health.is_behind);
+    // It cannot load now, so the clients have only the follower.
+    cluster.crash(leader).await;
+    cluster.start(leader).await;
+    until_behind(&cluster, full, false).await;
     cluster.stop().await;
 }
 
