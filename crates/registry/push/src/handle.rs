@@ -267,6 +267,13 @@ impl Push {
         shard.wake();
     }
 
+    /// Notes that a subscriber's query is answered with `seen`. A push that may overtake the answer is repeated.
+    pub fn queried(&self, service: &ServiceKey, connection: ConnectionId, seen: &ServiceSnapshot) {
+        let (shard, now) = (self.0.shard_of(connection), self.0.shared.clock.now());
+        shard.with_engine(|engine| engine.note_query(service, connection, SnapshotId::of(seen), now));
+        shard.wake();
+    }
+
     /// Removes a connection's subscription to a service, whatever its clusters. Returns whether there was one.
     pub fn unsubscribe(&self, service: &ServiceKey, connection: ConnectionId) -> bool {
         let inner = &*self.0;

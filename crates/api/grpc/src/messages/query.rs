@@ -30,6 +30,10 @@ pub(super) fn instances(call: &Call<'_>) -> HandlerResult {
             "this node has started without a majority, and has not heard of this service",
         ));
     }
+    if call.connection.library().polls_subscriptions {
+        let push = call.naming.push();
+        push.queried(&request.service, call.connection.id, &snapshot);
+    }
     let filter = InfoFilter {
         clusters: &request.clusters,
         healthy_only: request.healthy_only,

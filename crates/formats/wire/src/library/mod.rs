@@ -80,6 +80,8 @@ pub struct Library {
     pub skips_nameless_lists: bool,
     /// After a move to another node, a lookup of a list fails instead of using the copy, until the library has subscribed again.
     pub subscribes_before_lookup: bool,
+    /// Also queries its subscribed services over gRPC, and lets the answer replace a newer push.
+    pub polls_subscriptions: bool,
     /// Drops a list with the time that it knows, also after a move to another node.
     pub ignores_same_time: bool,
     /// Understands the refusal of a registration, query or subscription only as an `ErrorResponse`.
@@ -142,6 +144,7 @@ const UNKNOWN: Library = Library {
     ignores_older_lists: false,
     skips_nameless_lists: false,
     subscribes_before_lookup: false,
+    polls_subscriptions: false,
     ignores_same_time: false,
     needs_error_response: false,
     drops_typed_reasons: false,
@@ -191,6 +194,8 @@ const NODE_CONFIGS: Library = Library {
     after_misdirected: AfterMisdirected::Repeats,
     ..NACOS
 };
+
+const JAVA_2_BEFORE_2_2: [&str; 2] = ["Nacos-Java-Client:v2.0.", "Nacos-Java-Client:v2.1."];
 
 const JAVA_BEFORE_1: Library = Library {
     needs_grouped_names: false,
@@ -307,6 +312,10 @@ impl Library {
         let begins = |prefix: &str| agent.starts_with(prefix);
         match agent {
             "Nacos-Java-Client:v1.0.0" => &NODE,
+            _ if JAVA_2_BEFORE_2_2.into_iter().any(begins) => &Self {
+                polls_subscriptions: true,
+                ..JAVA
+            },
             _ if begins("Nacos-Java-Client") && is_version_1_or_later(agent) => &JAVA,
             _ if begins("Nacos-Java-Client") => &JAVA_BEFORE_1,
             _ if begins("muster-sdk:v0.4.") => &Self {

@@ -27,6 +27,12 @@ const AGENTS: &[(&[&str], &str)] = &[
          skips_nameless_lists subscribes_before_lookup after_misdirected=Repeats",
     ),
     (
+        &["Nacos-Java-Client:v2.0.4", "Nacos-Java-Client:v2.1.1"],
+        "may_cache_lists needs_grouped_names needs_strict_put retries_in_background repeats_long_polls follows_redirects accepts_not_modified \
+         renews_on_time delays_beat_after_change warns_of_older_lists answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \
+         skips_nameless_lists subscribes_before_lookup polls_subscriptions after_misdirected=Repeats",
+    ),
+    (
         &["Nacos-Java-Client:v0.9.9", "Nacos-Java-Client:v", "Nacos-Java-Client"],
         "may_cache_lists retries_in_background repeats_long_polls \
          renews_on_time delays_beat_after_change warns_of_older_lists answers_probes moves=OncePerSignal computes_instance_times ignores_older_lists \

@@ -261,8 +261,8 @@ impl Engine {
             }
             address.sent(now);
             delivery.route = address.route();
-            self.repeat_if_overtaken(id, now);
         }
+        self.repeat_if_overtaken(id, now);
         Some(Attempt { id, delivery, timing })
     }
 

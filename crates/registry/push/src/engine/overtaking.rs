@@ -1,13 +1,14 @@
-//! Repeats a datagram that may have overtaken the answer to a poll.
+//! Repeats a push that may have overtaken the answer to a poll.
 //!
-//! The 1.x clients for Java, Go and Node apply whichever list arrives last, so the older answer would replace the push that they have
-//! acknowledged. The push is not delayed. The newest list is sent again when the answer has had time to arrive, and when the
-//! budgets have paid for the push. The repeat itself is free, because there is at most one for each poll.
+//! The 1.x clients for Java, Go and Node, and Java 2.0 and 2.1, apply whichever list arrives last, so the older answer would replace the
+//! push that they have acknowledged. The push is not delayed. The newest list is sent again when the answer has had time to arrive, and
+//! when the budgets have paid for the push. The repeat itself is free, because there is at most one for each poll.
 
 use super::Engine;
 use super::subscription::{PollAnswer, Repeat, Subscription};
 use crate::delivery::SnapshotId;
 use crate::subscription::SubscriptionId;
+use muster_model::{ConnectionId, ServiceKey};
 use std::time::Instant;
 
 impl Subscription {
@@ -25,16 +26,37 @@ impl Subscription {
 }
 
 impl Engine {
-    /// Records that a poll is answered with `list`.
+    /// Records that a request that adds or renews a subscription is answered with `list`.
     pub(super) fn note_answer(&mut self, id: SubscriptionId, list: SnapshotId, now: Instant) {
+        let can_be_overtaken = |it: &Subscription| !it.is_connected() && !it.info.reads_answer_first;
+        if self.subscriptions.get(&id).is_some_and(can_be_overtaken) {
+            self.note_poll(id, list, now);
+        }
+    }
+
+    /// Records that a query on a connection is answered with `list`. Does nothing unless the connection subscribes to the service.
+    pub(crate) fn note_query(
+        &mut self,
+        service: &ServiceKey,
+        connection: ConnectionId,
+        list: SnapshotId,
+        now: Instant,
+    ) {
+        if let Some(&id) = self
+            .connections
+            .get(&connection)
+            .and_then(|services| services.get(service))
+        {
+            self.note_poll(id, list, now);
+        }
+    }
+
+    fn note_poll(&mut self, id: SubscriptionId, list: SnapshotId, now: Instant) {
         // This answer can overtake the previous one, too.
         self.repeat_if_overtaken(id, now);
         let Some(subscription) = self.subscriptions.get_mut(&id) else {
             return;
         };
-        if subscription.is_connected() || subscription.info.reads_answer_first {
-            return;
-        }
         subscription.poll_answer = Some(Box::new(PollAnswer {
             list,
             arrives_by: now + self.config.answer_wait,

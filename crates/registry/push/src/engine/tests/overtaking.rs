@@ -36,6 +36,32 @@ fn a_push_just_after_a_poll_is_repeated_once_and_only_then_confirmed() {
 }
 
 #[test]
+fn a_push_on_a_connection_is_repeated_once_if_it_may_have_overtaken_the_answer_to_a_query() {
+    for is_pushed_first in [false, true] {
+        let (mut world, a) = (World::with_slow_answers(), service("a"));
+        world.welcomed(&connected(&a, 1, ""));
+        let read = SnapshotId::of(&world.list(&a));
+        if !is_pushed_first {
+            world.engine.note_query(&a, connection(1), read, world.now);
+        }
+        world.change(&a);
+        assert_eq!(acknowledged(&mut world), [2]);
+        if is_pushed_first {
+            world.engine.note_query(&a, connection(1), read, world.now);
+        }
+        assert!(!is_confirmed(&mut world, &a));
+        world.pass(500);
+        assert_eq!(acknowledged(&mut world), [2]);
+        assert!(is_confirmed(&mut world, &a));
+
+        world.change(&a);
+        assert_eq!(acknowledged(&mut world), [3]);
+        world.pass(5_000);
+        assert!(world.sent().is_empty());
+    }
+}
+
+#[test]
 fn a_push_is_not_repeated_for_a_client_that_reads_the_answer_first() {
     let (mut world, a) = (World::with_slow_answers(), service("a"));
     let info = SubscriptionInfo {
