@@ -6,7 +6,7 @@ use muster_model::{ChangeId, Stamp, Trace};
 
 impl World {
     /// Subscribes, and acknowledges the first push.
-    fn welcomed(&mut self, key: &SubscriptionKey) {
+    pub(super) fn welcomed(&mut self, key: &SubscriptionKey) {
         self.poll(key);
         self.pass(10);
         for attempt in self.sent() {
