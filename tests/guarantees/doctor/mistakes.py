@@ -2,6 +2,7 @@
 
 import base64
 import os
+import re
 import shutil
 import signal
 
@@ -97,7 +98,7 @@ def other_token_key(deployment: Reference) -> Mishap:
     server = f"{deployment.nodes[0].name}:{PORT}"
     log_in(deployment, server)
     cause = "access.token_secret_file has another content at member 2"
-    return Mishap(cause, lambda _: give(deployment.nodes[1], common), f"firewall|{other[:8]}", ("--server", server), consoles=())
+    return Mishap(cause, lambda _: give(deployment.nodes[1], common), f"firewall|{re.escape(other[:8])}", ("--server", server), consoles=())
 
 
 @mishap
