@@ -16,7 +16,7 @@ use crate::types::Metrics;
 use muster_model::MemberId;
 use muster_storage::Disk;
 use parking_lot::Mutex;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -24,7 +24,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// On a small disk the reserve is at most this share of its size: a quarter.
 pub const RESERVE_SHARE: u64 = 4;
 
-/// The free space of this member.
+/// The free space of a member.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Free {
     Enough,
@@ -49,7 +49,7 @@ pub(crate) struct DiskSpace {
     reserve_bytes: u64,
     is_low: AtomicBool,
     /// Other members that have reported low space.
-    low_members: Mutex<BTreeSet<u64>>,
+    low_members: Mutex<BTreeMap<u64, Free>>,
 }
 
 impl DiskSpace {
@@ -93,13 +93,12 @@ impl DiskSpace {
     }
 
     /// Records what another member has reported.
-    pub(crate) fn report(&self, member: MemberId, is_low: bool) {
+    pub(crate) fn report(&self, member: MemberId, free: Free) {
         let mut members = self.low_members.lock();
-        if is_low {
-            members.insert(member.0);
-        } else {
-            members.remove(&member.0);
-        }
+        match free {
+            Free::Enough => members.remove(&member.0),
+            Free::Low | Free::Critical => members.insert(member.0, free),
+        };
     }
 
     /// As the leader: returns why this member refuses commands; `None` if it accepts them. Calls `metrics` only if
@@ -116,7 +115,7 @@ impl DiskSpace {
             if *id == metrics.id {
                 is_low
             } else {
-                low_members.contains(id)
+                low_members.contains_key(id)
             }
         };
         let low: Vec<u64> = voters.iter().copied().filter(has_low_disk).collect();
@@ -128,6 +127,11 @@ impl DiskSpace {
 
     /// Whether another member has its reserve, as far as it has reported.
     pub(crate) fn has_space(&self, member: u64) -> bool {
-        !self.low_members.lock().contains(&member)
+        !self.low_members.lock().contains_key(&member)
+    }
+
+    /// Whether another member has reported that it accepts no entries.
+    pub(crate) fn refuses_entries(&self, member: u64) -> bool {
+        self.low_members.lock().get(&member) == Some(&Free::Critical)
     }
 }

@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: 50f882df49060878
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: bb75c2ab2d45e90d
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -90,6 +90,9 @@ pub(crate) struct AppendResponseMessage {
     /// With a conflict. Without it, the leader bisects its log to find the last entry that the follower has. Since 0.6.0.
     #[prost(message, optional, tag = "80")]
     pub hint: ::core::option::Option<ConflictHintMessage>,
+    /// The free disk space of the follower is below half of its reserve, so it accepts no entries. Since 0.7.0.
+    #[prost(bool, tag = "90")]
+    pub disk_is_critical: bool,
 }
 /// Some entries of the follower's log, ordered by index. The last one is the end of the log.
 #[derive(Clone, PartialEq, ::prost::Message)]

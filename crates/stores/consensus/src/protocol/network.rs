@@ -134,7 +134,7 @@ impl Connection {
         let message: AppendResponseMessage = self
             .call(Route::RaftAppend, RPCTypes::AppendEntries, body, within)
             .await?;
-        self.network.space.report(self.to, message.disk_is_low);
+        self.network.space.report(self.to, message.free_space());
         if let Some(level) = Level::reported(message.known_level) {
             self.network.levels.report(self.to, level);
         }

@@ -209,6 +209,7 @@ impl RaftServer {
         }
         let mut message = AppendResponseMessage::from(response);
         message.disk_is_low = free != Free::Enough;
+        message.disk_is_critical = free == Free::Critical;
         message.known_level = self.levels.known().0;
         Ok(message)
     }

@@ -329,10 +329,10 @@ impl Node {
     /// Refuses a change if no majority of the `remaining` voters can store it. Such a change would block all later ones, and could take
     /// effect long after its command has failed. A new leader has not heard of every member yet, so this waits for a moment.
     async fn check_majority(&self, remaining: &BTreeSet<u64>, deadline: Instant) -> Result<(), Outcome> {
-        let last = current(&self.raft).last_log_index.unwrap_or(0);
+        let space = &self.folder.space;
         let has_majority = |metrics: &Metrics| {
             let answering = self.answering(metrics, remaining);
-            let storing = answering.iter().filter(|id| !self.is_full(metrics, **id, last));
+            let storing = answering.iter().filter(|id| !space.refuses_entries(**id));
             storing.count() * 2 > remaining.len()
         };
         let until = deadline.min(self.clock.now() + self.leader.silence_max());
@@ -341,7 +341,7 @@ impl Node {
         }
         let metrics = current(&self.raft);
         let answering = self.answering(&metrics, remaining);
-        let reason = match answering.iter().find(|id| self.is_full(&metrics, **id, last)) {
+        let reason = match answering.iter().find(|id| space.refuses_entries(**id)) {
             Some(id) => format!(
                 "no majority of the remaining voters can store the change: free some space on the disk of member {id}"
             ),
@@ -358,12 +358,6 @@ impl Node {
     fn answering(&self, metrics: &Metrics, members: &BTreeSet<u64>) -> Vec<u64> {
         let answers = |id: &u64| *id == metrics.id || self.leader.answered_ago(metrics, *id).is_some();
         members.iter().copied().filter(answers).collect()
-    }
-
-    /// A follower with little space still takes entries for a while. So it counts as full only if it also lacks the entry `last`.
-    fn is_full(&self, metrics: &Metrics, id: u64, last: u64) -> bool {
-        let lacks_entry = matched(metrics, id).is_none_or(|stored| stored.index < last);
-        id != metrics.id && lacks_entry && !self.folder.space.has_space(id)
     }
 
     /// Waits until member `id` has caught up, or cannot, because it does not know the level of the cluster or another member leads.

@@ -2,6 +2,7 @@
 
 use super::codec::{DecodeError, missing};
 use super::log::{decode_entry, encode_entry, own_copy, position};
+use crate::disk_space::Free;
 use crate::proto::{AppendOutcome, ConflictHintMessage, EntryMessage};
 pub(crate) use crate::proto::{
     AppendRequestMessage, AppendResponseMessage, SnapshotChunkMessage, SnapshotResponseMessage, TransferRequestMessage,
@@ -112,6 +113,15 @@ impl From<AppendResult<Types>> for AppendResponseMessage {
 }
 
 impl AppendResponseMessage {
+    /// A follower before 0.7.0 reports [`Free::Critical`] as [`Free::Low`].
+    pub(crate) fn free_space(&self) -> Free {
+        match (self.disk_is_critical, self.disk_is_low) {
+            (true, _) => Free::Critical,
+            (false, true) => Free::Low,
+            (false, false) => Free::Enough,
+        }
+    }
+
     /// Returns the result of `request`. Its positions come from the request, so a follower cannot confirm more than it was sent.
     pub(crate) fn into_result(self, request: &AppendEntriesRequest<Types>) -> Result<AppendResult<Types>, DecodeError> {
         let last_sent = request.entries.last().map(|entry| entry.log_id);

@@ -178,6 +178,24 @@ async fn a_removal_that_a_full_disk_cannot_store_is_refused_by_name_and_never_ta
     cluster.stop().await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_removal_that_needs_a_full_disk_is_refused_also_before_that_member_has_missed_a_write() {
+    let mut cluster = Cluster::started(3).await;
+    let (leader, full) = (cluster.leader().await, cluster.follower().await);
+    let crashed = others(leader).find(|id| *id != full).unwrap();
+    cluster.node(full).read_barrier(cluster.soon()).await.unwrap();
+    cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
+    cluster.crash(crashed).await;
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    let removing = cluster.node(leader).remove_member(MemberId(crashed), cluster.soon());
+    let refusal = removing.await.unwrap_err().to_string();
+    assert!(refusal.contains(&format!("the disk of member {full}")), "{refusal}");
+    cluster.disks[&full].fill_up_after(u64::MAX);
+    until_written(&cluster, full, command("later")).await;
+    assert_eq!(cluster.status(full).members.len(), 3);
+    cluster.stop().await;
+}
+
 /// How long TCP delays a message if `percent` of the packets are lost: each loss doubles the time until the next attempt.
 fn delay_by_loss(random: &mut Random, percent: u64) -> Duration {
     let (mut delay, mut timeout) = (Duration::ZERO, Duration::from_millis(200));
