@@ -2,6 +2,7 @@
 
 use super::client::{Client, JAVA_SETUP, Stream, payload};
 use super::rig::Rig;
+use std::time::Duration;
 use tonic::{Code, Status};
 
 fn instance(kind: &str, port: u16) -> String {
@@ -46,6 +47,48 @@ async fn a_registration_and_its_end_are_pushed_to_another_client() {
     pushed_ports(&mut stream, &[81]).await;
     ok(&mut consumer, "InstanceRequest", &instance("deregisterInstance", 81)).await;
     pushed_ports(&mut stream, &[]).await;
+}
+
+/// Acknowledges the next push, and returns the number of its instances.
+async fn next_length(stream: &mut Stream) -> usize {
+    let pushed = stream.next().await.unwrap();
+    stream.ack(&pushed).await;
+    pushed.1["serviceInfo"]["hosts"].as_array().unwrap().len()
+}
+
+/// Returns a subscriber that has had its first push.
+async fn subscriber(rig: &Rig, version: &str) -> (Client, Stream) {
+    let mut client = rig.connect().await;
+    let mut stream = client.set_up(&JAVA_SETUP.replace("2.4.3", version)).await;
+    assert_eq!(stream.next().await.unwrap().0, "SetupAckRequest");
+    ok(&mut client, "SubscribeServiceRequest", SUBSCRIBE).await;
+    assert_eq!(next_length(&mut stream).await, 0);
+    (client, stream)
+}
+
+#[tokio::test]
+async fn a_push_that_follows_a_query_closely_is_repeated_only_for_a_library_that_polls() {
+    let rig = Rig::open().await;
+    let (_provider, _provider_stream, provider) = rig.java().await;
+    let (mut other, mut other_stream) = subscriber(&rig, "2.4.3").await;
+    let (mut polling, mut polling_stream) = subscriber(&rig, "2.0.4").await;
+    let addresses = Vec::from_iter((1..=10).map(|host| format!("10.0.0.{host}:80")));
+    let addresses = Vec::from_iter(addresses.iter().map(String::as_str));
+    // On a busy machine, a push can follow so late that it needs no repeat.
+    for length in 1..addresses.len() {
+        ok(&mut other, "ServiceQueryRequest", SUBSCRIBE).await;
+        ok(&mut polling, "ServiceQueryRequest", SUBSCRIBE).await;
+        rig.publish(provider.id, "s", &addresses[..length]);
+        assert_eq!(next_length(&mut other_stream).await, length);
+        assert_eq!(next_length(&mut polling_stream).await, length);
+        if let Ok(repeated) = tokio::time::timeout(Duration::from_secs(5), next_length(&mut polling_stream)).await {
+            assert_eq!(repeated, length);
+            rig.publish(provider.id, "s", &addresses);
+            assert_eq!(next_length(&mut other_stream).await, addresses.len());
+            return;
+        }
+    }
+    panic!("no push was repeated");
 }
 
 #[tokio::test]
