@@ -28,6 +28,7 @@ import java.util.stream.Collectors;
  * open APP SERVERS [USER PASSWORD]   creates an application
  * register APP SERVICE PORT          registers an instance
  * watch APP SERVICE                  subscribes, and reports each change of the healthy instances
+ * begin-at APP PLACE                 lets a configuration client 1.x begin at this one of its servers: 0, 1 or 2
  * listen APP CONFIG                  reports each content that the listener gets
  * health APP                         reports each change of the status that Spring Cloud Alibaba shows in /actuator/health
  * take-turns APP                     lets the queries and registrations of a client 1.x begin at one node after the other
@@ -131,6 +132,17 @@ public final class App {
         Object proxy = field(naming(), "serverProxy").get(naming);
         Field servers = field(proxy, "serverList");
         servers.set(proxy, new ServersInTurn((List<?>) servers.get(proxy)));
+    }
+
+    /** The library draws a server, and stays there until a request fails. This draws again until it is the wanted one. */
+    private void beginAt(int place) throws NacosException, ReflectiveOperationException {
+        Object metered = field(configs(), "agent").get(configs);
+        Object agent = field(metered, "httpAgent").get(metered);
+        Object servers = field(agent, "serverListMgr").get(agent);
+        Object wanted = ((List<?>) field(servers, "serverUrls").get(servers)).get(place);
+        while (!wanted.equals(field(servers, "currentServerAddr").get(servers))) {
+            servers.getClass().getMethod("refreshCurrentServerAddr").invoke(servers);
+        }
     }
 
     private void report(String what, long atMs, String subject, String value) {
@@ -266,6 +278,7 @@ public final class App {
             case "open" -> APPS.put(words[1], new App(words));
             case "register" -> app.register(words[2], Integer.parseInt(words[3]));
             case "watch" -> app.watch(words[2]);
+            case "begin-at" -> app.beginAt(Integer.parseInt(words[2]));
             case "listen" -> app.listen(words[2]);
             case "health" -> app.watchHealth();
             case "take-turns" -> app.takeTurns();

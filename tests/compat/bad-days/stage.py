@@ -144,7 +144,7 @@ class Stage:
                 self.note(self.service(group, place), "alive", group.first_port + place)
         for place in PLACES:
             self.steer_to(self.cluster.nodes[place])
-            self.each_group(lambda group, place=place: self.open_caller(group, f"{group.name}-{place}"))
+            self.each_group(lambda group, place=place: self.open_caller(group, place))
         self.network.set_rules()
         self.check_spread()
         self.wait_until_right()
@@ -161,9 +161,13 @@ class Stage:
         others = ", ".join(other.ip for other in self.cluster.nodes if other != node)
         self.network.set_rules(f"{allowed} ip daddr {{ {others} }} tcp dport {GRPC_PORT} tcp flags syn reject with tcp reset")
 
-    def open_caller(self, group: Group, app: str) -> None:
+    def open_caller(self, group: Group, place: int) -> None:
+        app = f"{group.name}-{place}"
         group.callers.tell("open", app, group.servers, *self.login)
-        for service in (*self.versioned_services, *(self.service(group, place) for place in PLACES)):
+        if group.name == "1.4.8-direct":
+            # Otherwise a mishap of one node could hit all three configuration clients, or none.
+            group.callers.tell("begin-at", app, place)
+        for service in (*self.versioned_services, *(self.service(group, other) for other in PLACES)):
             group.callers.tell("watch", app, service)
         for config in (self.changing, self.constant, self.late):
             group.callers.tell("listen", app, config)
