@@ -7,7 +7,7 @@ use crate::responder::Responder;
 use muster_auth::Auth;
 use muster_naming::Naming;
 use muster_net::catch_panic::catch_panic;
-use muster_net::listener::{ACCEPT_PAUSE, incoming, listen};
+use muster_net::listener::{ACCEPT_PAUSE, Port, listen};
 use muster_operations::Dns;
 use muster_runtime::{Clock, Quota, TaskKind, Tasks, long_work};
 use socket2::SockRef;
@@ -115,8 +115,9 @@ async fn receive(socket: UdpSocket, responder: Arc<Responder>) {
 
 async fn accept(listener: TcpListener, connections: Arc<Quota>, responder: Arc<Responder>, tasks: Tasks) {
     let log = |error| tracing::warn!(%error, "cannot accept a DNS connection");
+    let mut port = Port::new(listener);
     loop {
-        let (mut stream, peer) = incoming(&listener, log).await;
+        let (mut stream, peer) = port.incoming(log).await;
         // Clients that may not ask must not use up the connections.
         if !responder.allows(peer.ip()) {
             Outcome::Refused.count();

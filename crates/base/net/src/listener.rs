@@ -16,15 +16,22 @@ const UNSENT_BYTES_MAX: u32 = 256 * 1_024;
 /// The pause after a failed accept, for example without free file descriptors, so that the loop does not spin.
 pub const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
+/// Failed accepts in a row after which a [`Port`] closes. With [`ACCEPT_PAUSE`], a shortage of up to half a second refuses nobody.
+const FAILURES_MAX: u32 = 10;
+
+fn socket_for(address: SocketAddr) -> io::Result<TcpSocket> {
+    match address {
+        SocketAddr::V4(_) => TcpSocket::new_v4(),
+        SocketAddr::V6(_) => TcpSocket::new_v6(),
+    }
+}
+
 /// Binds a listener.
 ///
 /// # Errors
 /// The address cannot be bound.
 pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
-    let socket = match address {
-        SocketAddr::V4(_) => TcpSocket::new_v4()?,
-        SocketAddr::V6(_) => TcpSocket::new_v6()?,
-    };
+    let socket = socket_for(address)?;
     // A restarted node can bind its port while old connections are in TIME_WAIT.
     socket.set_reuseaddr(muster_runtime::system::REUSES_ADDRESS)?;
     // The connections inherit it. Some emulators and sandboxes lack the option.
@@ -34,19 +41,72 @@ pub fn listen(address: SocketAddr) -> io::Result<TcpListener> {
     socket.listen(BACKLOG)
 }
 
-/// Waits for the next connection. After a failure it calls `log`, pauses and tries again. Cancel safe.
+/// A listener that is closed while it cannot accept connections.
 ///
-/// A listener on `[::]` also accepts IPv4. Such a peer is returned with its IPv4 address, so that it has one name on every listener.
-pub async fn incoming(listener: &TcpListener, log: impl Fn(io::Error)) -> (TcpStream, SocketAddr) {
-    loop {
-        match listener.accept().await {
-            Ok((stream, mut peer)) => {
-                peer.set_ip(peer.ip().to_canonical());
-                return (stream, peer);
+/// The kernel completes connections for a process that has no file left for them, and their clients wait until their timeouts. A client
+/// or proxy whose connection is refused goes on to another node at once.
+pub struct Port {
+    state: State,
+    /// Failed accepts since the last connection.
+    failures: u32,
+}
+
+enum State {
+    Open(TcpListener),
+    Closed(SocketAddr),
+}
+
+impl Port {
+    pub fn new(listener: TcpListener) -> Self {
+        let state = State::Open(listener);
+        Self { state, failures: 0 }
+    }
+
+    /// Waits for the next connection. After a failure it calls `log`, pauses and tries again. Cancel safe.
+    ///
+    /// A listener on `[::]` also accepts IPv4. Such a peer is returned with its IPv4 address, so that it has one name on every listener.
+    pub async fn incoming(&mut self, log: impl Fn(io::Error)) -> (TcpStream, SocketAddr) {
+        loop {
+            match self.accept().await {
+                Ok((stream, mut peer)) => {
+                    self.failures = 0;
+                    peer.set_ip(peer.ip().to_canonical());
+                    return (stream, peer);
+                }
+                Err(error) => log(error),
             }
-            Err(error) => log(error),
+            self.failures = self.failures.saturating_add(1);
+            if self.failures >= FAILURES_MAX {
+                self.close();
+            }
+            tokio::time::sleep(ACCEPT_PAUSE).await;
         }
-        tokio::time::sleep(ACCEPT_PAUSE).await;
+    }
+
+    async fn accept(&mut self) -> io::Result<(TcpStream, SocketAddr)> {
+        loop {
+            match &self.state {
+                State::Open(listener) => return listener.accept().await,
+                State::Closed(address) => self.reopen(*address)?,
+            }
+        }
+    }
+
+    fn close(&mut self) {
+        if let State::Open(listener) = &self.state
+            && let Ok(address) = listener.local_addr()
+        {
+            tracing::warn!(%address, "the port refuses connections until the node can accept them again");
+            self.state = State::Closed(address);
+        }
+    }
+
+    fn reopen(&mut self, address: SocketAddr) -> io::Result<()> {
+        // The file that the listener has freed is not enough: a connection needs another one.
+        let _spare = socket_for(address)?;
+        *self = Self::new(listen(address)?);
+        tracing::info!(%address, "the port is open again");
+        Ok(())
     }
 }
 

@@ -1,6 +1,6 @@
 //! The addresses of clients behind a proxy, from the PROXY protocol and from `X-Forwarded-For`. Only named proxies are believed.
 
-use crate::listener::incoming;
+use crate::listener::Port;
 use futures_util::future::BoxFuture;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use hyper::HeaderMap;
@@ -29,7 +29,7 @@ type Accepted = (TcpStream, SocketAddr);
 
 /// Accepts connections, each with the address of its client.
 pub struct Arrivals {
-    listener: TcpListener,
+    port: Port,
     proxies: Networks,
     waiting: FuturesUnordered<BoxFuture<'static, Option<Accepted>>>,
     /// Ends the connection that has waited longest.
@@ -40,21 +40,21 @@ impl Arrivals {
     pub fn new(listener: TcpListener, proxies: Networks) -> Self {
         let waiting = FuturesUnordered::new();
         Self {
-            listener,
+            port: Port::new(listener),
             proxies,
             waiting,
             crowded: Arc::default(),
         }
     }
 
-    /// As [`incoming`]. Cancel safe.
+    /// As [`Port::incoming`]. Cancel safe.
     pub async fn next(&mut self, log: impl Fn(io::Error)) -> Accepted {
         loop {
             tokio::select! {
                 Some(unwrapped) = self.waiting.next() => if let Some(accepted) = unwrapped {
                     return accepted;
                 },
-                (stream, peer) = incoming(&self.listener, &log), if self.waiting.len() <= WAITING_MAX => {
+                (stream, peer) = self.port.incoming(&log), if self.waiting.len() <= WAITING_MAX => {
                     if !self.proxies.contain(peer.ip()) {
                         return (stream, peer);
                     }

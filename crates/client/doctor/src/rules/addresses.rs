@@ -21,9 +21,9 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
     for Address { address, told } in &survey.addresses {
         let member = survey.nodes.iter().find(|node| node.address == *address);
         match (told, member) {
-            // The rules about members have judged this node.
+            // The rules about members and their surroundings have judged this node.
             (Ok(_), Some(_)) => {}
-            (Err(_), Some(node)) if node.report().is_none() => {}
+            (Err(_), Some(node)) if node.report().is_none_or(NodeReport::is_out_of_files) => {}
             (Ok(told), None) => found.extend(Stage::Identity, of_outsider(address, told, survey)),
             (Err(failure), Some(node)) => found.add(
                 Stage::Process,

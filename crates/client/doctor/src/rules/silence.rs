@@ -4,6 +4,9 @@ use crate::facts::{Node, Survey};
 use muster_admin_model::details::Obstacle;
 use muster_model::ErrorKind;
 
+const CLOSES_PORTS: &str =
+    "A node also refuses connections while it is at its limit of open files, and its log says so";
+
 /// `own` is what the examiner has met at the member's address.
 pub(super) fn of_member(node: &Node, own: Obstacle, reason: &str, survey: &Survey) -> String {
     let Node { id, address, .. } = node;
@@ -29,7 +32,7 @@ pub(super) fn of_member(node: &Node, own: Obstacle, reason: &str, survey: &Surve
         Obstacle::Refused => format!(
             "its machine refuses the connection. If the node does not run, start it; if it ends again, the last line of its log says why. \
              If it runs, it listens on another address, as with the packaged settings: restart it with the settings of member \
-             {id}{removal}"
+             {id}. {CLOSES_PORTS}{removal}"
         ),
         Obstacle::NoAnswer => {
             "its machine accepts the connection, but the process hangs: resume it if it is stopped or frozen, or \
@@ -73,7 +76,7 @@ fn of_living(node: &Node, own: Obstacle, reason: &str, survey: &Survey) -> Strin
     let mut views = reports.iter().flat_map(|told| told.members());
     let advice = match views.find(|seen| seen.id == node.id && !seen.reasons.is_empty()) {
         Some(seen) => format!("It tells them: {}", seen.reasons.join("; ")),
-        None if own == Obstacle::NoAnswer => {
+        None if matches!(own, Obstacle::NoAnswer | Obstacle::Refused) => {
             "It takes no new connection: read its log, and compare its open files with its limit".to_owned()
         }
         None => "Read its log, and look at the load of its machine".to_owned(),
@@ -90,9 +93,10 @@ pub(super) fn of_address(address: &str, obstacle: Obstacle, reason: &str, survey
         Obstacle::Lookup => format!(
             "the lookup of its host name fails on this machine ({reason}): check the name, and the name servers of this machine"
         ),
-        Obstacle::Refused => "its machine refuses the connection, so nothing listens there. Start the node or the proxy, or correct \
-                              the address. A node with the packaged settings listens only on loopback: restart it with its own settings"
-            .to_owned(),
+        Obstacle::Refused => format!(
+            "its machine refuses the connection, so nothing listens there. Start the node or the proxy, or correct the address. A node \
+             with the packaged settings listens only on loopback: restart it with its own settings. {CLOSES_PORTS}"
+        ),
         Obstacle::NoAnswer => "its machine accepts the connection, but no answer comes. A proxy may be waiting for its nodes: run this \
                                command with their addresses in --server. If it is no proxy, or they answer, the program there hangs: resume \
                                it if it is stopped or frozen, or else restart it"
