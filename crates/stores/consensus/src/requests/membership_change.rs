@@ -326,32 +326,37 @@ impl Node {
         self.change_membership(change, false, deadline).await
     }
 
-    /// Refuses a change if no majority of the `remaining` voters can store it. Such a change would block all later ones, and could take
-    /// effect long after its command has failed. A new leader has not heard of every member yet, so this waits for a moment.
+    /// Refuses a change that cannot be committed. Such a change would block all later ones, and could take effect long after its command
+    /// has failed. A new leader has not heard of every member yet, so this waits for a moment.
     async fn check_majority(&self, remaining: &BTreeSet<u64>, deadline: Instant) -> Result<(), Outcome> {
-        let space = &self.folder.space;
-        let has_majority = |metrics: &Metrics| {
-            let answering = self.answering(metrics, remaining);
-            let storing = answering.iter().filter(|id| !space.refuses_entries(**id));
-            storing.count() * 2 > remaining.len()
-        };
         let until = deadline.min(self.clock.now() + self.leader.silence_max());
-        if self.wait_until(until, has_majority).await {
-            return Ok(());
+        self.wait_until(until, |metrics| self.obstacle(metrics, remaining).is_none())
+            .await;
+        match self.obstacle(&current(&self.raft), remaining) {
+            Some(reason) => Err(Outcome::Refused(reason)),
+            None => Ok(()),
         }
-        let metrics = current(&self.raft);
-        let answering = self.answering(&metrics, remaining);
-        let reason = match answering.iter().find(|id| space.refuses_entries(**id)) {
-            Some(id) => format!(
-                "no majority of the remaining voters can store the change: free some space on the disk of member {id}"
-            ),
-            None => format!(
-                "only {} of the {} remaining voters answer, which is no majority",
-                answering.len(),
-                remaining.len()
-            ),
-        };
-        Err(Outcome::Refused(reason))
+    }
+
+    /// Returns why no majority can store a change to the `remaining` voters.
+    fn obstacle(&self, metrics: &Metrics, remaining: &BTreeSet<u64>) -> Option<String> {
+        // Raft commits the first step of a change with a majority of the present voters too.
+        let full = [remaining, &voters(metrics)].map(|voters| self.needed_full_member(metrics, voters));
+        if let Some(id) = full.into_iter().flatten().next() {
+            return Some(format!(
+                "no majority of the voters can store the change: free some space on the disk of member {id}"
+            ));
+        }
+        let (answering, all) = (self.answering(metrics, remaining).len(), remaining.len());
+        (answering * 2 <= all)
+            .then(|| format!("only {answering} of the {all} remaining voters answer, which is no majority"))
+    }
+
+    /// Returns one of `voters` that answers but accepts no entries, if the others that answer are no majority.
+    fn needed_full_member(&self, metrics: &Metrics, voters: &BTreeSet<u64>) -> Option<u64> {
+        let answering = self.answering(metrics, voters).into_iter();
+        let (full, storing): (Vec<u64>, Vec<u64>) = answering.partition(|id| self.folder.space.refuses_entries(*id));
+        full.first().copied().filter(|_| storing.len() * 2 <= voters.len())
     }
 
     /// Returns those of `members` that answer this leader, and the leader itself.
