@@ -305,6 +305,8 @@ impl Monitor {
 
     /// See [`Lag::was_in_step`].
     pub(crate) fn was_in_step(&mut self, at: Instant) {
+        // A member that has started without a majority may never make the read that ends a start.
+        self.has_loaded = true;
         self.lag.was_in_step(at);
     }
 
@@ -391,6 +393,7 @@ impl Monitor {
             self.lag.majority_worked(at);
             // A leader is not behind a follower that it has served. A starved leader can lack its lease at the start of each round.
             if self.led_term == Some(report.term) {
+                self.has_loaded = true;
                 self.lag.was_in_step(at);
             }
         }

@@ -143,9 +143,6 @@ async fn a_follower_with_a_full_disk_is_behind_but_serves_again_when_the_others_
 async fn without_leader_beside_full_disk() -> (Cluster, u64, u64) {
     let mut cluster = Cluster::started(3).await;
     let (leader, full) = (cluster.leader().await, cluster.follower().await);
-    for id in 1..=3 {
-        cluster.node(id).read_barrier(cluster.soon()).await.unwrap();
-    }
     cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
     until_written(&cluster, leader, command("missed")).await;
     until_behind(&cluster, full, true).await;
@@ -193,6 +190,21 @@ async fn a_removal_that_needs_a_full_disk_is_refused_also_before_that_member_has
     cluster.disks[&full].fill_up_after(u64::MAX);
     until_written(&cluster, full, command("later")).await;
     assert_eq!(cluster.status(full).members.len(), 3);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_of_two_voters_is_not_removed_while_its_own_disk_is_full() {
+    let cluster = Cluster::started(2).await;
+    let (leader, full) = (cluster.leader().await, cluster.follower().await);
+    cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    let removing = cluster.node(leader).remove_member(MemberId(full), cluster.soon());
+    let refusal = removing.await.unwrap_err().to_string();
+    assert!(refusal.contains(&format!("the disk of member {full}")), "{refusal}");
+    cluster.disks[&full].fill_up_after(u64::MAX);
+    until_written(&cluster, leader, command("later")).await;
+    assert_eq!(cluster.status(leader).members.len(), 2);
     cluster.stop().await;
 }
 
