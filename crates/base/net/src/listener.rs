@@ -1,6 +1,6 @@
 //! Binds TCP listeners, and accepts their connections.
 
-use std::io;
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -72,6 +72,10 @@ impl Port {
                     self.failures = 0;
                     peer.set_ip(peer.ip().to_canonical());
                     return (stream, peer);
+                }
+                // That client has left, and nothing is wrong with the port.
+                Err(error) if matches!(error.kind(), ErrorKind::ConnectionAborted | ErrorKind::ConnectionReset) => {
+                    continue;
                 }
                 Err(error) => log(error),
             }

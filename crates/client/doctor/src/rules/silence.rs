@@ -23,6 +23,15 @@ pub(super) fn of_member(node: &Node, own: Obstacle, reason: &str, survey: &Surve
              files with its limit"
         );
     }
+    // A node closes only its ports for clients.
+    let calls = reports.iter().filter_map(|told| told.failed_call(*id));
+    let is_peer_port_open = calls.map(|call| call.obstacle).all(|it| it == Obstacle::NoAnswer);
+    if node.is_alive && own == Obstacle::Refused && is_peer_port_open {
+        return format!(
+            "member {id} at {address} does not answer: it refuses the connection, and calls of the other members hang. Read its log, and \
+             compare its open files with its limit"
+        );
+    }
     let (obstacle, seen) = weigh(node, own, reason, survey);
     let removal = match may_remove(survey) {
         true => &format!(". Only if it is gone for good, remove it with `muster cluster remove {id}`"),

@@ -305,6 +305,17 @@ fn a_frozen_member_is_not_said_to_answer_the_others_although_it_still_counts_as_
 }
 
 #[test]
+fn a_living_member_that_refuses_only_clients_may_be_out_of_files() {
+    let mut cluster = Cluster::new().silent(FailureKind::Silent(Obstacle::Refused), Obstacle::NoAnswer);
+    cluster.0.survey.nodes[2].is_alive = true;
+    check(vec![(
+        cluster,
+        "compare its open files",
+        &["start it", "cluster remove"],
+    )]);
+}
+
+#[test]
 fn one_slow_lookup_is_only_a_note() {
     let mut slow = LookupTrouble::default();
     slow.is_of_servers = true;
