@@ -39,10 +39,12 @@ pub(crate) async fn has_first_password(admin: &Admin) -> bool {
     admin.auth.has_first_password(first, HASHING_WAIT).await == Some(true)
 }
 
-/// Opens a socket, which sends nothing.
+/// Opens sockets, which send nothing. A port that has closed for lack of files frees one, and needs two to open again.
 fn is_out_of_files() -> bool {
+    let sockets = [(); 2].map(|()| tokio::net::TcpSocket::new_v4());
+    let mut errors = sockets.iter().filter_map(|socket| socket.as_ref().err());
     // `ENFILE` and `EMFILE`, which have no `ErrorKind`.
-    tokio::net::TcpSocket::new_v4().is_err_and(|error| matches!(error.raw_os_error(), Some(23 | 24)))
+    errors.any(|error| matches!(error.raw_os_error(), Some(23 | 24)))
 }
 
 fn lookup(trouble: Trouble) -> LookupTrouble {

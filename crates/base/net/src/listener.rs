@@ -18,6 +18,8 @@ pub const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
 /// Failed accepts in a row after which a [`Port`] closes. With [`ACCEPT_PAUSE`], a shortage of up to half a second refuses nobody.
 const FAILURES_MAX: u32 = 10;
+/// A lasting failure is logged every 10 s.
+const FAILURES_PER_LINE: u32 = 200;
 
 fn socket_for(address: SocketAddr) -> io::Result<TcpSocket> {
     match address {
@@ -62,7 +64,7 @@ impl Port {
         Self { state, failures: 0 }
     }
 
-    /// Waits for the next connection. After a failure it calls `log`, pauses and tries again. Cancel safe.
+    /// Waits for the next connection. After a failure it pauses and tries again, and tells `log` from time to time. Cancel safe.
     ///
     /// A listener on `[::]` also accepts IPv4. Such a peer is returned with its IPv4 address, so that it has one name on every listener.
     pub async fn incoming(&mut self, log: impl Fn(io::Error)) -> (TcpStream, SocketAddr) {
@@ -77,9 +79,10 @@ impl Port {
                 Err(error) if matches!(error.kind(), ErrorKind::ConnectionAborted | ErrorKind::ConnectionReset) => {
                     continue;
                 }
-                Err(error) => log(error),
+                Err(error) if self.failures.is_multiple_of(FAILURES_PER_LINE) => log(error),
+                Err(_) => {}
             }
-            self.failures = self.failures.saturating_add(1);
+            self.failures = self.failures.wrapping_add(1);
             if self.failures >= FAILURES_MAX {
                 self.close();
             }
