@@ -108,7 +108,7 @@ def blocked_log(stage: Stage) -> None:
     stage.watch("afterwards", 12)
 
 
-STORES_NOTHING = "The node stores no configuration, and sends its clients away about 4 s later. Nacos keeps configurations in its database."
+STORES_NOTHING = "The node stores no configuration, and sends its clients away only when it counts as behind. Nacos keeps configurations in its database."
 # One of three callers is at that node, and a change may take 3 s.
 FULL = Limits(calls=1, writes=2, stale_configs_s=2, above_nacos=dict.fromkeys([Measure.FAILED_WRITES, Measure.STALE_CONFIGS], STORES_NOTHING))
 
