@@ -1,4 +1,4 @@
-//! What a node does near its limits, and at them.
+//! `muster doctor` warns before a limit refuses requests.
 
 use crate::access::Operator;
 use crate::process::Process;
@@ -47,34 +47,4 @@ async fn doctor_names_a_limit_and_the_share_of_an_address_from_80_percent_on() {
         node.line("one address uses most of its share of a limit")["source"],
         "127.0.0.1"
     );
-}
-
-#[cfg(target_os = "linux")]
-#[tokio::test]
-async fn a_node_refuses_connections_while_it_can_open_no_file_and_then_serves_at_the_same_ports() {
-    use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
-    use std::io::ErrorKind;
-    use std::net::TcpStream;
-
-    // The system could give a port that it has chosen to another test while it is closed.
-    let mut node = Process::spawn_at(muster_testkit::free_port().unwrap(), &[], Vec::new());
-    node.line("ready");
-    let pid = Pid::from_raw(node.node.pid().unwrap().cast_signed());
-    let no_files = Rlimit {
-        current: Some(3),
-        ..getrlimit(Resource::Nofile)
-    };
-    let outcomes = || [&node.http, &node.grpc].map(|port| TcpStream::connect(port).err().map(|error| error.kind()));
-    let all_end_in = |wanted| async move {
-        let outcomes = outcomes();
-        anyhow::ensure!(outcomes == [wanted; 2], "{outcomes:?}");
-        Ok(())
-    };
-
-    let usual = prlimit(pid, Resource::Nofile, no_files).unwrap();
-    let refusals = || all_end_in(Some(ErrorKind::ConnectionRefused));
-    eventually(PATIENCE, "refusals", refusals).await.unwrap();
-    prlimit(pid, Resource::Nofile, usual).unwrap();
-    eventually(PATIENCE, "open ports", || all_end_in(None)).await.unwrap();
-    assert!(node.ask("GET", "/health/ready", "").starts_with("HTTP/1.1 200"));
 }

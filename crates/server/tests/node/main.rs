@@ -20,6 +20,8 @@ mod loopback;
 mod memory;
 mod metrics;
 mod names;
+#[cfg(target_os = "linux")]
+mod open_files;
 mod papers;
 mod process;
 mod reload;
