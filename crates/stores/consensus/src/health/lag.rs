@@ -19,7 +19,7 @@ const RELAPSE_WITHIN: Duration = Duration::from_secs(60);
 const REPORT_JITTER: Duration = Duration::from_millis(100);
 
 pub(super) struct Lag {
-    started: Instant,
+    pub(super) started: Instant,
     /// When this member was last in step, and since when without a gap.
     own: Option<Period>,
     /// The same for the other followers.

@@ -393,7 +393,8 @@ impl Monitor {
             self.lag.majority_worked(at);
             // A leader is not behind a follower that it has served. A starved leader can lack its lease at the start of each round.
             if self.led_term == Some(report.term) {
-                self.has_loaded = true;
+                // The follower may have been in step with the process that has led this term before a restart.
+                self.has_loaded |= at >= self.lag.started;
                 self.lag.was_in_step(at);
             }
         }

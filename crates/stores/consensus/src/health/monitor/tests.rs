@@ -182,3 +182,18 @@ async fn a_far_member_counts_for_elections_only_when_the_majority_needs_it() {
     monitor.probed(MemberId(3), Size::Large, clock.now(), clock.now(), false);
     assert_eq!(monitor.round_trip_to_majority(&follower(&clock)), far);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_restarted_leader_has_not_loaded_because_a_follower_was_in_step_before_the_restart() {
+    let (mut monitor, clock) = monitor(Duration::ZERO);
+    sleep(Duration::from_secs(1)).await;
+    monitor.led_term = Some(0);
+    for (in_step_ms_ago, has_loaded) in [(1_500, false), (500, true)] {
+        let report = Probe {
+            in_step_ms_ago: Some(in_step_ms_ago),
+            ..Probe::default()
+        };
+        monitor.called(MemberId(2), report, clock.now());
+        assert_eq!(monitor.has_loaded, has_loaded, "{in_step_ms_ago} ms ago");
+    }
+}
