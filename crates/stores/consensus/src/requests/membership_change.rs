@@ -340,16 +340,19 @@ impl Node {
 
     /// Returns why no majority can store a change to the `remaining` voters.
     fn obstacle(&self, metrics: &Metrics, remaining: &BTreeSet<u64>) -> Option<String> {
-        // Raft commits the first step of a change with a majority of the present voters too.
-        let full = [remaining, &voters(metrics)].map(|voters| self.needed_full_member(metrics, voters));
-        if let Some(id) = full.into_iter().flatten().next() {
+        // Before the disks, because free space does not help then.
+        let (answering, all) = (self.answering(metrics, remaining).len(), remaining.len());
+        if answering * 2 <= all {
             return Some(format!(
-                "no majority of the voters can store the change: free some space on the disk of member {id}"
+                "only {answering} of the {all} remaining voters answer, which is no majority"
             ));
         }
-        let (answering, all) = (self.answering(metrics, remaining).len(), remaining.len());
-        (answering * 2 <= all)
-            .then(|| format!("only {answering} of the {all} remaining voters answer, which is no majority"))
+        // Raft commits the first step of a change with a majority of the present voters too.
+        let full = [remaining, &voters(metrics)].map(|voters| self.needed_full_member(metrics, voters));
+        let id = full.into_iter().flatten().next()?;
+        Some(format!(
+            "no majority of the voters can store the change: free some space on the disk of member {id}"
+        ))
     }
 
     /// Returns one of `voters` that answers but accepts no entries, if the others that answer are no majority.

@@ -194,6 +194,19 @@ async fn a_removal_that_needs_a_full_disk_is_refused_also_before_that_member_has
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_removal_that_leaves_no_answering_majority_does_not_advise_free_space() {
+    let mut cluster = Cluster::started(3).await;
+    let (leader, full) = (cluster.leader().await, cluster.follower().await);
+    cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
+    cluster.crash(others(leader).find(|id| *id != full).unwrap()).await;
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    let removing = cluster.node(leader).remove_member(MemberId(full), cluster.soon());
+    let refusal = removing.await.unwrap_err().to_string();
+    assert!(refusal.contains("only 1 of the 2 remaining voters answer"), "{refusal}");
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn one_of_two_voters_is_not_removed_while_its_own_disk_is_full() {
     let cluster = Cluster::started(2).await;
     let (leader, full) = (cluster.leader().await, cluster.follower().await);
