@@ -1,16 +1,11 @@
 //! Networks as written in the settings: `10.0.0.0/8`, `fd00::/8`, or a single address.
 
+use ipnet::IpNet;
 use std::net::IpAddr;
 
 /// A list of networks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Networks(Vec<Network>);
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Network {
-    address: IpAddr,
-    bits: u32,
-}
+pub struct Networks(Vec<IpNet>);
 
 /// The text is not a network.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -25,7 +20,7 @@ impl Networks {
     pub fn parse(texts: &[String]) -> Result<Self, NotANetwork> {
         let parsed = texts
             .iter()
-            .map(|text| Network::parse(text.trim()).ok_or_else(|| NotANetwork { text: text.clone() }));
+            .map(|text| network(text.trim()).ok_or_else(|| NotANetwork { text: text.clone() }));
         parsed.collect::<Result<_, _>>().map(Self)
     }
 
@@ -36,38 +31,13 @@ impl Networks {
     /// Whether the address is in one of the networks. IPv4-mapped IPv6 addresses count as IPv4.
     pub fn contain(&self, address: IpAddr) -> bool {
         let address = address.to_canonical();
-        self.0.iter().any(|network| network.holds(address))
+        self.0.iter().any(|network| network.contains(&address))
     }
 }
 
-impl Network {
-    fn parse(text: &str) -> Option<Self> {
-        let (address, bits) = match text.split_once('/') {
-            Some((address, bits)) => (address, Some(bits)),
-            None => (text, None),
-        };
-        let address: IpAddr = address.parse().ok()?;
-        let bits_max = if address.is_ipv4() { 32 } else { 128 };
-        let bits = match bits {
-            Some(bits) => bits.parse().ok().filter(|bits| *bits <= bits_max)?,
-            None => bits_max,
-        };
-        Some(Self { address, bits })
-    }
-
-    fn holds(&self, address: IpAddr) -> bool {
-        match (self.address, address) {
-            (IpAddr::V4(network), IpAddr::V4(address)) => {
-                let differing = u32::from(network) ^ u32::from(address);
-                differing.leading_zeros() >= self.bits
-            }
-            (IpAddr::V6(network), IpAddr::V6(address)) => {
-                let differing = u128::from(network) ^ u128::from(address);
-                differing.leading_zeros() >= self.bits
-            }
-            _ => false,
-        }
-    }
+fn network(text: &str) -> Option<IpNet> {
+    let single = text.parse::<IpAddr>().map(IpNet::from);
+    single.or_else(|_| text.parse()).ok()
 }
 
 #[cfg(test)]

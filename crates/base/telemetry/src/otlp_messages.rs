@@ -240,10 +240,7 @@ fn as_text<S: Serializer>(number: &i64, serializer: S) -> Result<S::Ok, S::Error
 /// Reads an id, which JSON has in hexadecimal digits. A wrong one is empty, so that only its span is invalid.
 fn hex<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
     let text: String = lenient(deserializer)?;
-    let digit = |byte: &u8| char::from(*byte).to_digit(16);
-    let byte = |pair: &[u8]| u8::try_from(digit(pair.first()?)? * 16 + digit(pair.get(1)?)?).ok();
-    let bytes: Option<Vec<u8>> = text.as_bytes().chunks(2).map(byte).collect();
-    Ok(bytes.unwrap_or_default())
+    Ok(hex::decode(text).unwrap_or_default())
 }
 
 /// Reads other bytes, which JSON has in Base64.

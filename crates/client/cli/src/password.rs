@@ -12,7 +12,7 @@ pub(crate) fn generate() -> String {
 /// Returns random bytes as hexadecimal digits. The generator of `rand` is cryptographic, and seeded by the system.
 pub(crate) fn random_digits<const BYTES: usize>() -> String {
     let bytes: [u8; BYTES] = rand::random();
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(bytes)
 }
 
 /// Generates a new password, or asks for it.

@@ -6,7 +6,7 @@
 use crate::accounts::{Accounts, full};
 use crate::clients::{TOKEN_SECONDS, add_revoked, revoked_key};
 use crate::expiring::ExpiringTable;
-use crate::password::{hex, random, sha256};
+use crate::password::{random, sha256};
 use crate::records::{
     AUTHORIZATIONS, AuthorizationRecord, ClientRecord, RevokedTokenRecord, StoredTokenRecord, USED_CODES,
     UsedCodeRecord,
@@ -122,7 +122,7 @@ impl AuthorizationRecord {
                 context.update(&part.len().to_le_bytes());
                 context.update(part.as_bytes());
             }
-            hex(&context.finish().as_ref()[..16])
+            hex::encode(&context.finish().as_ref()[..16])
         };
         let holder = hash(&[&self.client, &self.user]);
         let own = match sharing {
@@ -132,7 +132,7 @@ impl AuthorizationRecord {
                 &self.audiences.join(" "),
                 &self.password_set_ms.to_string(),
             ]),
-            Sharing::Never => hex(&random::<16>()),
+            Sharing::Never => hex::encode(random::<16>()),
         };
         format!("{holder}{own}")
     }
@@ -190,7 +190,7 @@ fn key(id: &str) -> String {
 
 /// Returns the id of a new code for a user.
 pub(crate) fn new_code_id(user: &str) -> String {
-    format!("{}{}", &sha256(user)[..HOLDER_DIGITS], hex(&random::<16>()))
+    format!("{}{}", &sha256(user)[..HOLDER_DIGITS], hex::encode(random::<16>()))
 }
 
 /// Returns a new authorization. If one with this id has ended in the same millisecond, its name is revoked, so the new one gets a later

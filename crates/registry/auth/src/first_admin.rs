@@ -8,7 +8,7 @@
 
 use crate::auth::{Auth, Mode};
 use crate::manage::Request;
-use crate::password::{hex, random, verify};
+use crate::password::{random, verify};
 use crate::records::USERS;
 use crate::{AccountError, NAME_BYTES_MAX};
 use muster_model::AuditAction;
@@ -90,7 +90,7 @@ impl Auth {
             if !is_local && !recovers && !is_in_file(secret, bootstrap_file).await {
                 return Err(AccountError::NotAtTheNode);
             }
-            let password = password.map_or_else(|| hex(&random::<16>()), str::to_owned);
+            let password = password.map_or_else(|| hex::encode(random::<16>()), str::to_owned);
             let hash = self.hash(&password, request.deadline).await?;
             let now_ms = self.inner.clock.trusted_ms();
             let set_ms = if recovers {
@@ -182,7 +182,7 @@ fn update(path: &Path, is_needed: bool) -> io::Result<()> {
     // A power failure can have left an incomplete file.
     if file.metadata()?.len() < SECRET_BYTES_MIN as u64 {
         file.set_len(0)?;
-        writeln!(file, "{}", hex(&random::<32>()))?;
+        writeln!(file, "{}", hex::encode(random::<32>()))?;
     }
     Ok(())
 }

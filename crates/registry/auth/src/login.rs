@@ -4,7 +4,7 @@ use crate::accounts::is_admin;
 use crate::auth::Auth;
 use crate::hashing::Busy;
 use crate::login_attempt::{LoginAttempt, find_generated};
-use crate::password::{self, hex, random};
+use crate::password::{self, random};
 use crate::people::user_of;
 use crate::records::UserRecord;
 use crate::token::Claims;
@@ -98,7 +98,7 @@ impl Auth {
                 sub: user.to_string(),
                 exp: now_ms / 1_000 + ttl.as_secs(),
                 password_set_ms: Some(record.password_set_ms),
-                jti: hex(&random::<8>()),
+                jti: hex::encode(random::<8>()),
             }),
             ttl,
             is_admin: is_admin(&record.roles),

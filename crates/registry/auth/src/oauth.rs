@@ -7,7 +7,7 @@ use crate::auth::{Auth, Unknown};
 use crate::authorizations::{Lifetimes, Sharing};
 use crate::clients::{AUDIENCE, WORDS_BYTES_MAX, is_word};
 use crate::grant_types::{CLIENT_CREDENTIALS, GRANT_TYPES, PASSWORD};
-use crate::password::{hex, random};
+use crate::password::random;
 use crate::records::{AuthorizationRecord, ClientRecord, SigningKeyRecord, StoredTokenRecord};
 use crate::{AuditEvent, OAuthError, Outcome, sealed};
 use muster_model::{AuditAction, Bearer, Caller, Permissions, Principal, TokenScope};
@@ -197,7 +197,7 @@ impl Auth {
         let claims = AccessClaims {
             iat: now,
             exp: now + ttl,
-            jti: hex(&random::<16>()),
+            jti: hex::encode(random::<16>()),
             ..claims_of(id, held, scope)
         };
         // The key was created before the first client.

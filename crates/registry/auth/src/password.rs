@@ -30,7 +30,7 @@ const DIFFERENT_DIGITS_MIN: usize = 8;
 const QUICK: &str = "$sha256$";
 
 /// What the password of an unknown user is compared with, so that the answer takes as long as for a known one.
-static OF_NOBODY: LazyLock<String> = LazyLock::new(|| hash(&hex(&random::<16>())));
+static OF_NOBODY: LazyLock<String> = LazyLock::new(|| hash(&hex::encode(random::<16>())));
 
 fn argon2() -> Argon2<'static> {
     Argon2::from(Params::new(MEMORY_KIB, PASSES, 1, None).expect("the parameters are in range"))
@@ -43,10 +43,6 @@ pub(crate) fn random<const N: usize>() -> [u8; N] {
         .fill(&mut bytes)
         .expect("the system has a source of random numbers");
     bytes
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 pub(crate) fn check(password: &str) -> Result<(), AccountError> {
@@ -65,7 +61,7 @@ fn is_generated(password: &str) -> bool {
 
 /// Returns a random password, which nodes check much faster than one that a person has chosen.
 pub fn generate_password() -> String {
-    format!("{GENERATED}{}", hex(&random::<16>()))
+    format!("{GENERATED}{}", hex::encode(random::<16>()))
 }
 
 /// Returns a random secret with its quick hash.
@@ -77,7 +73,7 @@ pub(crate) fn generate() -> (String, String) {
 
 /// Returns the SHA-256 of a text in hexadecimal digits.
 pub(crate) fn sha256(text: &str) -> String {
-    hex(digest::digest(&digest::SHA256, text.as_bytes()).as_ref())
+    hex::encode(digest::digest(&digest::SHA256, text.as_bytes()).as_ref())
 }
 
 fn quick_hash(password: &str) -> String {

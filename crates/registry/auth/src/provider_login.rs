@@ -6,7 +6,7 @@
 use crate::auth::Auth;
 use crate::issuers::{ConsoleClient, may_have_new_key, seconds};
 use crate::jwt::Parts;
-use crate::password::{hex, random, sha256};
+use crate::password::{random, sha256};
 use crate::provider::{Provider, refusal};
 use crate::{AuditEvent, LoginError, Outcome, ProviderError, Session};
 use base64::Engine;
@@ -75,7 +75,7 @@ impl Auth {
         let endpoints = provider.endpoints(&self.inner.clock).await?;
         let attempt = Attempt {
             issuer: issuer.to_owned(),
-            secret: hex(&random::<32>()),
+            secret: hex::encode(random::<32>()),
             page: if page.len() <= PAGE_BYTES_MAX { page } else { "" }.to_owned(),
         };
         let challenge = URL_SAFE_NO_PAD.encode(digest(&SHA256, attempt.value("verifier").as_bytes()));

@@ -6,7 +6,7 @@
 use crate::accounts::is_admin;
 use crate::audit::List;
 use crate::auth::{Auth, Unknown};
-use crate::password::{hex, random};
+use crate::password::random;
 use crate::provider::Provider;
 use crate::{AccountError, AuditEvent, LoginError, Outcome, ProviderError, RoleRule, Session, logouts, sealed};
 use muster_model::{AuditAction, Caller, External, ExternalSession, Principal};
@@ -107,7 +107,7 @@ impl Auth {
             name: name.take(NAME_CHARS_MAX).collect(),
             rules: rules.map(RoleRule::id).collect(),
             exp: now_ms / 1_000 + ttl.as_secs(),
-            jti: hex(&random::<8>()),
+            jti: hex::encode(random::<8>()),
         };
         let Some(external) = self.person(&claims, "") else {
             self.record(AuditEvent {

@@ -405,9 +405,7 @@ fn is_temporary(status: StatusCode) -> bool {
 }
 
 fn signature(key: &hmac::Key, body: &[u8]) -> String {
-    let signed = hmac::sign(key, body);
-    let digits = signed.as_ref().iter().map(|byte| format!("{byte:02x}"));
-    format!("sha256={}", digits.collect::<String>())
+    format!("sha256={}", hex::encode(hmac::sign(key, body)))
 }
 
 #[cfg(test)]

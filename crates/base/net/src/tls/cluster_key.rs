@@ -17,7 +17,6 @@ use super::identity::{Identity, MEMBER_NAME};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DistinguishedName, DnType, IsCa, Issuer, KeyPair};
 use ring::hkdf;
 use ring::rand::{SecureRandom, SystemRandom};
-use std::fmt::Write;
 use std::path::Path;
 use tokio_rustls::rustls::RootCertStore;
 use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
@@ -36,10 +35,7 @@ pub fn new_cluster_key() -> std::io::Result<String> {
     let mut key = [0; KEY_BYTES];
     let filled = SystemRandom::new().fill(&mut key);
     filled.map_err(|_| std::io::Error::other("the system provides no random numbers"))?;
-    Ok(key.iter().fold(String::new(), |mut digits, byte| {
-        let _ = write!(digits, "{byte:02x}");
-        digits
-    }))
+    Ok(hex::encode(key))
 }
 
 /// The identity of a member that knows the keys in the file at `path`.
@@ -71,14 +67,7 @@ fn keys(files: &Files, path: &Path) -> Result<Vec<[u8; KEY_BYTES]>, LoadError> {
 
 /// Parses a key that [`new_cluster_key`] has returned.
 pub fn parse_cluster_key(digits: &str) -> Option<[u8; KEY_BYTES]> {
-    if digits.len() != 2 * KEY_BYTES || !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-        return None;
-    }
-    let mut key = [0; KEY_BYTES];
-    for (index, byte) in key.iter_mut().enumerate() {
-        *byte = u8::from_str_radix(&digits[2 * index..2 * index + 2], 16).ok()?;
-    }
-    Some(key)
+    hex::decode(digits).ok()?.try_into().ok()
 }
 
 fn derive(keys: &[[u8; KEY_BYTES]]) -> Result<Identity, rcgen::Error> {

@@ -190,7 +190,7 @@ impl WatchedConfigs {
 }
 
 pub(crate) fn md5_of(content: &str) -> String {
-    Md5::digest(content).iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(Md5::digest(content))
 }
 
 #[cfg(test)]

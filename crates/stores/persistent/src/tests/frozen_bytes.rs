@@ -11,7 +11,6 @@ use muster_model::{
     ClusterName, ClusterSettings, HealthChecker, InstanceEdit, Metadata, MetadataEdit, Selector, ServiceKey,
     ServiceSettings, Weight,
 };
-use std::fmt::Write as _;
 
 const SNAPSHOT_V1: &[u8] = include_bytes!("../../fixtures/snapshot-v1.bin");
 const COMMANDS_V1: &str = include_str!("../../fixtures/commands-v1.hex");
@@ -107,20 +106,6 @@ fn store_v1() -> Store {
     store
 }
 
-pub(super) fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("writing to a string cannot fail");
-        text
-    })
-}
-
-fn unhex(text: &str) -> Vec<u8> {
-    (0..text.len())
-        .step_by(2)
-        .map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap())
-        .collect()
-}
-
 /// Run by hand, once per version: `cargo test -p muster-persistent -- --ignored write_fixtures`.
 #[test]
 #[ignore = "manual: writes the fixtures of a new version"]
@@ -129,7 +114,7 @@ fn write_fixtures() {
     std::fs::write(format!("{folder}/snapshot-v1.bin"), frozen(&store_v1())).unwrap();
     let commands: Vec<_> = (1..)
         .zip([actions(), later_actions()].concat())
-        .map(|(n, action)| hex(&super::fixture::command(n, action).encode()))
+        .map(|(n, action)| hex::encode(super::fixture::command(n, action).encode()))
         .collect();
     std::fs::write(format!("{folder}/commands-v1.hex"), commands.join("\n") + "\n").unwrap();
 }
@@ -156,8 +141,8 @@ fn the_encoding_of_version_1_commands_has_not_changed() {
     assert_eq!(stored.len(), actions.len());
     for (line, (n, action)) in stored.into_iter().zip((1..).zip(actions)) {
         let command = super::fixture::command(n, action);
-        assert_eq!(Command::decode(&unhex(line)).unwrap(), command);
-        assert_eq!(hex(&command.encode()), line);
+        assert_eq!(Command::decode(&hex::decode(line).unwrap()).unwrap(), command);
+        assert_eq!(hex::encode(command.encode()), line);
     }
 }
 
