@@ -95,7 +95,7 @@ impl Core {
     /// versions. Such a node reports that level, refuses writes above it, and does not start on a disk above it. If it meets a
     /// higher level while it runs, it sets `levels.needs_upgrade` and `fatal` in its Raft status, and [`Core::fails`] does not
     /// return. Start it on the same disk with another level to upgrade it or to go back. A new cluster gets the lowest level of its
-    /// founders; a configuration or [`Persistent::finish_upgrade`] raises it.
+    /// founders; [`Persistent::finish_upgrade`] raises it.
     ///
     /// # Errors
     /// A part cannot start.
@@ -220,10 +220,7 @@ impl Core {
                 Ok(index) => {
                     tracing::info!(index, "caught up with the leader");
                     // `settle_level` tries again.
-                    let _ = self
-                        .persistent
-                        .record_founding_level(self.clock.now() + LOOK_EVERY)
-                        .await;
+                    let _ = self.persistent.record_level(self.clock.now() + LOOK_EVERY).await;
                     break;
                 }
                 Err(error) if self.ends_wait_for_leader(now >= give_up) => {

@@ -193,8 +193,6 @@ async fn restore(
         let cluster = admin.naming.saved_state(&context, false).await?;
         saved = muster_runtime::long_work(|| saved.missing_in(&cluster));
     }
-    let level = muster_runtime::long_work(|| muster_auth::level_of_roles(&saved));
-    let saved = saved.needing(level);
     // This node must know each protection that was acknowledged.
     admin.naming.read_barrier(&context).await?;
     let options = WriteOptions {

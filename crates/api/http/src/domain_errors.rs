@@ -105,9 +105,7 @@ fn status_of_approval(refusal: &muster_config::ApprovalError) -> (StatusCode, Co
             (StatusCode::FORBIDDEN, Code::AccessDenied)
         }
         E::NoProtection { .. } | E::NoProposal => (StatusCode::NOT_FOUND, Code::ResourceNotFound),
-        E::Outdated { .. } | E::Ended { .. } | E::RolloutRuns { .. } | E::UpgradeUnfinished => {
-            (StatusCode::CONFLICT, Code::ResourceConflict)
-        }
+        E::Outdated { .. } | E::Ended { .. } | E::RolloutRuns { .. } => (StatusCode::CONFLICT, Code::ResourceConflict),
     }
 }
 

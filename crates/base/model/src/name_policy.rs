@@ -3,21 +3,22 @@
 use crate::error_kind::{ErrorKind, HasKind};
 use crate::names::NameError;
 
-/// The facts that decide whether a relaxed name may be written.
+/// Whether a relaxed name may be written.
 #[derive(Clone, Copy, Debug)]
 pub struct NamePolicy {
     /// The setting `naming.relaxed_names`.
     pub is_relaxed: bool,
-    /// Whether all members can parse relaxed names. An ephemeral registration cannot wait for Raft, so no name raises the feature level.
-    pub is_upgraded: bool,
 }
 
 /// A relaxed name that the node does not take.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{why}; {remedy}")]
+#[error("{why}; {}", Self::REMEDY)]
 pub struct RefusedName {
     pub why: NameError,
-    pub remedy: &'static str,
+}
+
+impl RefusedName {
+    pub const REMEDY: &str = "the setting naming.relaxed_names = true allows this name";
 }
 
 impl NamePolicy {
@@ -26,14 +27,10 @@ impl NamePolicy {
     /// # Errors
     /// [`RefusedName`].
     pub fn check(self, plain: Result<(), NameError>) -> Result<(), RefusedName> {
-        let remedy = match (self.is_relaxed, self.is_upgraded) {
-            (true, true) => return Ok(()),
-            (true, false) => {
-                "the setting naming.relaxed_names allows this name only after `muster cluster finish-upgrade`"
-            }
-            (false, _) => "the setting naming.relaxed_names = true allows this name",
-        };
-        plain.map_err(|why| RefusedName { why, remedy })
+        if self.is_relaxed {
+            return Ok(());
+        }
+        plain.map_err(|why| RefusedName { why })
     }
 }
 

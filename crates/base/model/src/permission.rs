@@ -99,12 +99,6 @@ impl Permission {
         Ok(Self { scope, read, write })
     }
 
-    /// Whether members below feature level 7 would ignore a permission with this resource.
-    pub fn needs_level_7(resource: &str) -> bool {
-        let has_slash = |scope| matches!(scope, Scope::Data { group, .. } if group.as_str().contains('/'));
-        Self::long_form(resource) != resource || Scope::parse(resource).is_some_and(has_slash)
-    }
-
     /// Adds the parts that a resource leaves out. As in Nacos, a `*` covers them: `dev:*` is `dev:*:*`.
     pub fn long_form(resource: &str) -> Cow<'_, str> {
         let has_kind = |part: &str| part.starts_with("config/") || part.starts_with("naming/");
@@ -550,7 +544,6 @@ mod tests {
             let permission = Permission::parse(short, "r").unwrap();
             assert_eq!(permission.to_string(), format!("{long} r"));
             assert!(!permission.allows(Action::Read, Resource::Cluster));
-            assert!(Permission::needs_level_7(short) && !Permission::needs_level_7(long));
         }
     }
 
@@ -559,7 +552,6 @@ mod tests {
         for resource in ["n:team/a:*", "n:team/a:naming/s", "n:team/*:*"] {
             assert!(reads(resource, &key("n", "team/a", "s")), "{resource}");
             assert!(!reads(resource, &key("n", "team", "a/s")), "{resource}");
-            assert!(Permission::needs_level_7(resource));
         }
         assert!(!reads("n:team:*", &key("n", "team/a", "s")));
     }

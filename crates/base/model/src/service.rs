@@ -35,15 +35,6 @@ impl HealthChecker {
         let header = header.trim().to_ascii_lowercase();
         !OWN.contains(&header.as_str()) && !header.starts_with("proxy-")
     }
-
-    /// Whether it has a header that members below feature level 7 do not send. They would find all instances unhealthy.
-    pub fn needs_level_7(&self) -> bool {
-        let Self::Http { headers, .. } = self else {
-            return false;
-        };
-        let mut pairs = headers.split('|').filter_map(|header| header.split_once(':'));
-        pairs.any(|(name, _)| matches!(&*name.trim().to_ascii_lowercase(), "host" | "connection" | "keep-alive"))
-    }
 }
 
 /// Settings of one cluster of a service.
@@ -89,11 +80,6 @@ pub struct ServiceSettings {
 }
 
 impl ServiceSettings {
-    /// See [`HealthChecker::needs_level_7`].
-    pub fn needs_level_7(&self) -> bool {
-        self.clusters.values().any(|cluster| cluster.checker.needs_level_7())
-    }
-
     /// Whether clients see all instances as healthy, because only `healthy` of `total` are. A service without any
     /// healthy instance is protected even at the default threshold 0.
     pub fn protects(&self, healthy: usize, total: usize) -> bool {

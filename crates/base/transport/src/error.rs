@@ -11,7 +11,8 @@ pub enum Error {
     /// The connection could not be opened, so the call was not delivered.
     #[error("member {member} is unreachable: {reason}")]
     Unreachable { member: MemberId, reason: String },
-    /// A setting forbids the connection, or one end has not proved that it is a member. The call was not delivered.
+    /// A setting forbids the connection, one end has not proved that it is a member, or its release is too old.
+    /// The call was not delivered.
     #[error("no connection to member {member}: {reason}")]
     Forbidden { member: MemberId, reason: String },
     /// The call timed out, or its connection broke. The receiver may have carried it out.

@@ -1,8 +1,9 @@
-//! Decides which calls pass between two nodes, by the clusters that they belong to (docs/adr/032-cluster-id.md).
+//! Decides which calls pass between two nodes, by the clusters that they belong to (docs/adr/032-cluster-id.md), and by their releases.
 
 use crate::{Error, Route};
-use muster_model::MemberId;
+use muster_model::{MemberId, Release};
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 
 /// The cluster that a node belongs to. Each call carries that of its caller.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -43,11 +44,14 @@ impl Affiliation {
     }
 }
 
-/// The check that each [`Transport`](crate::Transport) makes for every call. Consensus sets the affiliation.
+/// The check that each [`Transport`](crate::Transport) makes for every call. Consensus sets the affiliation, and the pings of
+/// `membership` tell the releases.
 #[derive(Default)]
 pub struct Gate {
     own: Mutex<Affiliation>,
     foreign_caller: Mutex<Option<MemberId>>,
+    /// The members that run a release that is too old.
+    too_old: Mutex<BTreeMap<MemberId, Release>>,
 }
 
 impl Gate {
@@ -68,11 +72,39 @@ impl Gate {
         self.foreign_caller.lock().take()
     }
 
+    /// Records the release that `member` runs, or that it is not known any more. Returns whether that changes a refusal.
+    pub fn note_release(&self, member: MemberId, release: Option<Release>) -> bool {
+        let mut too_old = self.too_old.lock();
+        match release.filter(|release| release.is_too_old()) {
+            Some(release) => too_old.insert(member, release) != Some(release),
+            None => too_old.remove(&member).is_some(),
+        }
+    }
+
+    /// Returns why this node exchanges nothing but pings with `member`, if it runs a release that is too old.
+    pub fn refusal_of_release(&self, member: MemberId) -> Option<String> {
+        let (theirs, previous) = (*self.too_old.lock().get(&member)?, Release::PREVIOUS);
+        Some(format!(
+            "member {member} runs muster {theirs}, but a node of {} works only with nodes of {previous} or later: stop all nodes, \
+             replace the binary on each, and start them",
+            env!("CARGO_PKG_VERSION")
+        ))
+    }
+
+    /// Pings pass, because they show when the member is upgraded.
+    fn check_release(&self, member: MemberId, route: Route) -> Result<(), Error> {
+        match self.refusal_of_release(member) {
+            Some(reason) if route != Route::MembershipPing => Err(Error::Forbidden { member, reason }),
+            _ => Ok(()),
+        }
+    }
+
     /// Returns the affiliation that a call to member `to` carries.
     ///
     /// # Errors
-    /// This node must not make the call. A release before 0.4.0 would not refuse it.
+    /// This node must not make the call.
     pub fn check_outgoing(&self, to: MemberId, route: Route) -> Result<Affiliation, Error> {
+        self.check_release(to, route)?;
         // The error of a ping tells an operator why a node cannot join.
         let is_for_all = matches!(route, Route::RaftForward | Route::MembershipPing);
         match self.affiliation() {
@@ -88,7 +120,8 @@ impl Gate {
     /// Checks a call of member `from` to member `to`, which this node has received.
     ///
     /// # Errors
-    /// [`Error::WrongPeer`] for another cluster, and [`Error::NotReady`] or [`Error::Failed`] if one end is not admitted yet.
+    /// [`Error::WrongPeer`] for another cluster, [`Error::Forbidden`] for a release that is too old, and
+    /// [`Error::NotReady`] or [`Error::Failed`] if one end is not admitted yet.
     pub fn check_incoming(&self, from: MemberId, caller: Affiliation, to: MemberId, route: Route) -> Result<(), Error> {
         let own = self.affiliation();
         if own.excludes(caller) {
@@ -101,6 +134,7 @@ impl Gate {
                 (_, None) => "it belongs to another cluster, or the caller is older than the cluster's id".into(),
             }));
         }
+        self.check_release(from, route)?;
         match (own, caller) {
             (Affiliation::Withdrawn, _) => Err(Error::WrongPeer(
                 "it is a second process of a member, or runs on a data folder that was replaced: its log says which"
@@ -121,6 +155,25 @@ impl Gate {
 mod tests {
     use super::Affiliation::{Named, Pending, Unnamed, Withdrawn};
     use super::*;
+
+    #[test]
+    fn a_member_that_is_too_old_exchanges_only_pings_until_it_is_upgraded() {
+        let (gate, own, old) = (Gate::default(), MemberId(1), MemberId(2));
+        let passing = |member| {
+            let sent = Route::ALL.map(|route| gate.check_outgoing(member, route).is_ok());
+            let taken = Route::ALL.map(|route| gate.check_incoming(member, Unnamed, own, route).is_ok());
+            assert_eq!(sent, taken);
+            let routes = Route::ALL.into_iter().zip(sent);
+            routes
+                .filter_map(|(route, passes)| passes.then_some(route))
+                .collect::<Vec<_>>()
+        };
+        gate.note_release(old, Release::of_version("0.6.0"));
+        assert_eq!(passing(old), [Route::MembershipPing]);
+        assert_eq!(passing(MemberId(3)), Route::ALL);
+        gate.note_release(old, Some(Release::PREVIOUS));
+        assert_eq!(passing(old), Route::ALL);
+    }
 
     #[test]
     fn only_members_of_one_cluster_exchange_data_and_a_pending_node_only_asks() {

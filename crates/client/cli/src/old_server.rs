@@ -1,6 +1,5 @@
 //! Safeguards during an upgrade: a server can ignore a part of a command, and a command can end the way back.
 
-use crate::output::{ask_or_warn, note};
 use anyhow::{bail, ensure};
 use muster_sdk::{Client, Error};
 
@@ -24,17 +23,4 @@ pub(crate) async fn needs_approvals(client: &Client) -> anyhow::Result<()> {
         }
         answer => Ok(answer.map(drop)?),
     }
-}
-
-/// Says so if a proposal or a protection would raise the feature level. With `asks`, a person must agree.
-pub(crate) async fn confirm_raised_level(client: &Client, asks: bool) -> anyhow::Result<()> {
-    const RAISES: &str =
-        "this raises the feature level of the cluster, so that no node can go back to a version before 0.5.0";
-    // The command itself explains a server that refuses or is too old.
-    match client.protections().await {
-        Ok(list) if list.raises_level && asks => ask_or_warn(RAISES)?,
-        Ok(list) if list.raises_level => note(RAISES),
-        _ => {}
-    }
-    Ok(())
 }

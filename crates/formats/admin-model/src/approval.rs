@@ -28,9 +28,6 @@ pub struct ProtectionList {
     pub protections: Vec<ConfigProtection>,
     /// Whether a Nacos is linked. Its changes arrive without a review.
     pub is_linked: bool,
-    /// Whether a protection or a proposal would raise the feature level. Servers before version 0.6.0 leave it out.
-    #[serde(default)]
-    pub raises_level: bool,
 }
 
 /// What a protection affects.

@@ -109,7 +109,7 @@ pub struct ConfigLimits {
     /// The setting `naming.relaxed_names`. Servers before version 0.6.0 leave it out.
     #[serde(default)]
     pub relaxed_names: bool,
-    /// Whether the cluster has feature level 7, without which that setting has no effect.
+    /// Always true. The command line of the previous release reads it.
     #[serde(default)]
     pub level_allows_relaxed_names: bool,
 }
@@ -117,7 +117,7 @@ pub struct ConfigLimits {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ConfigHistory {
-    /// False until the cluster has feature level 3.
+    /// Always true. The command line of the previous release reads it.
     pub is_kept: bool,
     /// The newest first, without contents.
     pub writes: Vec<ConfigWrite>,
@@ -292,7 +292,7 @@ impl ListedConfig {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
 pub struct AnnotatedHistory {
-    /// False until the cluster has feature level 3.
+    /// Always true. The command line of the previous release reads it.
     pub is_kept: bool,
     /// The newest first, without contents.
     pub writes: Vec<AnnotatedWrite>,

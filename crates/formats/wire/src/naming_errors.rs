@@ -22,5 +22,5 @@ pub fn metadata_too_long(chars_max: usize) -> Refusal {
 
 /// Nacos's text, and what an operator can do.
 pub fn refused_name(refused: &RefusedName) -> String {
-    format!("{} ({})", Refusal::from(refused.why.clone()), refused.remedy)
+    format!("{} ({})", Refusal::from(refused.why.clone()), RefusedName::REMEDY)
 }

@@ -115,12 +115,6 @@ impl OAuthClientEdit {
         self.keys.as_ref().is_some_and(|keys| !keys.is_empty())
     }
 
-    /// Whether it stores something that binaries below feature level 3 would drop, or would check without a limit.
-    pub(crate) fn needs_third_level(&self) -> bool {
-        let has_authorities = self.authorities.as_ref().is_some_and(|names| !names.is_empty());
-        has_authorities || self.any_scope == Some(true) || self.secret.is_some()
-    }
-
     pub(crate) fn check(&self) -> Result<(), AccountError> {
         check_names(self.roles.as_deref(), "role", "roles of a client")?;
         check_names(

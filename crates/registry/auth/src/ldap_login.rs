@@ -7,7 +7,6 @@ use crate::login::{REFUSAL_TAKES, count};
 use crate::people::{person_of, user_of};
 use crate::records::{USERS, UserRecord};
 use crate::{LoginError, Mode, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
-use muster_consensus::Level;
 use muster_ldap::{Connection, Entry, fold};
 use std::net::IpAddr;
 use std::pin::Pin;
@@ -199,9 +198,6 @@ impl Auth {
         let groups = connection.groups_of(&entry, person_of(user).unwrap_or(user)).await?;
         drop(connection);
         let roles = ldap.roles_of(&groups);
-        if roles.is_empty() && !self.may_store_without_group(&users) {
-            return Err(LoginError::NoRole(user.clone()));
-        }
         let entered = self.enter_person(user, others, roles, attempt.source, attempt.deadline);
         let Some(password_set_ms) = entered.await.map_err(LoginError::NoKey)? else {
             return Ok(Verdict::Wrong(account));
@@ -245,13 +241,6 @@ impl Auth {
         users
             .split_first()
             .ok_or("the entry shows no value of ldap.user_attribute that names only this person")
-    }
-
-    /// Below feature level 5, storing a person finishes the upgrade. Somebody who may do nothing must not decide that.
-    fn may_store_without_group(&self, users: &[String]) -> bool {
-        let accounts = &self.inner.accounts;
-        let has_role = |user: &String| accounts.user(user).is_some_and(|record| !record.roles.is_empty());
-        accounts.persistent.certain_level() >= Level::FIFTH || users.iter().any(has_role)
     }
 
     /// Returns the users that stand for this person, beginning with the one that the person logs in as. That one may not exist yet.

@@ -11,7 +11,6 @@ use crate::people::{NO_PASSWORD, is_own_hash, user_of};
 use crate::records::{DirectoryRecord, PasswordRecord, USERS, UserRecord, password_key, user_key};
 use crate::users::USERS_MAX;
 use crate::{AccountError, AuditEvent, Outcome, metrics, table};
-use muster_consensus::Level;
 use muster_ldap::fold;
 use muster_model::{AuditAction, Principal};
 use muster_runtime::TaskKind;
@@ -113,8 +112,6 @@ impl Auth {
             return Ok(Some(held.password_set_ms));
         }
         let deadline = deadline.min(self.inner.clock.now() + WRITE_WITHIN);
-        // A member before 0.4.0 would drop the new field, and let the person set a password.
-        accounts.persistent.require(Level::FIFTH, deadline).await?;
         let now_ms = self.inner.clock.trusted_ms();
         let entered = table::change(&accounts.persistent, deadline, |draft| {
             let password: Option<PasswordRecord> = draft.read(&password_key(user));

@@ -105,7 +105,6 @@ pub use oauth::{AccessToken, AuthenticatedClient, TokenRequest};
 pub use password::generate_password;
 pub use provider_login::{Callback, ProviderRedirect};
 pub use records::{ADMIN_ROLE, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
-pub use roles::level_of_roles;
 pub use rotation::{KEEP_DEFAULT, OldLogins};
 pub use running_clients::{LoginState, RunningClient};
 pub use secret::{TokenSecret, TokenSecretError, UnsafeTokenSecret};

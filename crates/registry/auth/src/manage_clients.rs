@@ -3,7 +3,6 @@
 use crate::auth::Auth;
 use crate::clients::{ChosenSecret, OAuthClient, OAuthClientEdit, check_id};
 use crate::{AccountError, Request, password};
-use muster_consensus::Level;
 use muster_model::AuditAction;
 use std::time::Instant;
 
@@ -57,17 +56,13 @@ impl Auth {
         self.recorded(request, action, id.to_owned(), edited.await)
     }
 
-    /// Checks the changes of a client, and that all members understand them. Returns the hash of the chosen secret.
+    /// Checks the changes of a client. Returns the hash of the chosen secret.
     async fn prepare_edit(&self, edit: &OAuthClientEdit, deadline: Instant) -> Result<Option<String>, AccountError> {
         edit.check()?;
-        let hash = match &edit.secret {
-            Some(secret) => Some(self.chosen_hash(secret, deadline).await?),
-            None => None,
-        };
-        if edit.needs_third_level() {
-            self.inner.accounts.persistent.require(Level::THIRD, deadline).await?;
+        match &edit.secret {
+            Some(secret) => self.chosen_hash(secret, deadline).await.map(Some),
+            None => Ok(None),
         }
-        Ok(hash)
     }
 
     /// Returns a new secret for an OAuth2 client. The one before stays valid, unless the new one `ends_others`: then all tokens of the
@@ -91,12 +86,7 @@ impl Auth {
         secret: &ChosenSecret,
         ends_others: bool,
     ) -> Result<(), AccountError> {
-        let hash = async {
-            let hash = self.chosen_hash(secret, request.deadline).await?;
-            let persistent = &self.inner.accounts.persistent;
-            persistent.require(Level::THIRD, request.deadline).await?;
-            Ok(hash)
-        };
+        let hash = self.chosen_hash(secret, request.deadline);
         self.add_secret(request, id, hash, ends_others).await
     }
 

@@ -1,4 +1,4 @@
-// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: d898a98fffdd9cfc
+// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: bc296ec07b60039c
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -13,7 +13,7 @@ pub(crate) struct UserRecord {
     /// Set since a person of the LDAP directory has logged in as this user. From feature level 5.
     #[prost(message, optional, tag = "3")]
     pub directory: ::core::option::Option<DirectoryRecord>,
-    /// Earlier passwords that still log in. Versions before 0.6.0 ignore them, and drop them when they change the user.
+    /// Earlier passwords that still log in.
     #[prost(message, repeated, tag = "4")]
     pub kept: ::prost::alloc::vec::Vec<KeptPasswordRecord>,
 }

@@ -6,10 +6,7 @@ use crate::records::{
     ADMIN_ROLE, ClientRecord, PermissionRecord, ROLES, RoleRecord, UserRecord, client_key, role_key, user_key,
 };
 use crate::table::{self, Draft};
-use muster_consensus::Level;
 use muster_model::Permission;
-use muster_persistent::SavedState;
-use prost::Message;
 use std::slice;
 use std::time::Instant;
 
@@ -94,27 +91,9 @@ impl Accounts {
         }
     }
 
-    /// Checks permissions, and returns them in a form that all members understand.
-    ///
-    /// Nacos lists a resource as it was written. But a spelling is no reason to raise the feature level, which ends the way back.
-    async fn prepare(&self, grants: &[Grant], deadline: Instant) -> Result<Vec<PermissionRecord>, AccountError> {
-        grants.iter().try_for_each(Grant::check)?;
-        let keeps_spelling = self.persistent.certain_level() >= Level::SEVENTH;
-        let record = |grant: &Grant| PermissionRecord {
-            resource: match keeps_spelling {
-                true => grant.resource.clone(),
-                false => Permission::long_form(&grant.resource).into_owned(),
-            },
-            action: grant.plain_action().to_owned(),
-        };
-        let records: Vec<_> = grants.iter().map(record).collect();
-        self.persistent.require(level_of(&records), deadline).await?;
-        Ok(records)
-    }
-
     /// Adds a permission to a role. Does nothing if the role has it.
     pub(crate) async fn add_permission(&self, grant: &Grant, deadline: Instant) -> Result<(), AccountError> {
-        let added = self.prepare(slice::from_ref(grant), deadline).await?;
+        let added = records_of(slice::from_ref(grant))?;
         table::change(&self.persistent, deadline, |draft| {
             let mut record = self.read_role(draft, &grant.role)?;
             if record.permissions.iter().any(|held| is_same(held, grant)) {
@@ -140,7 +119,7 @@ impl Accounts {
         if grants.len() > PERMISSIONS_PER_ROLE_MAX {
             return Err(full("permissions of a role", PERMISSIONS_PER_ROLE_MAX));
         }
-        let permissions = self.prepare(grants, deadline).await?;
+        let permissions = records_of(grants)?;
         let record = RoleRecord { permissions };
         let to_grant = |permission: PermissionRecord| Grant {
             role: role.to_owned(),
@@ -241,21 +220,14 @@ impl Grant {
     }
 }
 
-/// Returns the feature level at which all members understand these permissions.
-fn level_of(permissions: &[PermissionRecord]) -> Level {
-    match permissions.iter().any(|it| Permission::needs_level_7(&it.resource)) {
-        true => Level::SEVENTH,
-        false => Level::FIRST,
-    }
-}
-
-/// Returns the feature level at which all members understand the roles of a backup.
-pub fn level_of_roles(saved: &SavedState) -> Level {
-    let roles = saved.values(ROLES).filter_map(|value| RoleRecord::decode(value).ok());
-    roles
-        .map(|role| level_of(&role.permissions))
-        .max()
-        .unwrap_or(Level::FIRST)
+/// Checks permissions, and returns their records. As in Nacos, a resource keeps its spelling.
+fn records_of(grants: &[Grant]) -> Result<Vec<PermissionRecord>, AccountError> {
+    grants.iter().try_for_each(Grant::check)?;
+    let record = |grant: &Grant| PermissionRecord {
+        resource: grant.resource.clone(),
+        action: grant.plain_action().to_owned(),
+    };
+    Ok(grants.iter().map(record).collect())
 }
 
 /// `dev:*` and `dev:*:*` are one permission, so either spelling takes it away.

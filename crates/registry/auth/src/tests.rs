@@ -16,8 +16,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt;
 use futures_util::future::join_all;
-use muster_consensus::{Level, MemberLevel};
-use muster_model::{Access, Action, Caller, ChangeSink, MemberId, Principal, Resource, ServiceKey, Trace};
+use muster_model::{Access, Action, Caller, ChangeSink, Principal, Resource, ServiceKey, Trace};
 use muster_persistent::Persistent;
 use muster_persistent::testing::InstantGroup;
 use muster_runtime::{Clock, HybridClock, Shutdown, Tasks};
@@ -789,31 +788,6 @@ async fn a_user_or_a_role_is_saved_as_a_whole_or_not_at_all() {
     assert_eq!(auth.grants(&admin).unwrap(), granted);
     auth.set_permissions(&admin, "dev", &granted[1..]).await.unwrap();
     assert_eq!(auth.grants(&admin).unwrap(), granted[1..]);
-}
-
-#[tokio::test]
-async fn no_spelling_of_a_permission_and_no_refused_change_raises_the_feature_level() {
-    let clock = Clock::manual(1_800_000_000_000);
-    let (persistent, group) = InstantGroup::open(HybridClock::new(clock.clone()), Arc::new(Nobody));
-    let (id, level) = (MemberId(1), Some(Level::NEWEST));
-    group.set_members(vec![MemberLevel { id, level }]);
-    let member = Member::on(persistent, Config::default(), clock);
-    member
-        .persistent
-        .require(Level::SIXTH, member.deadline())
-        .await
-        .unwrap();
-    let (auth, admin) = (&member.auth, member.request(Caller::unrestricted()));
-
-    let (short, with_slash) = (grant("dev", "dev:*", "wr"), grant("dev", "dev:team/a:*", "r"));
-    auth.set_permissions(&admin, "dev", &[short]).await.unwrap();
-    assert_eq!(auth.grants(&admin).unwrap(), [grant("dev", "dev:*:*", "rw")]);
-    let wrong = [with_slash.clone(), grant("dev", "dev", "r")];
-    assert!(auth.set_permissions(&admin, "dev", &wrong).await.is_err());
-    assert_eq!(member.persistent.certain_level(), Level::SIXTH);
-
-    auth.add_permission(&admin, &with_slash).await.unwrap();
-    assert_eq!(member.persistent.certain_level(), Level::SEVENTH);
 }
 
 #[tokio::test]

@@ -44,8 +44,6 @@ pub enum ApprovalError {
     TooManyProposals { count: usize, bytes: u64 },
     #[error("a cluster can have {count} drafts, with {bytes} bytes in all; publish, reject or withdraw some first")]
     TooManyDrafts { count: usize, bytes: u64 },
-    #[error("until an administrator runs `muster cluster finish-upgrade`, only those who may write can propose")]
-    UpgradeUnfinished,
     #[error("nobody may approve their own proposal")]
     OwnProposal,
     #[error("the proposal was made without a login, so nobody counts as a second person; propose it again")]
@@ -74,7 +72,6 @@ impl HasKind for ApprovalError {
             Self::NotEnforced => ErrorKind::ProtectionNeedsLogins,
             Self::UnknownRole { .. } => ErrorKind::ProtectionRoleUnused,
             Self::EmergencyWithoutNote => ErrorKind::EmergencyWithoutNote,
-            Self::UpgradeUnfinished => ErrorKind::UpgradeNeeded,
             Self::OwnProposal => ErrorKind::OwnProposal,
             Self::AuthorUnknown => ErrorKind::ProposalWithoutAuthor,
             Self::NotReviewer { .. } => ErrorKind::NotReviewer,

@@ -151,12 +151,8 @@ impl Store {
         }
     }
 
-    /// The id of the cluster. Each cluster has one from feature level 5 on.
+    /// The id of the cluster. It has one before its first write.
     pub fn cluster_id(&self) -> Option<String> {
-        // A site has its id earlier. An import that knows the id writes notes, which must not raise the level.
-        if !self.persistent().keeps_config_notes() {
-            return None;
-        }
         let table = self.persistent().table();
         String::from_utf8(table.get(muster_persistent::CLUSTER_ID_KEY)?.value.to_vec()).ok()
     }
@@ -292,7 +288,9 @@ impl Store {
     }
 
     pub(crate) fn name_policy(&self) -> NamePolicy {
-        self.persistent().name_policy(self.limits().relaxed_names)
+        NamePolicy {
+            is_relaxed: self.limits().relaxed_names,
+        }
     }
 
     /// Checks that this node takes publications in the namespace of `key`.

@@ -14,22 +14,14 @@ pub(crate) struct Admission<'a> {
 }
 
 impl<'a> Admission<'a> {
-    /// For the copy. A link of an earlier release runs below the newest feature level.
-    pub(crate) fn now(node: &'a Node) -> Self {
+    pub(crate) fn of(node: &'a Node) -> Self {
         let policy = node.parts.naming.name_policy();
         Self { node, policy }
     }
 
-    /// For the plan. `start` finishes the upgrade before it copies.
-    pub(crate) fn after_start(node: &'a Node) -> Self {
-        let mut admission = Self::now(node);
-        admission.policy.is_upgraded = true;
-        admission
-    }
-
     pub(crate) fn namespace(self, id: &str, info: &NamespaceInfo) -> Result<(), String> {
         let id = NamespaceId::parse(id).map_err(refusal_of_name)?;
-        let checked = self.node.parts.naming.check_namespace(&id, info, self.policy);
+        let checked = self.node.parts.naming.check_namespace(&id, info);
         checked.map_err(refusal_of_name)
     }
 
@@ -44,20 +36,12 @@ impl<'a> Admission<'a> {
     }
 
     pub(crate) fn instance(self, service: &ServiceKey, instance: &Instance) -> Result<(), String> {
-        let checked = self
-            .node
-            .parts
-            .naming
-            .check_registration(service, instance, self.policy);
+        let checked = self.node.parts.naming.check_registration(service, instance);
         checked.map_err(|error| refusal(&instance.key, &error))
     }
 
     pub(crate) fn settings(self, parsed: &Result<ServiceSettings, String>) -> Result<&ServiceSettings, String> {
         let settings = parsed.as_ref().map_err(String::clone)?;
-        // The write would raise the feature level, which only an operator may do.
-        if settings.needs_level_7() && !self.policy.is_upgraded {
-            return Err("the headers of its health check need `muster cluster finish-upgrade`".to_owned());
-        }
         let checked = self.node.parts.naming.check_settings(settings);
         checked
             .map(|()| settings)

@@ -89,7 +89,7 @@ impl Link {
             return Err(Error::Failed(plan.obstacles.join("; ")));
         }
         let persistent = &node.parts.persistent;
-        finish_upgrade(node).await?;
+        persistent.read_barrier(node.deadline()).await.map_err(Error::failed)?;
         let mut record = source.record();
         record.members = source.topology().urls;
         let known = Record::stored(persistent);
@@ -115,7 +115,6 @@ impl Link {
         let record = record.with_login(user, password)?;
         let source = node.source(record.clone())?;
         source.connect_any().await?.accounts().await?;
-        finish_upgrade(node).await?;
         store(node, record, Some(revision), source.last_token()).await
     }
 
@@ -260,20 +259,6 @@ fn check_unneeded(report: &MigrationReport) -> Result<(), Error> {
             "the link is still needed, unless you force its end; {text}"
         ))),
     }
-}
-
-/// A member of an earlier release would list no copies, and could not read the password.
-async fn finish_upgrade(node: &Node) -> Result<(), Error> {
-    let persistent = &node.parts.persistent;
-    persistent
-        .finish_upgrade(node.deadline())
-        .await
-        .map_err(Error::failed)?;
-    persistent
-        .read_barrier(node.deadline())
-        .await
-        .map(drop)
-        .map_err(Error::failed)
 }
 
 async fn stored_record(node: &Node) -> Result<(Record, u64), Error> {

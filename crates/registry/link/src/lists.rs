@@ -15,7 +15,7 @@ pub(crate) fn note_service(
     [namespace, group, name]: [&str; 3],
     fingerprint: Option<u64>,
 ) -> Option<(String, String)> {
-    let key = match Admission::now(&reader.node).service_key([namespace, group, name]) {
+    let key = match Admission::of(&reader.node).service_key([namespace, group, name]) {
         Ok(key) => key,
         Err(why) => return Some((format!("{namespace}/{group}@@{name}"), why)),
     };
@@ -74,7 +74,7 @@ pub(crate) async fn configs(link: Connection<'_>) -> Result<(), Error> {
 
 /// Returns the key, or why muster refuses it.
 fn admitted(link: Connection<'_>, key: ConfigKey) -> Result<ConfigKey, String> {
-    let Err(why) = Admission::now(link.node).config_key(&key) else {
+    let Err(why) = Admission::of(link.node).config_key(&key) else {
         return Ok(key);
     };
     // What was copied under other settings stays in the list. Otherwise it would look deleted at Nacos.

@@ -157,7 +157,7 @@ fn accepted(
     }
     // A persistent instance that is left out here would look deleted at Nacos. It is checked when it is written.
     if instance.kind == Kind::Ephemeral {
-        Admission::now(link.node).instance(service, &instance)?;
+        Admission::of(link.node).instance(service, &instance)?;
     }
     Ok(instance)
 }

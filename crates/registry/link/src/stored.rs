@@ -73,7 +73,7 @@ pub(crate) async fn settings(
             .replace(MergeBase::of(base), persistent, link.node.deadline())
             .await;
     };
-    let settings = Admission::now(link.node).settings(settings).map_err(Error::Failed)?;
+    let settings = Admission::of(link.node).settings(settings).map_err(Error::Failed)?;
     let digest = settings_digest(settings);
     let digest = digest.as_deref();
     let is_watched = link.reader.with_service(service, |state| state.are_settings_watched);
@@ -226,7 +226,7 @@ async fn instance(
             }
             Step::ToMuster | Step::Conflict => {
                 if let Some(new) = &nacos {
-                    Admission::now(node).instance(service, new).map_err(Error::Failed)?;
+                    Admission::of(node).instance(service, new).map_err(Error::Failed)?;
                 }
                 to_muster(link, service, muster, nacos).await.map_err(Error::failed)?;
                 metrics::written(Side::Muster);

@@ -47,14 +47,9 @@ impl Naming {
     /// Checks the permission to write.
     ///
     /// # Errors
-    /// [`Error::Denied`], and [`Error::Name`] for a relaxed name that a member may not understand.
+    /// [`Error::Denied`].
     pub fn check_write(&self, context: &Context, resource: Resource<'_>) -> Result<(), Error> {
-        self.rights().check_write(context, resource)?;
-        match resource {
-            // Even a removal is sent to the other members.
-            Resource::Service(service) if !self.name_policy().is_upgraded => self.check_name(service),
-            _ => Ok(()),
-        }
+        Ok(self.rights().check_write(context, resource)?)
     }
 
     /// Checks the permission to change what belongs to the whole cluster.

@@ -2,7 +2,7 @@
 
 use crate::copies::Copies;
 use crate::{Context, Error, Naming};
-use muster_model::{Editor, Instance, InstanceEdit, InstanceKey, Kind, MetadataEdit, NamePolicy, Origin, ServiceKey};
+use muster_model::{Editor, Instance, InstanceEdit, InstanceKey, Kind, MetadataEdit, Origin, ServiceKey};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -45,22 +45,17 @@ impl Naming {
         self.model().mark(service, None);
     }
 
-    /// Checks that a client could register this instance under `policy`.
+    /// Checks that a client could register this instance.
     ///
     /// # Errors
     /// [`Error::Timings`], [`Error::MetadataTooLong`], [`Error::KindMismatch`], [`Error::Name`], [`Error::Full`].
-    pub fn check_registration(
-        &self,
-        service: &ServiceKey,
-        instance: &Instance,
-        policy: NamePolicy,
-    ) -> Result<(), Error> {
+    pub fn check_registration(&self, service: &ServiceKey, instance: &Instance) -> Result<(), Error> {
         self.config().check_instance(instance)?;
         // The copy of an ephemeral instance is not stored, so it can stand beside either kind.
         if instance.kind == Kind::Persistent {
             self.refuse_other_kind(service, Kind::Persistent)?;
         }
-        policy.check(service.check_plain())?;
+        self.check_name(service)?;
         self.model().room_for(service)
     }
 
@@ -87,7 +82,7 @@ impl Naming {
     /// # Errors
     /// [`Error::InstanceNotFound`], [`Error::MetadataTooLong`], [`Error::Timings`].
     pub fn take_edit_of_copy(&self, context: &Context, service: &ServiceKey, copy: &Instance) -> Result<(), Error> {
-        self.check_registration(service, &copy.with_origin(Origin::Nacos), self.name_policy())?;
+        self.check_registration(service, &copy.with_origin(Origin::Nacos))?;
         let edit = InstanceEdit {
             enabled: Some(copy.enabled),
             weight: Some(copy.weight),

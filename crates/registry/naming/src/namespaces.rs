@@ -4,7 +4,7 @@ use crate::metrics::REQUESTS;
 use crate::proto::InfoRecord;
 use crate::{Context, Error, Naming, rules};
 use bytes::Bytes;
-use muster_model::{AuditAction, ErrorKind, NamePolicy, NamespaceId, NamespaceInfo};
+use muster_model::{AuditAction, ErrorKind, NamespaceId, NamespaceInfo};
 use muster_persistent::{Rejection, Transaction, WriteError};
 use prost::Message;
 use std::collections::BTreeMap;
@@ -145,14 +145,14 @@ impl Naming {
     ///
     /// # Errors
     /// [`Error::Name`], [`Error::BadNamespace`].
-    pub fn check_namespace(&self, id: &NamespaceId, info: &NamespaceInfo, policy: NamePolicy) -> Result<(), Error> {
-        policy.check(id.check_plain())?;
+    pub fn check_namespace(&self, id: &NamespaceId, info: &NamespaceInfo) -> Result<(), Error> {
+        self.name_policy().check(id.check_plain())?;
         rules::check_namespace(id, info)
     }
 
     async fn create_info(&self, context: &Context, id: &NamespaceId, info: NamespaceInfo) -> Result<(), Error> {
         self.check_administration(context)?;
-        self.check_namespace(id, &info, self.name_policy())?;
+        self.check_namespace(id, &info)?;
         if *id == NamespaceId::public() {
             return Err(Error::NamespaceExists(id.clone()));
         }

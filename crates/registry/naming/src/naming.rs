@@ -92,7 +92,9 @@ impl Naming {
     }
 
     pub fn name_policy(&self) -> NamePolicy {
-        self.persistent().name_policy(self.config().relaxed_names)
+        NamePolicy {
+            is_relaxed: self.config().relaxed_names,
+        }
     }
 
     /// Checks that this node takes registrations for a service with this name.

@@ -73,12 +73,6 @@ impl Sites {
         if sources.all.len() > SITES_MAX {
             return Err(Error::Failed(format!("a cluster reads at most {SITES_MAX} sites")));
         }
-        // A member of an earlier release would list no copies, and let clients change followed configurations.
-        parts
-            .persistent
-            .finish_upgrade(parts.deadline())
-            .await
-            .map_err(Error::failed)?;
         sources.store(parts, removals).await?;
         self.wait_until(&name, |site| site.is_connected && is_compared(site))
             .await

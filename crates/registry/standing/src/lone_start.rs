@@ -39,7 +39,7 @@ pub enum Verdict {
 pub enum Exclusion {
     /// This member is ready, and does not count the node as a member.
     Removed { told_by: MemberId },
-    /// The settings keep the node apart from these members, which are a majority. Each comes with the reason.
+    /// Settings or releases keep the node apart from these members, which are a majority. Each comes with the reason.
     Mismatch(Vec<(MemberId, String)>),
 }
 
@@ -81,7 +81,7 @@ impl fmt::Display for Exclusion {
                 for (member, reason) in members {
                     write!(f, ". Member {member}: {reason}")?;
                 }
-                f.write_str(". Correct the settings")?;
+                f.write_str(". Correct that")?;
             }
         }
         f.write_str("; only if no other member can serve, start this node once with --force-open")

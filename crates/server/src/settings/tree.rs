@@ -225,7 +225,7 @@ section! {
         /// such clients see the passwords. Only for old applications.
         password_grant: bool = false,
         /// Give the JSON Web Tokens of OAuth2 clients the type `JWT`, which Spring Security expects by default, and not `at+jwt`, which
-        /// RFC 9068 demands. Nodes before 0.2.0 refuse such tokens.
+        /// RFC 9068 demands.
         plain_jwt_type: bool = false,
         /// Other servers whose tokens are accepted (OpenID Connect), each as a section `[[access.issuers]]`. Use the same on all
         /// nodes.

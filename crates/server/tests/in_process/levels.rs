@@ -62,34 +62,34 @@ async fn publish(core: &Core, key: &str) -> Result<(), String> {
 }
 
 #[test]
-fn nodes_can_go_back_until_a_write_needs_the_new_level() {
-    let (old, new) = (Level::FIRST, Level::NEWEST);
+fn nodes_can_go_back_until_the_upgrade_is_finished() {
+    let (old, new) = (Level::PREVIOUS, Level::NEWEST);
     let disks: Vec<_> = (1..=3).map(FaultyDisk::new).collect();
     keep_to_one_thread(true);
-    let is_refused = async |cores: &[Core]| {
-        let refused = publish(&cores[0], "test/a").await.unwrap_err();
+    let finish = async |core: &Core| core.naming.finish_upgrade(&context(SOON)).await;
+    let is_not_finished = async |cores: &[Core]| {
+        let refused = finish(&cores[0]).await.unwrap_err().to_string();
         assert!(
-            refused.ends_with("upgrade member 3, which knows only level 1"),
+            refused.ends_with("upgrade member 3, which knows only level 7"),
             "{refused}"
         );
     };
-    run(&disks, &[new, new, old], is_refused).unwrap();
-    let sets_a_switch = async |cores: &[Core]| {
-        let set = cores[0]
-            .persistent
-            .set_switch("test", Some("1".to_owned()), context(SOON).deadline);
-        set.await.unwrap();
-    };
-    run(&disks, &[new, new, new], sets_a_switch).unwrap();
-    run(&disks, &[new, new, old], is_refused).unwrap();
-    let is_written = async |cores: &[Core]| {
+    run(&disks, &[new, new, old], is_not_finished).unwrap();
+    let writes = async |cores: &[Core]| {
         publish(&cores[0], "test/a").await.unwrap();
+        let (name, added) = (service("Order Service"), instance(1, Kind::Persistent));
+        cores[1].naming.register(&context(SOON), &name, added).await.unwrap();
+    };
+    run(&disks, &[new, new, new], writes).unwrap();
+    run(&disks, &[new, new, old], is_not_finished).unwrap();
+    let is_finished = async |cores: &[Core]| {
+        finish(&cores[0]).await.unwrap();
         // Until every node has it on its disk.
         tokio::time::sleep(Duration::from_secs(6)).await;
     };
-    run(&disks, &[new, new, new], is_written).unwrap();
+    run(&disks, &[new, new, new], is_finished).unwrap();
     let refused = run(&disks, &[new, new, old], async |_| {}).unwrap_err();
-    assert!(refused.to_string().contains("feature level 2"), "{refused:#}");
+    assert!(refused.to_string().contains("feature level 8"), "{refused:#}");
 }
 
 #[test]
@@ -102,37 +102,4 @@ fn a_new_cluster_has_the_newest_level_when_it_is_ready() {
         }
     };
     run(&disks, &[Level::NEWEST; 3], is_newest).unwrap();
-}
-
-#[test]
-fn no_relaxed_name_reaches_a_member_of_level_6_or_ends_the_way_back() {
-    let disks: Vec<_> = (1..=3).map(FaultyDisk::new).collect();
-    keep_to_one_thread(true);
-    let relaxed = service("Order Service");
-    let is_refused = async |cores: &[Core]| {
-        let (naming, context) = (&cores[0].naming, context(SOON));
-        for kind in [Kind::Ephemeral, Kind::Persistent] {
-            let added = instance(1, kind);
-            naming
-                .deregister(&context, &relaxed, &added.key, kind)
-                .await
-                .unwrap_err();
-            let refused = naming.register(&context, &relaxed, added).await.unwrap_err();
-            assert!(refused.to_string().contains("finish-upgrade"), "{refused}");
-        }
-        assert_eq!(cores[0].persistent.certain_level(), Level::SIXTH);
-    };
-    run(&disks, &[Level::NEWEST, Level::NEWEST, Level::SIXTH], is_refused).unwrap();
-    let is_taken_after_the_upgrade = async |cores: &[Core]| {
-        is_refused(cores).await;
-        let (naming, context) = (&cores[0].naming, context(SOON));
-        naming.finish_upgrade(&context).await.unwrap();
-        naming
-            .register(&context, &relaxed, instance(1, Kind::Ephemeral))
-            .await
-            .unwrap();
-        tokio::time::sleep(SOON).await;
-        assert_eq!(cores[2].naming.snapshot(&context, &relaxed).unwrap().instances.len(), 1);
-    };
-    run(&disks, &[Level::NEWEST; 3], is_taken_after_the_upgrade).unwrap();
 }

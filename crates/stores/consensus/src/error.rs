@@ -25,8 +25,8 @@ pub enum ProposeError {
         list(members)
     )]
     DiskFull { members: Vec<MemberId> },
-    /// Nothing was done, because these members are not known to understand the command.
-    #[error("this write needs feature level {needed} on all members: {}", advice(members))]
+    /// Nothing was done, because the cluster lacks a level. These members keep it from rising; without any, only the operator does.
+    #[error("this write needs feature level {needed}: {}", advice(members))]
     UpgradeNeeded { needed: Level, members: Vec<MemberLevel> },
     /// Nothing was done, because this member is stopping or has stopped.
     #[error("this node does not take part in consensus: {0}")]
@@ -54,7 +54,10 @@ fn list(members: &[MemberId]) -> String {
 }
 
 fn advice(members: &[MemberLevel]) -> String {
-    let advice = members.iter().map(|MemberLevel { id, level }| match level {
+    if members.is_empty() {
+        return "run `muster cluster finish-upgrade`".to_owned();
+    }
+    let advice = members.iter().map(|MemberLevel { id, level, .. }| match level {
         Some(level) => format!("upgrade member {id}, which knows only level {level}"),
         None => format!("start or remove member {id}, which does not answer"),
     });

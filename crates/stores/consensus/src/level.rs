@@ -1,6 +1,6 @@
 //! Feature levels: which commands a binary understands, and which ones a cluster uses (docs/adr/019-feature-level.md).
 
-use muster_model::MemberId;
+use muster_model::{MemberId, Release};
 use std::fmt;
 
 /// A set of commands. Each level contains the lower ones. The numbers are stored and sent.
@@ -8,22 +8,12 @@ use std::fmt;
 pub struct Level(pub u32);
 
 impl Level {
-    /// The first release, commit `46b4f80`. It does not report its level.
+    /// The level of a state that records none.
     pub const FIRST: Self = Self(1);
-    /// The second release, commit `ddcb051d`. It does not report its level.
-    pub const SECOND: Self = Self(2);
-    /// From this level on, a member reports its level, and stops at an entry that it does not understand.
-    pub const THIRD: Self = Self(3);
-    /// Version 0.3.0.
-    pub const FOURTH: Self = Self(4);
-    /// Version 0.4.0. The cluster has an id.
-    pub const FIFTH: Self = Self(5);
-    /// Version 0.5.0. A persistent instance can have an id that its client has chosen, and the largest histories shrink first.
-    pub const SIXTH: Self = Self(6);
-    /// Version 0.6.0. Relaxed names, short resources of permissions, and the header `Host` in health checks.
-    pub const SEVENTH: Self = Self(7);
-    /// The level of this binary.
-    pub const NEWEST: Self = Self::SEVENTH;
+    /// The highest level of the previous release. This binary writes at no lower one, and raises a cluster to it by itself.
+    pub const PREVIOUS: Self = Self(7);
+    /// The level of this binary. Only a new cluster and `finish-upgrade` reach it.
+    pub const NEWEST: Self = Self(8);
 
     /// Reads a field of a message. It is 0 if the sender does not report its level.
     pub(crate) fn reported(number: u32) -> Option<Self> {
@@ -37,10 +27,16 @@ impl fmt::Display for Level {
     }
 }
 
+/// Explains why a node with an empty folder is not admitted. Such a node exchanges no pings, which would name the release.
+pub(crate) fn too_old(who: &str) -> String {
+    format!("{who} runs a release before {}: upgrade it first", Release::PREVIOUS)
+}
+
 /// The highest level that a member knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct MemberLevel {
     pub id: MemberId,
+    pub is_voter: bool,
     /// `None` if the member does not answer.
     pub level: Option<Level>,
 }

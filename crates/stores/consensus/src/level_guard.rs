@@ -12,19 +12,17 @@ use crate::state_machine::StateMachine;
 use crate::wire::{self, NodeMessage, Operation, Outcome, Request, Response};
 use muster_model::MemberId;
 use muster_storage::{Disk, Identity};
-use muster_transport::{Error, Route, Transport};
+use muster_transport::{Route, Transport};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 /// Timeout for the question which level a member knows.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
-/// How the first release refuses an operation that it does not know.
-const FIRST_RELEASE_REFUSES: &str = "an unknown request";
 
 /// A member does not get entries.
 #[derive(Debug, thiserror::Error)]
@@ -59,8 +57,6 @@ pub(crate) struct LevelGuard {
     members: Mutex<BTreeMap<MemberId, Level>>,
     /// The level up to which the data folder is protected.
     protected: AtomicU32,
-    /// See [`LevelGuard::snapshot_needed_from`].
-    snapshot_from: AtomicU64,
     is_halted: AtomicBool,
 }
 
@@ -80,7 +76,6 @@ impl LevelGuard {
             fatal,
             members: Mutex::default(),
             protected: AtomicU32::new(Level::FIRST.0),
-            snapshot_from: AtomicU64::new(0),
             is_halted: AtomicBool::new(false),
         }
     }
@@ -88,8 +83,7 @@ impl LevelGuard {
     /// Checks the state that this member starts with, and protects its folder: a crash may have come in between.
     pub(crate) async fn start(&self) -> Result<(), StartError> {
         check_start(self.cluster(), self.known())?;
-        // The entry that has raised the level is not known any more.
-        self.protect_folder(1).await.map_err(|source| StartError::Io {
+        self.protect_folder().await.map_err(|source| StartError::Io {
             path: self.data_dir.clone(),
             source,
         })
@@ -154,8 +148,7 @@ impl LevelGuard {
 
     /// Asks a member for its level. Returns `None` if it does not answer.
     ///
-    /// The question is a request to move member 0, which never exists, so that the binaries that do not report their level
-    /// differ, too: the first release does not know the operation, and the second one declines it.
+    /// The question is a request to move member 0, which never exists.
     pub(crate) async fn ask(&self, member: MemberId) -> Option<Level> {
         if member == self.transport.local() {
             return Some(self.known());
@@ -167,13 +160,9 @@ impl LevelGuard {
         let call = self
             .transport
             .call(member, Route::RaftForward, wire::encode(&request), ANSWER_WITHIN);
-        match call.await {
-            Ok(body) => match wire::decode::<Response>(body).ok()?.into_outcome() {
-                Outcome::Level(level) => Some(Level(level)),
-                _ => Some(Level::SECOND),
-            },
-            Err(Error::Failed { text, .. }) if text.contains(FIRST_RELEASE_REFUSES) => Some(Level::FIRST),
-            Err(_) => None,
+        match wire::decode::<Response>(call.await.ok()?).ok()?.into_outcome() {
+            Outcome::Level(level) => Some(Level(level)),
+            _ => None,
         }
     }
 
@@ -191,26 +180,15 @@ impl LevelGuard {
         }
     }
 
-    /// Makes binaries that do not know the level of the state refuse the data folder. `index` is not before the entry that
-    /// has raised the level.
-    pub(crate) async fn protect_folder(&self, index: u64) -> io::Result<()> {
+    /// Makes binaries that do not know the level of the state refuse the data folder.
+    pub(crate) async fn protect_folder(&self) -> io::Result<()> {
         let level = self.cluster();
         if self.protected.fetch_max(level.0, Ordering::AcqRel) >= level.0 {
             return Ok(());
         }
         tracing::info!(%level, "feature level of the cluster");
-        if level == Level::SECOND {
-            self.snapshot_from.store(index, Ordering::Release);
-            return Ok(());
-        }
         let (disk, folder) = (self.disk.clone(), self.data_dir.clone());
         blocking(move || Identity::require_level(&*disk, &folder, level.0)).await
-    }
-
-    /// Returns the index that the newest snapshot must have reached. The first two releases read the same identity file, so
-    /// only a snapshot of level 2 makes the first one refuse a folder that the second one may use.
-    pub(crate) fn snapshot_needed_from(&self) -> u64 {
-        self.snapshot_from.load(Ordering::Acquire)
     }
 
     /// Stops this member for good, because only a newer binary understands what the cluster has sent.

@@ -1,4 +1,4 @@
-// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: bb75c2ab2d45e90d
+// Generated from proto/peer/consensus.proto by `cargo xtask proto`. Hash: c7ee3ea17b900898
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -44,8 +44,7 @@ pub(crate) struct NodeMessage {
     pub client_address: ::prost::alloc::string::String,
     #[prost(string, tag = "3")]
     pub peer_address: ::prost::alloc::string::String,
-    /// The marker of the data folder with which the member was added. 0 for a founder, and if a member before 0.7.0 has written or passed on
-    /// the membership.
+    /// The marker of the data folder with which the member was added. 0 for a founder, and in a log from before 0.7.0.
     #[prost(fixed64, tag = "90")]
     pub marker: u64,
 }
@@ -71,7 +70,7 @@ pub(crate) struct AppendRequestMessage {
     /// The feature level of the cluster; 0 from the first two releases.
     #[prost(uint32, tag = "20")]
     pub cluster_level: u32,
-    /// The marker of the receiver in the membership of the sender. A receiver with another data folder refuses the call. Since 0.7.0.
+    /// The marker of the receiver in the membership of the sender. A receiver with another data folder refuses the call.
     #[prost(fixed64, tag = "90")]
     pub to_marker: u64,
 }
@@ -87,10 +86,10 @@ pub(crate) struct AppendResponseMessage {
     /// The highest feature level that the follower knows; 0 from the first two releases.
     #[prost(uint32, tag = "20")]
     pub known_level: u32,
-    /// With a conflict. Without it, the leader bisects its log to find the last entry that the follower has. Since 0.6.0.
+    /// With a conflict. Without it, the leader bisects its log to find the last entry that the follower has.
     #[prost(message, optional, tag = "80")]
     pub hint: ::core::option::Option<ConflictHintMessage>,
-    /// The free disk space of the follower is below half of its reserve, so it accepts no entries. Since 0.7.0.
+    /// The free disk space of the follower is below half of its reserve, so it accepts no entries.
     #[prost(bool, tag = "90")]
     pub disk_is_critical: bool,
 }
@@ -108,7 +107,7 @@ pub(crate) struct VoteRequestMessage {
     pub last: ::core::option::Option<LogIdMessage>,
     #[prost(bool, tag = "3")]
     pub leadership_transfer: bool,
-    /// The sender is not the candidate, but passes on its request. Members before 0.4.0 refuse that.
+    /// The sender is not the candidate, but passes on its request.
     #[prost(bool, tag = "4")]
     pub is_relayed: bool,
     /// See `AppendRequestMessage`.
@@ -184,7 +183,7 @@ pub(crate) struct SnapshotResponseMessage {
     #[prost(message, optional, tag = "1")]
     pub vote: ::core::option::Option<VoteMessage>,
 }
-/// What a member reports in a probe, and in the answer to one. Members before 0.3.0 know no probes.
+/// What a member reports in a probe, and in the answer to one.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct Probe {
     #[prost(uint64, tag = "1")]
@@ -210,19 +209,19 @@ pub(crate) struct Probe {
     /// The sender counts the receiver as a voter.
     #[prost(bool, tag = "8")]
     pub is_for_voter: bool,
-    /// Calls work in both directions between the sender and a majority of the voters, which may include the leader. Since 0.4.0.
+    /// Calls work in both directions between the sender and a majority of the voters, which may include the leader.
     #[prost(bool, tag = "50")]
     pub talks_with_majority: bool,
-    /// The time since a majority last worked, as the sender has heard from any member. Since 0.4.0.
+    /// The time since a majority last worked, as the sender has heard from any member.
     #[prost(uint64, optional, tag = "51")]
     pub majority_worked_ms_ago: ::core::option::Option<u64>,
-    /// The time since the sender last had to wait for the CPU. Since 0.5.0.
+    /// The time since the sender last had to wait for the CPU.
     #[prost(uint64, optional, tag = "70")]
     pub paused_ms_ago: ::core::option::Option<u64>,
-    /// A probe of the sender to the leader was late, and the sender finds out whether that link loses packets. Since 0.5.0.
+    /// A probe of the sender to the leader was late, and the sender finds out whether that link loses packets.
     #[prost(bool, tag = "71")]
     pub examines_leader: bool,
-    /// The sender has had all committed writes at some time since its start, so it no longer waits to serve clients. Since 0.7.0.
+    /// The sender has had all committed writes at some time since its start, so it no longer waits to serve clients.
     #[prost(bool, tag = "90")]
     pub has_loaded: bool,
 }
@@ -267,21 +266,20 @@ pub mod request {
         /// before that index answers with `log_ends_at`.
         #[prost(message, tag = "30")]
         CompareState(super::StateHash),
-        /// Asks any member to pass on a request for a vote. Since 0.4.0.
+        /// Asks any member to pass on a request for a vote.
         #[prost(message, tag = "60")]
         RelayVote(super::RelayVote),
         /// Asks any member whether another process answers as the caller. The answer is `taken` or `member`.
         #[prost(message, tag = "50")]
         Claim(super::Claim),
-        /// Tells any member that the operator gives up the missing entries up to this one. Since 0.7.0.
+        /// Tells any member that the operator gives up the missing entries up to this one.
         #[prost(message, tag = "90")]
         GiveUpWrites(super::LogIdMessage),
     }
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct CheckMembership {
-    /// The marker of the caller's data folder. If another folder has replaced it, any member says so. A caller that sends a marker
-    /// gets `admission` instead of `not_a_member`. Since 0.7.0.
+    /// The marker of the caller's data folder. If another folder has replaced it, any member says so.
     #[prost(fixed64, tag = "90")]
     pub marker: u64,
 }
@@ -349,7 +347,7 @@ pub(crate) struct Readmit {
     /// See `HelloResponse`.
     #[prost(fixed64, tag = "50")]
     pub process: u64,
-    /// The caller understands the outcome `admission`. Since 0.7.0.
+    /// False only from a release that is too old.
     #[prost(bool, tag = "90")]
     pub knows_admission: bool,
 }
@@ -413,7 +411,7 @@ pub mod result_message {
         /// Not done, because another process answers as this member: its address.
         #[prost(string, tag = "50")]
         Taken(::prost::alloc::string::String),
-        /// The result of `readmit`, instead of `member` and `not_a_member`. Also that of `check_membership` for a caller that is no member.
+        /// The result of `readmit`. Also that of `check_membership` for a caller that is no member.
         #[prost(message, tag = "90")]
         Admission(super::Admission),
     }
@@ -447,10 +445,9 @@ pub(crate) struct HelloResponse {
     /// The highest feature level that this member knows.
     #[prost(uint32, tag = "20")]
     pub known_level: u32,
-    /// Members of version 0.1 do not send it, and neither does a member that is just appending entries.
+    /// Absent while the member is appending entries.
     #[prost(message, optional, tag = "40")]
     pub log_end: ::core::option::Option<LogEnd>,
-    /// Members before version 0.4 send none of the following fields.
     #[prost(fixed64, optional, tag = "50")]
     pub cluster_id: ::core::option::Option<u64>,
     /// All members are known to have that id.
@@ -468,10 +465,10 @@ pub(crate) struct HelloResponse {
     /// The log is empty.
     #[prost(bool, tag = "55")]
     pub is_empty: bool,
-    /// The id with which this member would found the cluster. Since 0.5.0.
+    /// The id with which this member would found the cluster.
     #[prost(fixed64, optional, tag = "70")]
     pub proposed_id: ::core::option::Option<u64>,
-    /// The member has not heard all founders, and only repeats the proposal of another one. Since 0.5.0.
+    /// The member has not heard all founders, and only repeats the proposal of another one.
     #[prost(bool, tag = "72")]
     pub is_proposal_repeated: bool,
 }
@@ -479,13 +476,10 @@ pub(crate) struct HelloResponse {
 pub(crate) struct LogEnd {
     #[prost(message, optional, tag = "1")]
     pub last: ::core::option::Option<LogIdMessage>,
-    /// The log has certainly lost later entries. Only members before 0.7.0 read it.
-    #[prost(bool, tag = "2")]
-    pub is_short: bool,
-    /// The voters that the log names at its end. Members before version 0.3 do not send them.
+    /// The voters that the log names at its end.
     #[prost(uint64, repeated, tag = "3")]
     pub voters: ::prost::alloc::vec::Vec<u64>,
-    /// The member supports only a candidate that has this entry, which its own log lacks. Since 0.7.0.
+    /// The member supports only a candidate that has this entry, which its own log lacks.
     #[prost(message, optional, tag = "90")]
     pub required: ::core::option::Option<LogIdMessage>,
 }

@@ -26,7 +26,7 @@ pub(crate) fn is_alone(metrics: &Metrics, member: MemberId) -> bool {
 
 /// Whether member `id` votes, and is neither halfway added nor halfway removed.
 ///
-/// openraft changes one voter with one entry. But a leader before 0.6.0 takes two, and may have left a joint configuration.
+/// openraft changes one voter with one entry. But a stored log from before 0.6.0 has two, and can end with a joint configuration.
 pub(crate) fn is_voter(membership: &Membership, id: u64) -> bool {
     membership.get_joint_config().iter().all(|voters| voters.contains(&id))
 }

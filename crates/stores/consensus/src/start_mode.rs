@@ -42,7 +42,7 @@ impl Found {
         }
         match self.voters[..] {
             [] => self.has_grown,
-            // Releases before 0.3.0 did not note the growth, so the settings count too.
+            // A data folder from before 0.3.0 does not note the growth, so the settings count too.
             [only] if only == self.local => self.has_grown || self.has_peers,
             _ => false,
         }

@@ -54,7 +54,7 @@ pub trait StateMachine: Send + Sync + 'static {
     /// Returns the highest level that this state machine knows.
     fn known_level(&self) -> Level;
 
-    /// Returns the id that the cluster has got with [`Level::FIFTH`]. Must be fast.
+    /// Returns the id of the cluster, if the state records one. Must be fast.
     fn cluster_id(&self) -> Option<u64>;
 
     /// Returns a consistent view of the current state, which another thread writes later. Must be fast.

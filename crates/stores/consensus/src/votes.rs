@@ -310,7 +310,6 @@ impl VoteGuard {
         let last = self.log.state().last;
         (metrics.last_log_index >= last.map(|last| last.index)).then(|| LogEnd {
             last: last.map(message),
-            is_short: self.is_short(),
             voters: metrics.membership_config.voter_ids().collect(),
             required: self.required_entry().map(message),
         })

@@ -20,7 +20,7 @@ pub fn sample() -> Bytes {
         stamp: 1_700_000_000_000 << 16,
         wall_ms: 1_700_000_000_000,
         report: Some(crate::Report {
-            version: "0.1.0".to_owned(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
             reasons: vec!["loading".to_owned()],
             applied_index: Some(7),
             ephemeral_instances: Some(20),

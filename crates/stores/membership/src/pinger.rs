@@ -6,7 +6,7 @@ use crate::metrics;
 use crate::ping::{PING, Ping};
 use crate::report::{Refusal, Reporter};
 use crate::view::{MemberView, View};
-use muster_model::{Member, MemberId};
+use muster_model::{Member, MemberId, Release};
 use muster_runtime::{CLOCK_ERROR_MS_MAX, HybridClock, TaskKind, Tasks};
 use muster_transport::{Affiliation, Error, HandlerError, RpcError, Transport};
 use parking_lot::Mutex;
@@ -75,7 +75,17 @@ impl Pinger {
         let sent = self.hybrid.clock().now();
         let (own, within) = (self.own_ping(), self.config.ping_timeout());
         let affiliation = self.transport.gate().affiliation();
-        match PING.call(&*self.transport, peer, &own, within).await {
+        let answer = PING.call(&*self.transport, peer, &own, within).await;
+        // The member may come back with another binary. A ping that is only lost says nothing.
+        if let Err(RpcError::Transport(Error::Unreachable { .. } | Error::NotReady(_))) = answer {
+            self.transport.gate().note_release(peer, None);
+        }
+        let checked = |ping| {
+            self.check_release(peer, &ping)
+                .map(|()| ping)
+                .map_err(RpcError::Transport)
+        };
+        match answer.and_then(checked) {
             Ok(ping) => {
                 let now = self.hybrid.clock().now();
                 let skew_ms = self.observe_clock(peer, &ping, now - sent).unwrap_or(0);
@@ -104,6 +114,8 @@ impl Pinger {
             }
             return Err(HandlerError::Failed(format!("{from} is not a member here")));
         }
+        // Any other failure would tell the caller that it was removed.
+        self.check_release(from, ping).map_err(|_| HandlerError::NotReady)?;
         // This ping can be late by any time, even if its sender has stopped waiting. So it does not show how far the clock of the
         // sender is behind. Its answers show that, because their delay is known.
         let delay_max = Duration::from_millis(CLOCK_ERROR_MS_MAX);
@@ -119,6 +131,21 @@ impl Pinger {
             self.spawn_ping(from);
         }
         Ok(self.own_ping())
+    }
+
+    /// Refuses the ping of a member whose release is too old, and lets the gate refuse its other calls. So each counts the other as dead.
+    fn check_release(&self, member: MemberId, ping: &Ping) -> Result<(), Error> {
+        let gate = self.transport.gate();
+        // A member that is starting sends no report.
+        let reported = ping.report.as_ref().map(|report| Release::of_version(&report.version));
+        let is_news = reported.is_some_and(|release| gate.note_release(member, release));
+        let Some(reason) = gate.refusal_of_release(member) else {
+            return Ok(());
+        };
+        if is_news {
+            tracing::error!(member = member.0, "{reason}");
+        }
+        Err(Error::Forbidden { member, reason })
     }
 
     fn is_alive(&self, id: MemberId) -> bool {

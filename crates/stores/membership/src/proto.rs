@@ -1,4 +1,4 @@
-// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 76d0a116ee87f85c
+// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 0078adb375c0cfc4
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -15,7 +15,7 @@ pub struct Ping {
     pub wall_ms: u64,
     #[prost(message, optional, tag = "5")]
     pub report: ::core::option::Option<Report>,
-    /// Whether a majority has gone on without the sender. Members before version 0.3.0 do not send it.
+    /// Whether a majority has gone on without the sender.
     #[prost(bool, tag = "6")]
     pub behind: bool,
 }
@@ -31,7 +31,7 @@ pub struct Report {
     /// The last entry of the Raft log that the member has applied.
     #[prost(uint64, optional, tag = "3")]
     pub applied_index: ::core::option::Option<u64>,
-    /// The ephemeral instances that the member lists. Members of older versions do not send this number and the next one.
+    /// The ephemeral instances that the member lists.
     #[prost(uint64, optional, tag = "4")]
     pub ephemeral_instances: ::core::option::Option<u64>,
     /// The subscriptions of clients that use the member.
@@ -40,10 +40,8 @@ pub struct Report {
     /// Absent if the member writes no scheduled backups.
     #[prost(message, optional, tag = "6")]
     pub backup: ::core::option::Option<BackupReport>,
-    /// Members before version 0.3.0 do not send it.
     #[prost(message, optional, tag = "7")]
     pub storage: ::core::option::Option<StorageReport>,
-    /// Members before version 0.3.0 do not send it.
     #[prost(message, optional, tag = "8")]
     pub connections: ::core::option::Option<ConnectionsReport>,
 }

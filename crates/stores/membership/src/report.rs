@@ -1,4 +1,4 @@
-//! What members report about themselves with each ping. No lease and no election depends on it.
+//! What members report about themselves with each ping. Only the version decides anything: a release that is too old is refused.
 
 pub use crate::proto::{BackupReport, ConnectionsReport, Report, StorageReport};
 use std::sync::Arc;
@@ -19,7 +19,7 @@ pub struct MemberInfo {
 /// causes no refusal.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Refusal {
-    /// The settings keep the two nodes apart: key, certificate, cluster, id or egress allowlist. Either node can have the wrong ones.
+    /// Key, certificate, cluster, id, egress allowlist or release keep the two nodes apart. Either node can have the wrong one.
     Mismatch { reason: String },
     /// The member belongs to the same cluster and is ready, but does not have this node on its list of members.
     NotAMember,

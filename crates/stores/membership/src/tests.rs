@@ -1,7 +1,7 @@
 //! Several nodes on the in-memory network, in paused time.
 
 use crate::ping::{PING, Ping};
-use crate::{Config, Membership, Refusal, Responsibility};
+use crate::{Config, Membership, Refusal, Report, Responsibility};
 use muster_model::{ClientId, Host, InstanceKey, Member, MemberId, Stamp};
 use muster_runtime::{Clock, HybridClock, Shutdown, Tasks};
 use muster_transport::memory::{MemoryTransport, Network};
@@ -371,4 +371,42 @@ async fn a_node_that_has_started_alone_does_not_shut_out_a_member_that_was_added
     stale.membership.set_ready(true);
     after(4).await;
     assert_eq!(added.membership.refusals(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_whose_release_is_too_old_is_refused_by_name_until_it_is_upgraded() {
+    let network = Network::new();
+    let nodes = cluster(&network, 3);
+    let report = |node: &Node, version: String| {
+        node.membership.report_with(Arc::new(move || Report {
+            version: version.clone(),
+            ..Report::default()
+        }));
+    };
+    report(&nodes[1], muster_model::Release::PREVIOUS.to_string());
+    report(&nodes[2], "0.6.0".to_owned());
+    after(10).await;
+    assert_eq!((alive(&nodes[0]), alive(&nodes[2])), (vec![2], vec![]));
+    let [(refused, Refusal::Mismatch { reason })] = &nodes[0].membership.refusals()[..] else {
+        panic!("member 3 is not refused");
+    };
+    assert!(
+        refused.id == MemberId(3) && reason.contains("runs muster 0.6.0"),
+        "{reason}"
+    );
+    assert_eq!(
+        nodes[2].membership.refusals(),
+        [],
+        "it does not think that it was removed"
+    );
+
+    nodes[2].tasks.shutdown().begin();
+    network.leave(MemberId(3));
+    after(2).await;
+    // A node with an empty folder answers no ping, and must be able to ask for its admission.
+    assert_eq!(nodes[0].transport.gate().refusal_of_release(MemberId(3)), None);
+    let upgraded = node(&network, 3, 3);
+    report(&upgraded, env!("CARGO_PKG_VERSION").to_owned());
+    after(3).await;
+    assert_eq!(alive(&nodes[0]), [2, 3]);
 }

@@ -18,11 +18,9 @@ use muster_model::{
 use prost::Message;
 use std::collections::BTreeMap;
 
-/// The format of the commands of the first two releases, which accept no other one. The format of a later command is its level.
-const FORMAT: u32 = 1;
-
+/// The format of a command is the level that it needs.
 fn is_known(format: u32) -> bool {
-    format == FORMAT || (Level::SECOND < Level(format) && Level(format) <= Level::NEWEST)
+    (Level::FIRST..=Level::NEWEST).contains(&Level(format))
 }
 
 /// Identifies a command. A retry has the same id.
@@ -63,7 +61,7 @@ pub(crate) enum Action {
     SetSwitch(String, Option<String>),
     Transact(Transaction),
     Configure(ConfigWrite),
-    /// Only version 0.2.0 proposes it.
+    /// Only in old logs.
     RestoreConfigs(ConfigRestore),
     CopyConfigs(ConfigCopy),
     /// Is rejected if the action would replace an instance, settings or a switch.
@@ -93,12 +91,11 @@ impl Action {
 
 impl Command {
     pub(crate) fn encode(&self) -> Bytes {
-        let level = self.action.level();
         let record = CommandRecord {
             origin: self.id.origin,
             sequence: self.id.sequence,
             stamp: self.stamp.0,
-            format: if level > Level::SECOND { level.0 } else { FORMAT },
+            format: self.action.level().0,
             trace: self.trace.clone(),
             keeps_existing: matches!(self.action, Action::KeepExisting(_)),
             action: Some(ActionRecord::from(&self.action)),

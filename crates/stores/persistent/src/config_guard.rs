@@ -4,8 +4,8 @@
 //! has seen. A command without a guard has seen no protection (docs/adr/040-approval.md).
 
 use crate::key_values::{KeyValues, NotWritten, Transaction};
+use crate::old_logs::OldRules;
 use crate::proto::ConfigGuard;
-use muster_consensus::Level;
 use std::sync::Arc;
 
 /// The start of the keys of protections. Their values belong to `muster_config`.
@@ -32,15 +32,13 @@ impl KeyValues {
         }
     }
 
-    pub(crate) fn check_guard(&self, guard: Option<&ConfigGuard>, level: Level) -> Result<(), NotWritten> {
+    pub(crate) fn check_guard(&self, guard: Option<&ConfigGuard>, old: OldRules) -> Result<(), NotWritten> {
         let holds = match guard {
             Some(guard) => {
                 let is_unchanged = |(name, last): (&String, &u64)| self.last_number(name) == *last;
                 guard.protections == self.protections_revision() && guard.last_numbers.iter().all(is_unchanged)
             }
-            // An older binary can restore the keys of protections from a backup, and applies this write in spite of them.
-            None if level < Level::SIXTH => true,
-            None => self.protections_revision() == 0,
+            None => old.ignores_protections || self.protections_revision() == 0,
         };
         if holds { Ok(()) } else { Err(NotWritten::GuardFailed) }
     }
@@ -55,11 +53,5 @@ impl KeyValues {
             Err(NotWritten::ConditionFailed) => Err(NotWritten::GuardFailed),
             applied => applied,
         }
-    }
-
-    /// Whether the table has records that only binaries of feature level 6 honour.
-    pub(crate) fn has_protections_or_proposals(&self) -> bool {
-        let mut records = self.starting_with(PROTECTIONS).chain(self.starting_with(PROPOSALS));
-        records.next().is_some()
     }
 }

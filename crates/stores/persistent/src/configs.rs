@@ -9,6 +9,7 @@
 //! A write moves the value that it replaces into the history. So no content is stored twice.
 
 use crate::key_values::{CONFIGS, GRAYS, HISTORY, KeyValue, KeyValues, NotWritten};
+use crate::old_logs::{self, OldRules};
 use crate::proto::{
     ConfigAnnotation, ConfigBase, ConfigChange, ConfigCopy, ConfigPut, ConfigRecord, ConfigWrite, config_change::Expect,
 };
@@ -278,11 +279,12 @@ impl KeyValues {
         index: u64,
         level: Level,
     ) -> Result<Vec<Arc<str>>, NotWritten> {
-        self.check_guard(write.guard.as_ref(), level)?;
+        let old = OldRules::at(level);
+        self.check_guard(write.guard.as_ref(), old)?;
         if !write.changes.iter().all(|change| self.allows(change)) {
             return Err(NotWritten::ConditionFailed);
         }
-        if level >= Level::FOURTH && self.exceeds_grays(&write.changes) {
+        if !old.has_no_gray_limit && self.exceeds_grays(&write.changes) {
             return Err(NotWritten::TooManyGrays);
         }
         let changed = self.apply_guard(write.guard.as_ref(), index)?;
@@ -290,7 +292,7 @@ impl KeyValues {
             table: self,
             write,
             index,
-            level,
+            old,
             changed,
         };
         write.changes.iter().for_each(|change| writer.apply(change));
@@ -319,7 +321,10 @@ impl KeyValues {
             table: self,
             write: &write,
             index,
-            level: level.max(Level::FOURTH),
+            old: OldRules {
+                reuses_numbers: false,
+                ..OldRules::at(level)
+            },
             changed: Vec::new(),
         };
         for record in copy.records {
@@ -354,7 +359,7 @@ struct Writer<'a> {
     table: &'a mut KeyValues,
     write: &'a ConfigWrite,
     index: u64,
-    level: Level,
+    old: OldRules,
     changed: Vec<Arc<str>>,
 }
 
@@ -417,40 +422,19 @@ impl Writer<'_> {
 
     /// Drops the oldest spare rows of a configuration that has more than its share.
     fn prune(&mut self, name: &str) {
-        if self.level < Level::SIXTH {
-            return self.prune_by_age(name);
+        let share = self.write.history_bytes_max / SHARES;
+        let fits = |count, bytes| count <= ROWS_MAX && bytes <= share;
+        if self.old.prunes_by_age {
+            let dropped = old_logs::rows_to_prune(self.table, name, self.index, fits);
+            return dropped.into_iter().for_each(|key| self.remove(key));
         }
         let folder = format!("{HISTORY}{name}");
         while let Some(rows) = self.table.history_index().rows_in(&folder)
-            && (rows.count() > ROWS_MAX || rows.bytes() > self.write.history_bytes_max / SHARES)
+            && !fits(rows.count(), rows.bytes())
             && let Some(key) = rows.oldest_spare().cloned()
         {
             self.drop_row(&key);
         }
-    }
-
-    /// The rule below feature level 6: only the rows of this write stay.
-    fn prune_by_age(&mut self, name: &str) {
-        let prefix = format!("{HISTORY}{name}/");
-        let rows = self.table.starting_with(&prefix);
-        let mut rows: Vec<_> = rows
-            .map(|(key, row)| (row.revision, key, row.history_bytes(key)))
-            .collect();
-        let (mut count, mut bytes) = (rows.len(), rows.iter().map(|(.., bytes)| bytes).sum::<u64>());
-        let fits = |count, bytes| count <= ROWS_MAX && bytes <= self.write.history_bytes_max / SHARES;
-        if fits(count, bytes) {
-            return;
-        }
-        rows.sort_unstable();
-        let mut dropped = Vec::new();
-        for (revision, key, size) in rows {
-            if revision == self.index || fits(count, bytes) {
-                break;
-            }
-            (count, bytes) = (count - 1, bytes - size);
-            dropped.push(key.clone());
-        }
-        dropped.into_iter().for_each(|key| self.remove(key));
     }
 
     /// Drops rows until the history fits into the budget. Returns the keys that have changed.
@@ -466,7 +450,7 @@ impl Writer<'_> {
 
     fn next_to_drop(&self) -> Option<Arc<str>> {
         let history = self.table.history_index();
-        if self.level < Level::SIXTH {
+        if self.old.prunes_by_age {
             return history.oldest().cloned();
         }
         history.next_to_drop(self.write.history_bytes_max).cloned()
@@ -475,7 +459,7 @@ impl Writer<'_> {
     /// Removes a row of the history, and keeps its number from being used again.
     fn drop_row(&mut self, key: &Arc<str>) {
         self.remove(Arc::clone(key));
-        if self.level >= Level::FOURTH
+        if !self.old.reuses_numbers
             && let Some((name, number)) = split_history_key(key)
             && number > self.table.last_number(name)
         {

@@ -9,7 +9,7 @@ use crate::metrics;
 use crate::proposer::Proposer;
 use crate::store::{KeysChanged, Store};
 use crate::{PersistentService, WriteError};
-use muster_consensus::{Consensus, Level, ProposeError, StateMachine};
+use muster_consensus::{Consensus, ProposeError, StateMachine};
 use muster_model::{
     ChangeId, ChangeSink, ClusterName, ClusterSettings, Instance, InstanceEdit, InstanceKey, ServiceKey,
     ServiceSettings,
@@ -178,10 +178,7 @@ impl Persistent {
         mut instance: Instance,
         deadline: Instant,
     ) -> Result<Option<ChangeId>, WriteError> {
-        // Older releases accept this registration without its id. So it must neither fail during an upgrade nor prevent the rollback.
-        if self.certain_level() < Level::SIXTH {
-            instance = instance.with_own_id("");
-        } else if instance.own_id().is_none()
+        if instance.own_id().is_none()
             && let Some(stored) = self.service(service)
             && let Some(id) = stored.instances.get(&instance.key).and_then(|stored| stored.own_id())
         {
@@ -388,8 +385,8 @@ impl Persistent {
     }
 
     /// Writes an action. Returns the index of its log entry, and whether it has changed anything.
-    pub(crate) async fn answered(&self, mut action: Action, deadline: Instant) -> Result<(u64, bool), WriteError> {
-        self.prepare(&mut action, deadline).await?;
+    pub(crate) async fn answered(&self, action: Action, deadline: Instant) -> Result<(u64, bool), WriteError> {
+        self.prepare(&action, deadline).await?;
         self.commit(action, deadline).await
     }
 

@@ -8,7 +8,7 @@
 //! ```
 //! - [`Persistent`] is the handle. It encodes each write as a command (`command`) and proposes it to the Raft group. The command describes
 //!   the change, not the whole list, and has an id. It is proposed again only when the first proposal is certainly lost (`retry`).
-//! - A command is proposed only when all members know its feature level (`level`, `upgrade`).
+//! - A command is proposed only when the cluster has its feature level (`level`, `upgrade`). `old_logs` has the rules of old levels.
 //! - Every member applies the committed commands in the same order (`store`, `rules`). The result depends on nothing else, so
 //!   all members hold the same bytes.
 //! - The state is in memory. Readers take an immutable [`PersistentService`] and never wait for a writer.
@@ -33,6 +33,7 @@ mod instances;
 mod key_values;
 mod level;
 mod metrics;
+mod old_logs;
 mod outcome;
 mod proposer;
 mod proto;

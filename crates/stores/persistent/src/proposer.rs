@@ -41,8 +41,7 @@ impl Proposer for Consensus {
     }
 
     fn founding_level(&self) -> Option<Level> {
-        // The founders may have stopped before the state has recorded their level.
-        self.founding_level().or(self.cluster_id().map(|_| Level::FIFTH))
+        self.founding_level()
     }
 
     fn cluster_id(&self) -> Option<u64> {

@@ -1,4 +1,4 @@
-// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: a8936aa4543568b8
+// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 5e685b42c12443e4
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -380,7 +380,7 @@ pub struct ConfigRecord {
     /// It records a removal, and has no content.
     #[prost(bool, tag = "20")]
     pub removed: bool,
-    /// From feature level 4. A write without one drops that of the version that it replaces, as older binaries do.
+    /// From feature level 4. A write without one drops that of the version that it replaces.
     #[prost(message, optional, tag = "21")]
     pub annotation: ::core::option::Option<ConfigAnnotation>,
     /// That of its write. From feature level 6.

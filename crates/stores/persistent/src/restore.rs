@@ -16,8 +16,8 @@ use crate::saved_approvals::is_of_proposal;
 use crate::saved_configs::{SavedVersion, copies};
 use crate::{Persistent, PersistentService, Rejection, WriteError, unfinished};
 use futures_util::future::join_all;
-use muster_consensus::{Level, ProposeError};
-use muster_model::{NamespaceId, ServiceKey};
+use muster_consensus::ProposeError;
+use muster_model::ServiceKey;
 use muster_runtime::long_work;
 use prost::Message;
 use std::collections::BTreeMap;
@@ -58,7 +58,7 @@ impl From<ProposeError> for RestoreError {
 
 impl Persistent {
     /// Writes what `saved` contains, and keeps everything else. `signature` has the author of new versions of configurations, and
-    /// the budget of their history. It needs feature level 4, or the level of what `saved` contains.
+    /// the budget of their history.
     ///
     /// # Errors
     /// [`RestoreError`]. A part may be written then, and the restore stays among [`KeyValues::unfinished_restores`].
@@ -95,23 +95,6 @@ struct Restore<'a> {
 }
 
 impl Restore<'_> {
-    /// Returns the feature level at which all members understand the saved state.
-    fn level(&self) -> Level {
-        let SavedState(state, _) = self.saved;
-        let is_relaxed = |id: &str| NamespaceId::parse(id).is_ok_and(|id| id.check_plain().is_err());
-        let needs_seventh = state.key_values.config_namespaces().any(is_relaxed)
-            || state
-                .services()
-                .any(|(key, service)| key.check_plain().is_err() || service.settings.needs_level_7());
-        if needs_seventh {
-            Level::SEVENTH
-        } else if state.key_values.has_protections_or_proposals() {
-            Level::SIXTH
-        } else {
-            Level::FOURTH
-        }
-    }
-
     /// Checks for conflicts, records that the restore has begun, and writes the records that are neither configurations nor protections.
     async fn begin(&self) -> Result<(), RestoreError> {
         loop {
@@ -122,8 +105,6 @@ impl Restore<'_> {
             {
                 return Err(RestoreError::Refused(conflicts));
             }
-            let level = long_work(|| self.level()).max(self.saved.1);
-            self.persistent.require(level, self.deadline).await?;
             let with_proposals = self.saved.has_all_proposals_of(&cluster.0.key_values);
             let is_wanted = |key: &str| !key.starts_with(PROTECTIONS) && (with_proposals || !is_of_proposal(key));
             let mut transactions = long_work(|| self.transactions(&cluster.0.key_values, is_wanted));
@@ -228,8 +209,7 @@ impl Restore<'_> {
             }
         }
         // The restore was allowed as a whole before it began.
-        let honours_protections = self.persistent.certain_level() >= Level::SIXTH;
-        let guard = Some(table.guard([])).filter(|guard| honours_protections && guard.protections > 0);
+        let guard = Some(table.guard([])).filter(|guard| guard.protections > 0);
         let publish = |changes| {
             Action::Configure(ConfigWrite {
                 changes,
@@ -242,7 +222,7 @@ impl Restore<'_> {
     }
 
     async fn write_services(&self) -> Result<(), RestoreError> {
-        let SavedState(state, _) = self.saved;
+        let SavedState(state) = self.saved;
         let services = state.sorted();
         let created = services.iter().filter(|(_, service)| service.created);
         let create = created.map(|(key, service)| {

@@ -3,10 +3,10 @@
 use crate::command::{Action, Command};
 use crate::key_values::NotWritten;
 use crate::level;
+use crate::old_logs::OldRules;
 use crate::outcome::Outcome;
 use crate::state::ReplicatedState;
 use crate::window::RecordedResponse;
-use muster_consensus::Level;
 use muster_model::{
     ChangeCause, ChangeId, ClusterName, ClusterSettings, Instance, InstanceChange, InstanceEdit, InstanceEvent,
     InstanceKey, Kind, Replaced, ServiceKey, ServiceSettings, Stamp,
@@ -127,7 +127,7 @@ impl ReplicatedState {
             Action::SetCluster(service, cluster, settings) => self.set_cluster(&service, cluster, settings, touched),
             Action::SetSwitch(entry, value) => self.set_switch(entry, value, touched),
             Action::Transact(transaction) => {
-                let counts_configs = level::recorded(&self.key_values) < Level::THIRD;
+                let counts_configs = OldRules::at(level::recorded(&self.key_values)).counts_configs;
                 written(self.key_values.apply(transaction, index, counts_configs), touched)
             }
             Action::Configure(write) => {

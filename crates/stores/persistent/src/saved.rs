@@ -9,7 +9,6 @@ use crate::{Persistent, level, snapshot, unfinished};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
-use muster_consensus::Level;
 use muster_model::Stamp;
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read};
@@ -22,11 +21,7 @@ pub(crate) const ACCOUNTS: &str = "auth/";
 /// The replicated state at one position of the log: services, persistent instances, switches, and the records of other crates,
 /// such as users and configurations.
 #[derive(Clone)]
-pub struct SavedState(
-    pub(crate) ReplicatedState,
-    /// See [`SavedState::needing`].
-    pub(crate) Level,
-);
+pub struct SavedState(pub(crate) ReplicatedState);
 
 /// What a saved state contains.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -52,13 +47,7 @@ impl SavedState {
         for key in own.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
             state.key_values.remove(&key);
         }
-        Self(state, Level::FIRST)
-    }
-
-    /// Lets a restore require `level`. The crate that owns a record knows which members would misread its value.
-    #[must_use]
-    pub fn needing(self, level: Level) -> Self {
-        Self(self.0, self.1.max(level))
+        Self(state)
     }
 
     /// Returns the values of the records whose keys start with `prefix`.

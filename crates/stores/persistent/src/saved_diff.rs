@@ -20,7 +20,7 @@ pub struct Difference {
 impl SavedState {
     /// Returns the records of this state that `other` lacks or has with other content. They name no content, which can be secret.
     pub fn differences(&self, other: &Self) -> Vec<Difference> {
-        let (Self(own, _), Self(other, _)) = (self, other);
+        let (Self(own), Self(other)) = (self, other);
         let mut found = Vec::new();
         let mut add = |kind, name: &dyn ToString, is_equal: Option<bool>| {
             found.extend((is_equal != Some(true)).then(|| Difference {
@@ -67,7 +67,7 @@ impl SavedState {
             }
         }
         missing.key_values = self.records_missing_in(other);
-        Self(missing, self.1)
+        Self(missing)
     }
 
     fn records_missing_in(&self, other: &Self) -> KeyValues {

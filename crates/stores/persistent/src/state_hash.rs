@@ -69,7 +69,7 @@ pub(crate) fn of_instance(instance: &Instance) -> Sum {
     let address = Fields::of("instance").bytes(key.host.as_str()).number(key.port);
     let fields = address.bytes(cluster.as_str()).float(weight.get());
     let fields = fields.number(*enabled).number(*healthy).metadata(metadata);
-    // Without an id, the hash must be the one that members of older releases compute.
+    // Without an id, the hash must be that of the other fields alone, as stored checkpoints have it.
     let fields = instance.own_id().map_or(fields, |id| fields.bytes(id));
     edited.as_deref().map_or(fields, |edited| edit(fields, edited)).sum()
 }

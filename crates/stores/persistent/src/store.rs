@@ -5,7 +5,7 @@ use crate::command::{Command, RequestId};
 use crate::dirty::DirtySet;
 use crate::fate::{Fate, fate};
 use crate::key_values::KeyValues;
-use crate::level::{Levels, cluster_id};
+use crate::level::{self, Levels, cluster_id};
 use crate::metrics;
 use crate::outcome::Response;
 use crate::record::DecodeError;
@@ -85,7 +85,7 @@ impl Store {
             switches: ArcSwap::new(state.switches.clone()),
             key_values: ArcSwap::from_pointee(state.key_values.clone()),
             keys_changed: broadcast::Sender::new(KEY_CHANGES_MAX),
-            levels: Levels::new(state.level()),
+            levels: Levels::new(level::recorded(&state.key_values)),
             answers: AtomicU64::new(0),
             writer: Mutex::new(Writer {
                 dirty: DirtySet::since(&state),
@@ -348,7 +348,7 @@ impl StateMachine for Store {
     fn restore(&self, source: &mut dyn io::Read, applied: Applied) -> io::Result<()> {
         let received = self.hybrid.clock().now();
         let state = snapshot::read(source)?;
-        let level = state.level();
+        let level = level::recorded(&state.key_values);
         let too_new = |reason| snapshot::unsupported(format!("the snapshot is not understood ({reason})"));
         self.levels.check(level).map_err(too_new)?;
         self.levels.raise(level);

@@ -1,11 +1,18 @@
-//! Raises the feature level of the cluster: when a write needs it, when an operator asks for it, and in a new cluster.
+//! Raises the feature level of the cluster (docs/adr/019-feature-level.md).
+//!
+//! | to | when | who must know the level |
+//! | --- | --- | --- |
+//! | [`Level::PREVIOUS`] | by itself, before the first write | a majority of the voters |
+//! | the level of the founders | by itself, in a new cluster | all founders have said so |
+//! | [`Level::NEWEST`] | only with [`Persistent::finish_upgrade`] | every member |
+//!
+//! The record of a level comes before the first command that needs it. So the leader keeps that command from an older binary.
 
 use crate::command::Action;
 use crate::key_values::Transaction;
 use crate::level::{CLUSTER_ID_KEY, KEY, recorded};
 use crate::{Persistent, Rejection, WriteError};
 use muster_consensus::{Level, MemberLevel, ProposeError};
-use muster_model::NamePolicy;
 use std::time::{Duration, Instant};
 
 /// Pause between two attempts of [`Persistent::settle_level`].
@@ -20,106 +27,78 @@ impl Persistent {
     }
 
     /// Raises the level of the cluster to the highest one that this binary knows, and returns it. Afterwards no member can go
-    /// back to an older binary.
+    /// back to the previous release.
     ///
     /// # Errors
     /// [`ProposeError::UpgradeNeeded`], and the other errors of a write.
     pub async fn finish_upgrade(&self, deadline: Instant) -> Result<Level, WriteError> {
         let level = self.store().levels.known();
-        self.require(level, deadline).await.map(|()| level)
+        self.raise(|| level, deadline).await.map(|()| level)
     }
 
-    /// Gives a cluster that this process has bootstrapped the highest level that all founders know. Does nothing in any other one.
-    pub async fn record_founding_level(&self, deadline: Instant) -> Result<(), WriteError> {
-        self.require(self.founding_level(), deadline).await
+    /// Records the level that the cluster gets without an operator, unless it has that level.
+    ///
+    /// # Errors
+    /// [`ProposeError::UpgradeNeeded`], and the other errors of a write.
+    pub async fn record_level(&self, deadline: Instant) -> Result<(), WriteError> {
+        self.raise(|| self.lowest_level(), deadline).await
     }
 
-    /// Raises a cluster of level 1 that has nothing to lose by it: a new one, and one that is upgraded from the second release,
-    /// whose members use level 2 without asking. Returns when the level has risen, or when all members run a later release.
+    /// Repeats [`Persistent::record_level`] until it succeeds.
     pub async fn settle_level(self) {
-        // A member that has come late to the founding is certain only of level 5, and may record that level first. A higher level
-        // that is rejected then counts as used, but only a recorded one outlasts a snapshot.
-        while self.store().levels.used() < Level::SECOND || !self.has_recorded(self.founding_level()) {
-            let deadline = self.store().hybrid().clock().now() + SETTLE_WITHIN;
-            match self.try_to_settle(deadline).await {
-                Ok(true) => return,
-                Ok(false) => {}
-                Err(error) => tracing::debug!(%error, "cannot settle the feature level yet"),
-            }
+        let clock = self.store().hybrid().clock();
+        while let Err(error) = self.record_level(clock.now() + SETTLE_WITHIN).await {
+            tracing::debug!(%error, "cannot record the feature level yet");
             tokio::time::sleep(SETTLE_EVERY).await;
         }
     }
 
-    async fn try_to_settle(&self, deadline: Instant) -> Result<bool, WriteError> {
-        let members = self.proposer()?.member_levels(deadline).await?;
-        self.record_founding_level(deadline).await?;
-        let lowest = members.iter().map(|member| member.level).min().flatten();
-        if lowest == Some(Level::SECOND) {
-            self.require(Level::SECOND, deadline).await?;
-        }
-        Ok(lowest >= Some(Level::SECOND))
-    }
-
-    fn founding_level(&self) -> Level {
-        let founding = self.proposer().ok().and_then(|proposer| proposer.founding_level());
-        founding.unwrap_or(Level::FIRST).min(self.store().levels.known())
-    }
-
-    /// Returns the highest level that all members are certain to know.
-    pub fn certain_level(&self) -> Level {
-        self.store().levels.used().max(self.founding_level())
-    }
-
-    /// Returns the policy of a node with this value of the setting `naming.relaxed_names`.
-    pub fn name_policy(&self, is_relaxed: bool) -> NamePolicy {
-        let is_upgraded = self.certain_level() >= Level::SEVENTH;
-        NamePolicy {
-            is_relaxed,
-            is_upgraded,
-        }
-    }
-
-    /// Makes `action` safe to propose: raises the level of the cluster if the action needs that.
-    pub(crate) async fn prepare(&self, action: &mut Action, deadline: Instant) -> Result<(), WriteError> {
-        // The first release edits instances, too. So an edit works at its level, as it does there: without a mark.
-        if let Action::Edit(_, _, edit) = action
-            && !edit.reset
-            && self.certain_level() == Level::FIRST
-        {
-            edit.by = None;
-        }
-        // Older members store such a health check, but cannot run it. So it needs the level, although its command does not.
-        let needed = match &*action {
-            Action::SetCluster(_, _, cluster) if cluster.checker.needs_level_7() => Level::SEVENTH,
-            Action::CreateService(_, settings) if settings.needs_level_7() => Level::SEVENTH,
-            action => action.level(),
-        };
-        match needed {
-            needed if self.has_recorded(needed) => Ok(()),
+    /// Returns when `action` is safe to propose. No action ends the way back to the previous release.
+    pub(crate) async fn prepare(&self, action: &Action, deadline: Instant) -> Result<(), WriteError> {
+        if !self.has_recorded(Level::PREVIOUS) {
             // Boxed, because it is rare, and would enlarge the future of every write.
-            needed => Box::pin(self.require(needed, deadline)).await,
+            Box::pin(self.record_level(deadline)).await?;
+        }
+        match action.level() {
+            needed if needed <= Level::PREVIOUS || self.has_recorded(needed) => Ok(()),
+            needed => Err(ProposeError::UpgradeNeeded {
+                needed,
+                members: Vec::new(),
+            }
+            .into()),
         }
     }
 
-    /// Returns when the state records at least `needed`. The record comes before the first command of that level, so that the
-    /// leader keeps that command from an old binary that has come back meanwhile. Call it before you store a value
-    /// that binaries of a lower level would misread.
-    ///
-    /// # Errors
-    /// [`ProposeError::UpgradeNeeded`], and the other errors of a write.
-    pub async fn require(&self, needed: Level, deadline: Instant) -> Result<(), WriteError> {
-        while !self.has_recorded(needed) {
-            let level = needed.max(self.founding_level());
-            if level > self.certain_level() {
-                self.check_members(level, deadline).await?;
-            }
-            let values = self.store().key_values();
-            if recorded(&values) >= needed {
+    /// The level that all founders know, if this process has founded the cluster.
+    fn founding_level(&self) -> Option<Level> {
+        self.proposer().ok()?.founding_level()
+    }
+
+    fn lowest_level(&self) -> Level {
+        self.founding_level().unwrap_or(Level::FIRST).max(Level::PREVIOUS)
+    }
+
+    fn has_recorded(&self, level: Level) -> bool {
+        recorded(&self.store().key_values()) >= level
+            || self.proposer().is_ok_and(|proposer| proposer.assumes_newest_level())
+    }
+
+    /// Returns when the state records the level `needed`, which rises if this process founds the cluster meanwhile.
+    async fn raise(&self, needed: impl Fn() -> Level, deadline: Instant) -> Result<(), WriteError> {
+        while !self.has_recorded(needed()) {
+            // This member may only lag, or another one may have raised the level first.
+            self.read_barrier(deadline).await?;
+            let (values, level) = (self.store().key_values(), needed());
+            if recorded(&values) >= level {
                 break;
+            }
+            if self.founding_level() < Some(level) {
+                // An earlier answer does not count: the member may have gone back since.
+                check_members(level, self.proposer()?.member_levels(deadline).await?)?;
             }
             let revision = values.get(KEY).map(|held| held.revision);
             let mut raise = Transaction::put_if(KEY.to_owned(), revision, level.to_string().into());
-            if level >= Level::FIFTH && values.get(CLUSTER_ID_KEY).is_none() {
+            if values.get(CLUSTER_ID_KEY).is_none() {
                 let id = self.proposer()?.cluster_id().unwrap_or_else(muster_storage::random_id);
                 let name = Transaction::put_if(CLUSTER_ID_KEY.to_owned(), None, id.to_string().into());
                 raise.conditions.extend(name.conditions);
@@ -127,28 +106,25 @@ impl Persistent {
             }
             match self.commit(Action::Transact(raise), deadline).await {
                 Ok(_) => break,
-                // Another member has raised it.
-                Err(WriteError::Rejected(Rejection::ConditionFailed)) => drop(self.read_barrier(deadline).await?),
+                Err(WriteError::Rejected(Rejection::ConditionFailed)) => {}
                 Err(error) => return Err(error),
             }
         }
         Ok(())
     }
+}
 
-    fn has_recorded(&self, level: Level) -> bool {
-        level == Level::FIRST
-            || recorded(&self.store().key_values()) >= level
-            || self.proposer().is_ok_and(|proposer| proposer.assumes_newest_level())
+/// Decides whether the cluster may rise to `needed`.
+fn check_members(needed: Level, members: Vec<MemberLevel>) -> Result<(), ProposeError> {
+    let (knowing, lacking): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| it.level >= Some(needed));
+    let voters = |members: &[MemberLevel]| members.iter().filter(|it| it.is_voter).count();
+    // A member below the previous release is refused anyway. But a majority of them would stop at the entry, and their cluster with them.
+    let is_majority_enough = needed <= Level::PREVIOUS;
+    if lacking.is_empty() || is_majority_enough && voters(&knowing) > voters(&lacking) {
+        return Ok(());
     }
-
-    /// Checks that every member knows `needed`. An earlier answer does not count: the member may have gone back since.
-    async fn check_members(&self, needed: Level, deadline: Instant) -> Result<(), ProposeError> {
-        let mut members = self.proposer()?.member_levels(deadline).await?;
-        members.retain(|MemberLevel { level, .. }| *level < Some(needed));
-        // This member has caught up meanwhile, so its state may prove more than before.
-        if members.is_empty() || self.store().levels.used() >= needed {
-            return Ok(());
-        }
-        Err(ProposeError::UpgradeNeeded { needed, members })
-    }
+    Err(ProposeError::UpgradeNeeded {
+        needed,
+        members: lacking,
+    })
 }

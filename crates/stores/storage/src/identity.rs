@@ -28,7 +28,6 @@ const DISCARDS_LOG: u8 = 4;
 const INCOMPLETE: u8 = 8;
 const NAMED: u8 = 16;
 const STRICT: u8 = 32;
-/// Releases before 0.7.0 ignore it.
 const REMOVED: u8 = 64;
 
 /// Held while a file is replaced: one task changes its flags, and another one its version.

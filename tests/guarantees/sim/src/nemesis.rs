@@ -291,7 +291,7 @@ impl Nemesis {
             Kind::ChangeVersion => {
                 let level = *self
                     .random
-                    .pick(&[Level::FIRST, Level::SECOND, Level::NEWEST, Level::NEWEST]);
+                    .pick(&[Level::PREVIOUS, Level::PREVIOUS, Level::NEWEST, Level::NEWEST]);
                 field.kill(one);
                 field.nodes[one].level = level;
                 field.disturb(&format!("{} gets a program of level {level}", field.nodes[one].id()));

@@ -2,7 +2,6 @@
 
 use super::rig::Rig;
 use bytes::Bytes;
-use muster_consensus::{Level, MemberLevel};
 use muster_model::{Kind, MemberId};
 use muster_operations::failed_checks::FailedCheck;
 use muster_transport::memory::Network;
@@ -357,27 +356,6 @@ async fn a_snapshot_is_restored_into_an_empty_cluster_only() {
 }
 
 #[tokio::test]
-async fn a_short_permission_is_not_restored_while_a_member_would_ignore_it() {
-    for (resource, is_restored) in [("dev:*:*", true), ("dev:*", false), ("dev:team/a:*", false)] {
-        let (before, after) = (Rig::open().await, Rig::open().await);
-        let (id, level) = (MemberId(2), Some(Level::SIXTH));
-        after.bed.group.log.set_members(vec![MemberLevel { id, level }]);
-        before.token_of("ann", &[(resource, "r")]).await;
-        let bytes = before.bed.persistent.saved().write().unwrap();
-        let head = format!(
-            "POST /nacos/v3/admin/muster/snapshot?overwrite=true HTTP/1.1\r\nHost: h\r\nAuthorization: Bearer {}\r\n\
-             Content-Type: application/octet-stream\r\nContent-Length: {}\r\n\r\n",
-            after.admin_token().await,
-            bytes.len()
-        );
-        let answer = after.raw(&[head.as_bytes(), &bytes].concat()).await;
-        assert_eq!(answer.status == 200, is_restored, "{resource}: {answer:?}");
-        assert_eq!(answer.body.contains("upgrade member 2"), !is_restored, "{answer:?}");
-        assert_eq!(after.bed.persistent.value("auth/role/ann").is_some(), is_restored);
-    }
-}
-
-#[tokio::test]
 async fn a_snapshot_with_accounts_is_for_administrators_in_every_mode() {
     let path = "/v3/admin/muster/snapshot";
     let (open, new) = (Rig::open().await, Rig::open().await);
@@ -405,11 +383,12 @@ async fn a_write_that_needs_an_upgrade_is_refused_with_the_old_member() {
     use muster_consensus::{Level, MemberLevel, ProposeError};
     let rig = Rig::open().await;
     let finish = "/v3/admin/muster/cluster/finish-upgrade";
-    rig.call("POST", finish).await.is(200, r#"{"level":7}"#);
+    rig.call("POST", finish).await.is(200, r#"{"level":8}"#);
     rig.bed.refuse_writes(Some(ProposeError::UpgradeNeeded {
-        needed: Level::SECOND,
+        needed: Level::PREVIOUS,
         members: vec![MemberLevel {
             id: muster_model::MemberId(2),
+            is_voter: true,
             level: Some(Level::FIRST),
         }],
     }));

@@ -2,8 +2,6 @@
 
 use super::pages::{OWN, get, post, signed_in};
 use super::rig::{Answer, Rig};
-use muster_consensus::{Level, MemberLevel};
-use muster_model::MemberId;
 
 /// The digest that the button of a review sends.
 fn seen(review: &Answer) -> &str {
@@ -342,29 +340,6 @@ async fn the_newest_row_of_the_history_undoes_a_gray_release_and_publishes_it_to
     confirm(&rig, "config-act", OWN, "id=a&act=promote&gray=rollout").await;
     let history = body(&rig, "config?id=a&tab=history", "").await;
     assert!(history.contains(r#"name="from" value="1" checked"#), "{history}");
-}
-
-#[tokio::test]
-async fn a_rollback_warns_if_a_gray_release_starts_again_and_forgets_its_base() {
-    let rig = Rig::open().await;
-    // A cluster that is being upgraded stays at its level until a write needs a higher one.
-    let (id, level) = (MemberId(1), Some(Level::NEWEST));
-    rig.bed.group.log.set_members(vec![MemberLevel { id, level }]);
-    let to_level_3 = "/v1/cs/configs?dataId=c&group=G&content=1&tag=blue";
-    rig.call("POST", to_level_3).await.is(200, "true");
-    let warns = async || {
-        let question = body(&rig, "config-act?id=a&act=rollback&version=2", "").await;
-        assert!(question.contains("Version 2"), "{question}");
-        question.contains("a promotion would drop that change")
-    };
-    confirm(&rig, "edit-config", OWN, "id=a&content=first").await;
-    confirm(&rig, "edit-config", OWN, "id=a&content=gray&kind=share&rule=10").await;
-    confirm(&rig, "config-act", OWN, "id=a&act=end&gray=rollout").await;
-    assert!(!warns().await, "the main content is the same");
-    confirm(&rig, "edit-config", OWN, "id=a&content=second").await;
-    assert!(warns().await);
-    confirm(&rig, "edit-config", OWN, "id=b&content=1&note=raises+the+level").await;
-    assert!(!warns().await, "feature level 4 keeps the base");
 }
 
 #[tokio::test]

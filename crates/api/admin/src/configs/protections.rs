@@ -72,7 +72,6 @@ async fn list(
     let mut answer = answers::ProtectionList::default();
     answer.protections = protections.into_iter().map(|it| admin.protection_row(it)).collect();
     answer.is_linked = admin.naming.is_linked();
-    answer.raises_level = admin.configs.approval_raises_level();
     Ok(Json(answer))
 }
 

@@ -105,7 +105,7 @@ pub(crate) async fn limits(State(admin): State<Arc<Admin>>) -> Result<Json<Confi
     limits.history_bytes_max = own.history_bytes_max as u64;
     limits.history_room = Some(admin.configs.history_room());
     limits.relaxed_names = own.relaxed_names;
-    limits.level_allows_relaxed_names = admin.naming.name_policy().is_upgraded;
+    limits.level_allows_relaxed_names = true;
     limits.cluster = admin.configs.cluster_id();
     Ok(Json(limits))
 }
@@ -140,7 +140,7 @@ pub(crate) async fn history(
         written: version_of(&key, &version.entry, false),
     };
     let (versions, mut history) = (store.history(&caller, &key)?, AnnotatedHistory::default());
-    history.is_kept = store.keeps_history();
+    history.is_kept = true;
     for version in &versions {
         let mut write = AnnotatedWrite::from(write(version));
         write.note.clone_from(&version.entry.note);

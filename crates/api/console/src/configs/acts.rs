@@ -367,11 +367,10 @@ fn deletion(call: &Visit, options: &WriteParams, refused: Option<&FormError>) ->
         _ => texts.delete_title(&texts.some_configs(keys.len())),
     };
     let outcome = Outcome::of(call, &keys);
-    let has_history = call.configs.keeps_history();
     let fields = html! {
         (hidden_fields(&[("ns", namespace.as_str())]))
         @if outcome.is_proposal() { (outcome.notice(texts)) }
-        @else { p { @if has_history { (texts.delete_configs_is()) } @else { (texts.no_history()) } } }
+        @else { p { (texts.delete_configs_is()) } }
         ul.facts { @for key in &keys {
             li { input type="hidden" name="key" value=(selector(key)); b.long { (key.id) } span.long.dim { (key.group) } }
         } }

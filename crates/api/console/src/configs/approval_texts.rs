@@ -19,7 +19,6 @@ texts! {
     exempt_are "For programs that write by themselves. Separate roles by commas." "用于自行写入配置的程序。多个角色用逗号分隔。"
     reviewers_are_exempt "The reviewers' role is exempt too, so each reviewer can publish without a second person." "审批角色同时被豁免，每位审批人都可以不经他人批准直接发布。"
     replaces_protection "This replaces the protection with the same pattern." "这将替换范围相同的现有保护规则。"
-    protection_raises_level "This protection raises the feature level of the cluster. After that, no node can go back to a version before 0.5.0." "此保护规则会提升集群的功能级别，之后任何节点都无法回退到 0.5.0 之前的版本。"
     stays_open "What stays open" "仍不受保护的内容"
     recent_writers "Writers of the last 30 days" "最近 30 天的写入者"
     recent_writers_are "A program among them needs an exempt role, or its writes will fail." "其中的程序需要豁免角色，否则其写入将失败。"
@@ -33,7 +32,6 @@ texts! {
     needs_no_reviewer "Protected, but this step needs no approval. It takes effect at once." "配置受保护，但此操作无需审批，将立即生效。"
     your_proposal "What you propose" "将要提交审批的变更"
     publish_in_emergency "Publish as an emergency" "紧急发布"
-    proposal_raises_level "This proposal raises the feature level of the cluster. After that, no node can go back to a version before 0.5.0. Propose it anyway?" "此申请会提升集群的功能级别，之后任何节点都无法回退到 0.5.0 之前的版本。仍要提交吗？"
     rule_may_be_proposed "Protected: a smaller share takes effect at once, and so does a larger share of an approved version while the main version is unchanged. Any other change becomes a proposal." "配置受保护：缩小比例，或在正式版本未变时扩大已批准版本的比例，会立即生效。其他调整将提交审批。"
 
     proposal "Proposal" "变更申请"

@@ -392,7 +392,7 @@ impl Review {
             (self.outcome.notice(texts))
             div.acts.first.wraps {
                 (call.label_or_address().in_confirmation(texts))
-                (self.outcome.draft_button(call, texts, button.digest))
+                (self.outcome.draft_button(texts, button.digest))
                 (self.outcome.buttons(call, texts, &button))
             }
         }

@@ -70,10 +70,7 @@ pub(crate) async fn show(
         ("history", _) | (_, None) => {
             let versions = long_work(|| store.history(context, key))?;
             let table = history::table(texts, key, &versions, may_change, now_ms);
-            (
-                "history",
-                html! { @if !store.keeps_history() { p.note.warn { (texts.no_history()) } } (table) },
-            )
+            ("history", table)
         }
         (_, Some(entry)) => {
             let reveal = reveal_link(texts, &link_to("config", key, &[]), query.secrets);

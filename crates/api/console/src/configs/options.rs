@@ -8,8 +8,7 @@ use maud::{Html, html};
 use muster_config::{Gray, NOTE_CHARS_MAX, Proposal, Rollback, Store, WriteMode, WriteOptions};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{ConfigDraft, ConfigKey, ErrorKind};
-use muster_wire::Refusal;
+use muster_model::{ConfigDraft, ConfigKey};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -26,8 +25,6 @@ pub(crate) struct WriteParams {
     pub(super) exceed_history: bool,
     /// The button has said that it proposes. So nothing is published, even if the protection was removed since.
     propose: bool,
-    /// The page has said that the proposal raises the feature level.
-    raise_level: bool,
     /// The digest that an administrator confirms as an emergency. It takes the place of `seen`.
     emergency: Option<String>,
     /// The same for a change that is saved as a draft.
@@ -68,10 +65,6 @@ impl WriteParams {
 
     /// Ends the writes of `store`. Leads to the proposal if they have become one, and otherwise to the page `published`.
     pub(super) async fn finish(&self, call: &Visit, store: &Store, published: &str) -> Result<Reply, Failure> {
-        if self.proposes(&Outcome::Publication) && !self.raise_level && call.configs.approval_raises_level() {
-            let text = "nothing is proposed yet; confirm that the proposal raises the feature level";
-            return Err(Refusal::Rule(ErrorKind::UpgradeNeeded.with(text)).into());
-        }
         let proposed = store.submit(&call.context).await?;
         // An unchanged proposal keeps its id.
         if let Some(old) = self

@@ -22,8 +22,6 @@ pub(super) enum Outcome {
     Proposal {
         reviewers: Vec<String>,
     },
-    /// A proposal that raises the feature level, which ends the way back to the earlier release.
-    FirstProposal,
     /// It depends on the rule of a gray release, which the visitor has yet to type.
     DependsOnRule,
 }
@@ -41,10 +39,6 @@ pub(super) struct ConfirmButton<'a> {
 impl Outcome {
     /// That of changing these configurations. One protected configuration makes a proposal of all, so that they are published together.
     pub(super) fn of<'k>(call: &Visit, keys: impl IntoIterator<Item = &'k ConfigKey>) -> Self {
-        // Below that level nothing is protected, so only the form can ask for a proposal.
-        if call.form.verbatim("propose") == Some("true") && call.configs.approval_raises_level() {
-            return Self::FirstProposal;
-        }
         let keys: Vec<_> = keys.into_iter().collect();
         if !call.configs.any_needs_proposal(&call.context, &keys) {
             return Self::Publication;
@@ -74,7 +68,7 @@ impl Outcome {
     }
 
     pub(super) fn is_proposal(&self) -> bool {
-        matches!(self, Self::Proposal { .. } | Self::FirstProposal | Self::Draft)
+        matches!(self, Self::Proposal { .. } | Self::Draft)
     }
 
     /// Tells the visitor beforehand.
@@ -83,7 +77,6 @@ impl Outcome {
             Self::Publication | Self::Draft => html! {},
             Self::WithoutReviewer => html! { p.note { (texts.needs_no_reviewer()) } },
             Self::Proposal { reviewers } => html! { p.note.warn { (texts.will_be_proposed(&reviewers.join(", "))) } },
-            Self::FirstProposal => html! { p.note.warn role="alert" { (texts.proposal_raises_level()) } },
             Self::DependsOnRule => html! { p.note.warn { (texts.rule_may_be_proposed()) } },
         }
     }
@@ -101,19 +94,12 @@ impl Outcome {
             // Second, because the Enter key presses the first button.
             @if offers_emergency { button.ill name="emergency" value=(button.digest) { (texts.publish_in_emergency()) } }
             @if self.is_proposal() { input type="hidden" name="propose" value="true"; }
-            @if *self == Self::FirstProposal { input type="hidden" name="raise_level" value="true"; }
         }
     }
 
     /// The button that saves a change in place of publishing it.
-    pub(super) fn draft_button(&self, call: &Visit, texts: Texts, digest: &str) -> Html {
-        // Without a digest, the form comes again and asks about the feature level.
-        let (name, value) = if call.configs.approval_raises_level() {
-            ("propose", "true")
-        } else {
-            ("draft", digest)
-        };
-        html! { @if *self == Self::Publication { button name=(name) value=(value) { (texts.save_draft()) } } }
+    pub(super) fn draft_button(&self, texts: Texts, digest: &str) -> Html {
+        html! { @if *self == Self::Publication { button name="draft" value=(digest) { (texts.save_draft()) } } }
     }
 }
 

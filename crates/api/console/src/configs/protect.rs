@@ -151,7 +151,6 @@ fn render_plan(call: &Visit, texts: Texts, protection: &Protection, plan: &Prote
         }
         @if protection.exempt.contains(&protection.reviewers) { p.note.warn { (texts.reviewers_are_exempt()) } }
         @if call.naming.is_linked() { p.note.warn { (texts.nacos_passes_protections()) } }
-        @if call.configs.approval_raises_level() { p.note.warn role="alert" { (texts.protection_raises_level()) } }
         @if !plan.gaps.is_empty() {
             h2.part.warn { (texts.stays_open()) }
             ul #gaps .facts { @for gap in &plan.gaps { li.long { (gap_text(texts, gap)) } } }

@@ -14,7 +14,6 @@ pub(super) fn plan(texts: Texts, rollback: &Rollback, main: Option<&Entry>, reve
         @if rollback.reaches_nobody() { p.note.ill role="alert" { (texts.rollback_reaches_nobody()) } }
         @else { @for gray in &rollback.kept_by { p.note.warn { (texts.rollback_is_kept_by(&audience(texts, &gray.rule))) } } }
         (steps(texts, &rollback.steps, main, reveal))
-        @if rollback.forgets_base { p.note.warn { (texts.base_is_forgotten()) } }
     }
 }
 

@@ -53,7 +53,6 @@ texts! {
     deleted_meanwhile "Somebody has deleted this since you began. Your text is still in the editor." "您开始编辑后，该配置已被删除。您的内容仍保留在编辑器中。"
     review_again "Something has changed since your review. Nothing was written: check it again." "查看之后内容又有变化，尚未写入，请重新确认。"
     side_by_side "Side by side" "左右对比"
-    base_is_forgotten "The main content has changed since this gray release first began, and a promotion would drop that change. Add it to the gray version." "该灰度首次开始后正式版本有过变更，全量发布会丢失这些变更。请将其补充到灰度版本中。"
     versions_dropped "The history has dropped older versions to make room." "更早的版本已因历史容量限制被清理。"
     no_difference "There is no difference." "没有差异。"
     same_content "The content is the same." "配置内容相同。"
@@ -77,7 +76,6 @@ texts! {
     gray_ends "the gray release ends" "灰度随之结束"
     restore "Restore" "恢复"
     roll_back_is "The clients that had this version get it again, with its format and tags. The newer versions stay in the history." "曾使用该版本的客户端将重新获得它，包括其格式和标签。较新的版本仍保留在历史中。"
-    no_history "The history begins when you have run muster cluster finish-upgrade." "执行 muster cluster finish-upgrade 之后才会记录历史版本。"
     delete_configs_is "Clients are told at once. The history can restore a deleted configuration." "客户端会立即收到通知。已删除的配置可从历史版本恢复。"
 
     gray "Gray release" "灰度发布"

@@ -450,7 +450,7 @@ impl TransferParams {
                 @else if !plan.steps.iter().any(writes) && grays.is_empty() { p.dim { (texts.nothing_to_write()) } }
                 @else {
                     @if matches!(source, Source::File) { small.no-script { (texts.file_again()) } }
-                    (outcome.draft_button(call, texts, digest))
+                    (outcome.draft_button(texts, digest))
                     (outcome.buttons(call, texts, &button))
                 }
             }

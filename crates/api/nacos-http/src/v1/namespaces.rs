@@ -4,7 +4,7 @@ use crate::state::Call;
 use crate::v1::cluster::rest_result;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{NamespaceId, NamespaceInfo};
+use muster_model::{NamespaceId, NamespaceInfo, RefusedName};
 use muster_naming::{Error, Namespace};
 use muster_operations::namespaces::new_id;
 use muster_wire::{Refusal, v1};
@@ -101,7 +101,7 @@ pub(crate) async fn create(call: &Call<'_>) -> Result<Reply, Failure> {
         return Ok(Reply::json(&false));
     };
     match call.naming.create_namespace(&call.context, &id, info).await {
-        Err(Error::Name(refused)) => Ok(Reply::json(&false).with_warning(refused.remedy)),
+        Err(Error::Name(_)) => Ok(Reply::json(&false).with_warning(RefusedName::REMEDY)),
         created => answer(created),
     }
 }

@@ -21,9 +21,6 @@ use tokio::net::TcpStream;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
 
-/// How releases before 0.4.0 refuse another name, and so also the calls of a cluster with an id.
-const OLD_REFUSAL: &str = "this node belongs to another cluster";
-
 /// A call that has not reached a handler of the member, or whose answer is missing.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{error}")]
@@ -197,9 +194,6 @@ impl Dialer {
             None => return failed("empty reply".into()),
         };
         match refusal.reason() {
-            refusal::Reason::WrongCluster if refusal.text == OLD_REFUSAL => Err(wrong_node(
-                "it runs a release before 0.4.0, and is too old or belongs to another cluster".into(),
-            )),
             refusal::Reason::WrongCluster | refusal::Reason::WrongMember => Err(wrong_node(refusal.text)),
             refusal::Reason::NotReady => Ok(Err(Error::NotReady(self.member))),
             refusal::Reason::UnknownRoute | refusal::Reason::Failed | refusal::Reason::Unspecified => {

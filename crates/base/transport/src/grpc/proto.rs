@@ -1,11 +1,10 @@
-// Generated from proto/peer/peer.proto by `cargo xtask proto`. Hash: 3ca47f4ea37886e6
+// Generated from proto/peer/peer.proto by `cargo xtask proto`. Hash: f4d5c43b1ca66279
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct Request {
-    /// The hash of the cluster's name. When all members have the cluster's id, it is XORed with that id. So releases before
-    /// 0.4.0, which compare only this field, refuse the call.
+    /// The hash of the cluster's name. When all members have the cluster's id, it is XORed with that id.
     #[prost(uint64, tag = "1")]
     pub cluster: u64,
     #[prost(uint64, tag = "2")]

@@ -128,7 +128,7 @@ impl Service {
         };
         let (from, route) = (MemberId(request.from), Route::from_number(request.route));
         let admitted = route.map(|route| self.gate.check_incoming(from, caller, self.local, route));
-        if let Some(Err(Error::WrongPeer(text))) = admitted {
+        if let Some(Err(Error::WrongPeer(text) | Error::Forbidden { reason: text, .. })) = admitted {
             return Err(refuse(refusal::Reason::WrongCluster, text));
         }
         if request.to != self.local.0 {

@@ -6,12 +6,10 @@ use crate::content::entry::put_of;
 use crate::protection::protections::Protections;
 use crate::protection::write_facts::{act_of, result_of};
 use crate::protection::write_rule::{Act, Verdict, judge};
-use crate::store::resource;
 use crate::writing::commit::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, author_of};
 use crate::{ApprovalError, Current, Decision, Error, ProposalEnd, Store};
 use muster_access::Context;
-use muster_consensus::Level;
-use muster_model::{Access, Action, AuditAction, ConfigKey};
+use muster_model::AuditAction;
 use muster_persistent::{ConfigChange, KeyValues, ProposalBody, ProposalRecord};
 use muster_runtime::long_work;
 use prost::Message;
@@ -113,14 +111,6 @@ fn without_notes(body: &[u8]) -> Option<Vec<ConfigChange>> {
     Some(changes)
 }
 
-fn may_write_all(context: &Context, record: &ProposalRecord) -> bool {
-    let may_write = |key: ConfigKey| context.caller.allows(Access::Naming(Action::Write), resource(&key));
-    record
-        .bases
-        .iter()
-        .all(|base| ConfigKey::from_name(&base.name).is_some_and(may_write))
-}
-
 /// Returns the ended proposals that are not kept any longer.
 fn expired(mut ended: Vec<StoredProposal>) -> Vec<StoredProposal> {
     ended.sort_by_key(|it| Reverse(it.end.as_ref().map(|end| end.at_ms)));
@@ -184,11 +174,6 @@ impl Store {
         self.pending().is_some_and(|pending| pending.lock().needs_reviewer)
     }
 
-    /// Whether the first proposal or protection would raise the feature level, which ends the way back to the earlier release.
-    pub fn approval_raises_level(&self) -> bool {
-        self.persistent().certain_level() < Level::SIXTH
-    }
-
     /// Stores what this handle was asked to write as one proposal, and returns its id. Returns `None` if that would change nothing, or if
     /// the handle does not propose. If the author has the same changes open already, with any note, it returns that proposal.
     ///
@@ -245,10 +230,6 @@ impl Store {
             return Ok(same.id.clone());
         }
         let displaced = long_work(|| make_room(open, record, &table, &self.protections_in(&table)))?;
-        // A higher level ends the way back to the earlier release. The permission to read must not be enough for that.
-        if self.approval_raises_level() && !may_write_all(context, record) {
-            return Err(ApprovalError::UpgradeUnfinished.into());
-        }
 
         let id = format!("{:010x}", RandomState::new().hash_one(record.created_ms) >> 24);
         let mut transaction = creation(&id, record, body);
@@ -267,7 +248,6 @@ impl Store {
             transaction.writes.extend(ending.writes);
         }
         let mut audited = self.rights().audit(context, AuditAction::ProposeChange, &id);
-        self.persistent().require(Level::SIXTH, context.deadline).await?;
         self.persistent().transact(transaction, context.deadline).await?;
         audited.done();
         Ok(id)

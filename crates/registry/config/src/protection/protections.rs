@@ -4,7 +4,6 @@ use crate::reading::history::versions;
 use crate::store::reading;
 use crate::{ApprovalError, ConfigPattern, Error, Privilege, ProtectionGap, Store};
 use muster_access::Context;
-use muster_consensus::Level;
 use muster_model::{AuditAction, Resource};
 use muster_persistent::{KeyValues, PROTECTIONS, ProtectionRecord, Transaction, Write, config_name};
 use muster_runtime::long_work;
@@ -136,14 +135,8 @@ fn recent_writers(table: &KeyValues, names: &BTreeSet<&str>, since_ms: u64) -> V
 impl Store {
     pub(crate) fn protections_in(&self, table: &KeyValues) -> Protections {
         let stored = table.starting_with(PROTECTIONS);
-        let mut all: Vec<_> = stored
-            .filter_map(|(key, it)| Protection::read(key, &it.value))
-            .collect();
-        // An older member has restored them from a backup. They begin to apply when the upgrade is finished.
-        if !all.is_empty() && self.persistent().certain_level() < Level::SIXTH {
-            all.clear();
-        }
-        Protections(all)
+        let all = stored.filter_map(|(key, it)| Protection::read(key, &it.value));
+        Protections(all.collect())
     }
 
     /// Whether any configuration is protected.
@@ -218,13 +211,12 @@ impl Store {
     /// Adds a protection, or replaces the one with the same pattern. When this returns, it holds for the writes through all members.
     ///
     /// # Errors
-    /// Those of [`Store::plan_protection`], and [`Error::Consensus`] while a member does not know feature level 6.
+    /// Those of [`Store::plan_protection`], and [`Error::Consensus`].
     pub async fn protect(&self, context: &Context, protection: &Protection) -> Result<ProtectionPlan, Error> {
         let plan = self.plan_protection(context, protection).await?;
         let mut record = self
             .rights()
             .audit(context, AuditAction::ProtectConfigurations, &protection.pattern);
-        self.persistent().require(Level::SIXTH, context.deadline).await?;
         self.persistent()
             .transact(protection.transaction(), context.deadline)
             .await?;

@@ -80,11 +80,6 @@ impl Store {
             .config_history_room(self.limits().history_bytes_max as u64)
     }
 
-    /// Whether writes keep a history. They do from feature level 3 on.
-    pub fn keeps_history(&self) -> bool {
-        self.persistent().keeps_config_history()
-    }
-
     /// Checks that the history can keep `bytes` of replaced versions, unless the options allow to exceed it. `bytes` are those of a write
     /// that replaces what its user has not named one by one: an import or a restore.
     pub(crate) fn check_history_room(&self, bytes: u64) -> Result<(), Error> {

@@ -6,7 +6,6 @@ use crate::{
     ApprovalError as Refusal, Caution, ConfigPattern, Decision, Error, Expect, Follow, Gray, Limits, Policy, Privilege,
     Protection, ROLLOUT, Review, RollbackTarget, WriteMode,
 };
-use muster_consensus::{Level, ProposeError};
 use muster_model::{Bearer, ConfigKey, Principal};
 use muster_persistent::{RestorePolicy, SavedState, Transaction};
 use std::collections::BTreeSet;
@@ -357,14 +356,14 @@ async fn copies_from_nacos_and_from_the_home_site_pass_and_are_marked() {
 }
 
 #[tokio::test]
-async fn a_protection_needs_an_administrator_enforced_logins_known_roles_and_upgraded_members() {
+async fn a_protection_needs_an_administrator_enforced_logins_and_known_roles() {
     let all = protection("*");
     let open = Rig::start(Limits::default());
     assert_eq!(
         refusal(open.store.protect(&open.bed.context(), &all).await),
         Refusal::NotEnforced
     );
-    let rig = Rig::team_at(Level::FIFTH);
+    let rig = Rig::empty_team();
     assert_eq!(
         refusal(rig.store.protect(&rig.by("bob"), &all).await),
         Refusal::NotAdministrator
@@ -381,15 +380,6 @@ async fn a_protection_needs_an_administrator_enforced_logins_known_roles_and_upg
         refusal(rig.store.protect(&rig.by("root"), &misspelt).await),
         Refusal::UnknownRole { .. }
     ));
-    for refused in [
-        rig.store.protect(&rig.by("root"), &all).await.err(),
-        rig.propose("ann", "a", "new").await.err(),
-    ] {
-        assert!(matches!(
-            refused,
-            Some(Error::Consensus(ProposeError::UpgradeNeeded { .. }))
-        ));
-    }
 }
 
 #[tokio::test]
@@ -411,28 +401,13 @@ async fn a_protection_holds_at_a_member_that_has_not_applied_it_yet() {
 }
 
 #[tokio::test]
-async fn a_protection_that_an_older_member_has_restored_waits_for_the_end_of_the_upgrade() {
-    let rig = Rig::team_at(Level::NEWEST);
-    let deadline = rig.bed.context().deadline;
-    rig.bed.persistent.require(Level::FIFTH, deadline).await.unwrap();
-    rig.bed
-        .persistent
-        .transact(protection("*").transaction(), deadline)
-        .await
-        .unwrap();
-    rig.set_as("app", "a", "old").await.unwrap();
-    rig.bed.persistent.finish_upgrade(deadline).await.unwrap();
-    assert_protected(rig.set_as("app", "a", "new").await);
-}
-
-#[tokio::test]
 async fn a_backup_restores_protections_and_open_proposals_and_opens_no_ended_one() {
     let first = protected().await;
     let longest = "x".repeat(Limits::default().content_bytes_max);
     let id = first.propose("ann", "a", &longest).await.unwrap();
     let saved = SavedState::read(&first.bed.persistent.saved().write().unwrap()).unwrap();
 
-    let second = Rig::team_at(Level::NEWEST);
+    let second = Rig::empty_team();
     second
         .restore(&second.bed.context(), &saved, RestorePolicy::Refuse)
         .await
@@ -472,7 +447,7 @@ async fn open_proposals_are_limited_for_each_author_and_old_ended_ones_are_forgo
 /// The fixture has a key and a hexadecimal value on each line. It must never change.
 #[tokio::test]
 async fn records_of_format_1_are_read() {
-    let rig = Rig::team_at(Level::NEWEST);
+    let rig = Rig::empty_team();
     let deadline = rig.bed.context().deadline;
     rig.bed.persistent.finish_upgrade(deadline).await.unwrap();
     for line in include_str!("approval_format_1.txt").lines() {
@@ -661,7 +636,7 @@ fn operator(rig: &Rig) -> muster_access::Context {
 
 /// Returns a new cluster in which a restore has stopped after so many entries of the log.
 async fn interrupted_restore(saved: &SavedState, writes: u64) -> Rig {
-    let rig = Rig::team_at(Level::NEWEST);
+    let rig = Rig::empty_team();
     let (log, context) = (&rig.bed.group.log, operator(&rig));
     let last = log.applied_index() + writes;
     log.delay_proposals([2; 10]);
@@ -743,7 +718,7 @@ async fn no_restore_opens_a_proposal_whose_rejection_is_forgotten() {
 
 #[tokio::test]
 async fn a_restore_of_what_is_missing_adds_a_proposal_beside_one_that_is_there() {
-    let (source, target) = (protected().await, Rig::team_at(Level::NEWEST));
+    let (source, target) = (protected().await, Rig::empty_team());
     let context = target.bed.context();
     source.propose("ann", "a", "first").await.unwrap();
     target
@@ -764,18 +739,6 @@ async fn an_overtaken_attempt_is_no_failure_in_the_audit() {
     rig.bed.group.log.delay_proposals([3, 0]);
     let (approved, ()) = tokio::join!(rig.approve("bob", &id, None), rig.protect("b"));
     assert_eq!((approved, AUDITED_FAILURES.get()), (Ok(()), 0));
-}
-
-#[tokio::test]
-async fn a_reader_does_not_raise_the_feature_level() {
-    let rig = Rig::team_at(Level::NEWEST);
-    assert_eq!(
-        refusal(rig.propose("guest", "a", "new").await),
-        Refusal::UpgradeUnfinished
-    );
-    assert!(rig.bed.persistent.certain_level() < Level::SIXTH);
-    rig.propose("ann", "a", "new").await.unwrap();
-    rig.propose("guest", "a", "new").await.unwrap();
 }
 
 #[tokio::test]

@@ -3,7 +3,6 @@
 use super::{Rig, draft, key};
 use crate::{ApprovalError, Entry, Error, Expect, Gray, ROLLOUT, RollbackTarget, Rule, Store, WriteMode, WriteOptions};
 use muster_access::Context;
-use muster_consensus::Level;
 use muster_persistent::{REVOCATIONS, RestorePolicy};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -283,7 +282,7 @@ async fn an_approval_stays_ended_after_a_restore_that_leaves_out_the_proposals()
             happen(&source, Event::PromotionRejected).await;
         }
         for policy in [RestorePolicy::Skip, RestorePolicy::Overwrite] {
-            let target = Rig::team_at(Level::NEWEST);
+            let target = Rig::empty_team();
             target.propose("ann", "b", "unknown to the backup").await.unwrap();
             let mut saved = source.bed.persistent.saved();
             if policy == RestorePolicy::Skip {
@@ -295,18 +294,5 @@ async fn an_approval_stays_ended_after_a_restore_that_leaves_out_the_proposals()
             assert_eq!(target.bed.persistent.count(muster_persistent::PROPOSALS), 1);
             assert_eq!(is_allowed(target.app_promotes().await), !is_rejected, "{policy:?}");
         }
-    }
-}
-
-#[tokio::test]
-async fn a_rejection_and_an_emergency_end_an_approval_during_an_upgrade_and_do_not_finish_it() {
-    for event in [Event::PromotionRejected, Event::EmergencyStop] {
-        let rig = Rig::team_at(Level::SIXTH);
-        rig.set_as("app", "a", GOOD).await.unwrap();
-        rig.protect("*").await;
-        rig.review(BAD, Some(10)).await;
-        happen(&rig, event).await;
-        assert!(!is_allowed(rig.app_promotes().await), "{event:?}");
-        assert_eq!(rig.bed.persistent.certain_level(), Level::SIXTH);
     }
 }

@@ -4,8 +4,6 @@ use super::{Rig, draft, key};
 use crate::{Effect, Error, Expect, Gray, Limits, MergeObstacle, Operation, Policy, RollbackTarget};
 use md5::{Digest, Md5};
 use muster_access::Context;
-use muster_consensus::{Level, MemberLevel};
-use muster_model::MemberId;
 use muster_persistent::{GRAYS_MAX, RestorePolicy, SavedState};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -119,8 +117,7 @@ impl Cluster {
             history_bytes_max,
             ..Limits::default()
         });
-        let (id, level) = (MemberId(1), Some(Level::NEWEST));
-        rig.bed.group.log.set_members(vec![MemberLevel { id, level }]);
+        rig.bed.group.log.set_members(Vec::new());
         rig.bed
             .persistent
             .finish_upgrade(rig.bed.context().deadline)

@@ -2,8 +2,6 @@
 
 use super::{Rig, draft, key};
 use crate::{Client, Error, Expect, Gray, Limits, ROLLOUT, RollbackTarget, Rule, WriteOptions};
-use muster_consensus::{Level, MemberLevel};
-use muster_model::MemberId;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -44,8 +42,7 @@ fn op() -> impl Strategy<Value = Op> {
 impl Rig {
     async fn at_newest_level() -> Self {
         let rig = Rig::start(Limits::default());
-        let (id, level) = (MemberId(1), Some(Level::NEWEST));
-        rig.bed.group.log.set_members(vec![MemberLevel { id, level }]);
+        rig.bed.group.log.set_members(Vec::new());
         rig.bed
             .persistent
             .finish_upgrade(rig.bed.context().deadline)

@@ -6,8 +6,7 @@ use crate::{
     WriteOptions,
 };
 use muster_access::{Context, Rights};
-use muster_consensus::{Level, MemberLevel};
-use muster_model::{Access, Action, Caller, MemberId, Permission, Permissions, Principal, Resource};
+use muster_model::{Access, Action, Caller, Permission, Permissions, Principal, Resource};
 use muster_naming::testing::{Parts, Testbed};
 use std::cell::Cell;
 use std::sync::Arc;
@@ -68,22 +67,19 @@ pub(super) fn protection(id: &str) -> Protection {
 
 impl Rig {
     /// A cluster whose other member knows `level`.
-    pub(super) fn team_at(level: Level) -> Self {
+    pub(super) fn empty_team() -> Self {
         let bed = Testbed::start_with(Parts {
             rights: Some(Arc::new(Team)),
             ..Parts::default()
         });
-        bed.group.log.set_members(vec![MemberLevel {
-            id: MemberId(2),
-            level: Some(level),
-        }]);
+        bed.group.log.set_members(Vec::new());
         let store = store_with(&bed, Limits::default());
         Self { bed, store }
     }
 
     /// A cluster in which `a` has this content, and nothing is protected.
     pub(super) async fn team(content: &str) -> Self {
-        let rig = Self::team_at(Level::NEWEST);
+        let rig = Self::empty_team();
         rig.bed
             .persistent
             .finish_upgrade(rig.bed.context().deadline)

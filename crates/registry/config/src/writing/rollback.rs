@@ -8,7 +8,6 @@ use crate::writing::promotion::base_record;
 use crate::{Cause, Entry, Error, Expect, Gray, Publication, Rule, Store, Version};
 use muster_access::Context;
 use muster_config_files::{Retraction, RollbackStep, RollbackTarget, plan_rollback};
-use muster_consensus::Level;
 use muster_model::{AuditAction, ConfigKey};
 
 /// What a rollback does.
@@ -17,9 +16,6 @@ pub struct Rollback {
     pub steps: Vec<RollbackChange>,
     /// The number of the newest version. Each write makes it grow.
     pub newest: u64,
-    /// Whether a gray version starts again and forgets that it was made from an older main content, so that its promotion would drop
-    /// the changes since then. That happens below feature level 4.
-    pub forgets_base: bool,
     /// The gray versions whose clients keep what the rollback takes out of the main content, as after the undo of a promotion.
     pub kept_by: Vec<Gray>,
 }
@@ -76,22 +72,6 @@ fn grays_keeping_retracted(steps: &[RollbackChange], history: &[Version]) -> Vec
         .collect()
 }
 
-/// Whether a gray version starts again beside another main content than the one that it was made from.
-fn restarts_on_other_base(steps: &[RollbackChange], history: &[Version]) -> bool {
-    let current = history.iter().find(|it| it.is_current && it.entry.gray.is_none());
-    let main_step = steps.iter().find(|step| !step.is_gray);
-    let Some(main) = main_step.map_or(current.map(|it| &it.entry), |step| step.to.as_ref()) else {
-        return false;
-    };
-    let restarted = steps.iter().filter(|step| step.is_gray && step.from.is_none());
-    restarted
-        .filter_map(|step| step.to.as_ref())
-        .any(|gray| match &gray.base {
-            Some(base) => base.md5 != main.md5,
-            None => main.version > gray.version,
-        })
-}
-
 impl Store {
     /// Returns what [`Store::rollback`] would do now. Writes nothing.
     ///
@@ -122,7 +102,6 @@ impl Store {
         };
         let steps: Vec<_> = steps.into_iter().map(change).collect();
         Ok(Rollback {
-            forgets_base: self.persistent().certain_level() < Level::FOURTH && restarts_on_other_base(&steps, &history),
             kept_by: grays_keeping_retracted(&steps, &history),
             steps,
             newest: rows[0].number,

@@ -169,10 +169,6 @@ impl Store {
             WriteMode::Emergency if self.has_protections() => Privilege::OverrideProtections.check(context)?,
             WriteMode::Emergency => Privilege::DeclareNeedlessEmergency.check(context)?,
         }
-        if !self.name_policy().is_upgraded {
-            // Even a removal is sent to the other members.
-            self.check_namespace(key)?;
-        }
         self.check_home([key])
     }
 

@@ -92,7 +92,7 @@ pub(super) async fn survey_configs(
 /// Checks what the list of all configurations shows. There may be no time to read the details of each one.
 fn admitted(node: &Node, row: &Row) -> Result<ConfigKey, String> {
     let (store, key) = (&node.parts.configs, row.key()?);
-    Admission::after_start(node).config_key(&key)?;
+    Admission::of(node).config_key(&key)?;
     let bytes_max = store.limits().content_bytes_max;
     match row.bytes {
         Some(0) => Err("its content is empty, which neither side can publish; fill or delete it".to_owned()),

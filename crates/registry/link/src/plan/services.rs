@@ -23,7 +23,7 @@ pub(super) async fn survey_services(
     refusals: &mut Vec<String>,
 ) -> Result<BTreeSet<String>, Error> {
     let (mut catalog, mut addresses) = (Catalog::default(), BTreeSet::new());
-    let admission = Admission::after_start(node);
+    let admission = Admission::of(node);
     let names = nacos.names().await?;
     match &names {
         Some(names) => catalog

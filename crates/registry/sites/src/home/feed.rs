@@ -5,7 +5,6 @@ use super::{configs, readers};
 use crate::protocol::{Answer, FORMAT, Instances, Query, Request, ServiceList, Versioned, WAIT, digest};
 use crate::{Error, Parts, records};
 use bytes::Bytes;
-use muster_consensus::Level;
 use muster_model::Resource;
 use muster_naming::journal::{Cursor, Journal};
 use muster_naming::{ChangedServices, Context};
@@ -42,10 +41,6 @@ impl Feed {
             )));
         }
         let request: Request<Query> = serde_json::from_str(request).map_err(invalid)?;
-        // Older members would not know that a drain has to wait.
-        if parts.persistent.certain_level() < Level::FOURTH {
-            return Err(Error::failed("run `muster cluster finish-upgrade` there first"));
-        }
         let site = records::own_id(parts).await?;
         if site == request.site {
             return Err(Error::Invalid(

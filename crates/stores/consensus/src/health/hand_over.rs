@@ -145,7 +145,7 @@ mod tests {
             can_take_over: false,
             ..report(complaint)
         });
-        // As version 0.3.0 reports.
+        // A follower that does not talk with a majority.
         let old = report(Complaint::Unserved);
         assert_eq!(reason(&cut_off, &unserved, &served), Some(Complaint::Unserved));
         assert_eq!(reason(&cut_off, &old, &served), None);

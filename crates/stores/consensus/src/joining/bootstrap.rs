@@ -23,10 +23,10 @@
 
 use crate::cluster_id::{ClusterId, Proposal};
 use crate::joining::founding::{
-    Agreement, Answers, Choice, Next, PeerAnswers, agree, choose, cluster_of, decide, derive_id, repeat_proposal,
+    Agreement, Answers, Next, PeerAnswers, agree, choose, cluster_of, decide, derive_id, repeat_proposal,
 };
 use crate::joining::own_record::{CHANGE_WITHIN, Stopped, keep_record, record_cluster, save};
-use crate::level::Level;
+use crate::level::too_old;
 use crate::node::Node;
 use crate::protocol::raft_server::RaftServer;
 use crate::requests::hello::say_hello;
@@ -131,14 +131,14 @@ async fn find_entrance(node: &Node, identity: &mut Identity) -> Result<Entrance,
     loop {
         let answers = say_hello(node, &others, node.config.founders_hash()).await;
         let known = gather(node, identity, &answers);
-        let next = decide(&known, &answers);
+        let (next, derived) = (decide(&known, &answers), derive_id(&known, node.folder.marker));
         match next {
-            Next::Bootstrap => match agree(&known, &answers, node.cluster_id(), derived_choice(node, &known)) {
+            Next::Bootstrap => match agree(&known, &answers, node.cluster_id(), derived) {
                 Agreement::Propose(proposal) => propose(node, proposal),
                 Agreement::Take(cluster) => return Ok(Entrance::Founder(cluster)),
                 Agreement::Wait => {}
             },
-            Next::OnlyPropose => propose(node, choose(&answers, derived_choice(node, &known)).proposal()),
+            Next::OnlyPropose => propose(node, choose(&answers, derived).proposal()),
             Next::AskFounders if known.is_founder => propose(node, repeat_proposal(&answers)),
             Next::ListsDiffer(other) if !identity.rejoining => {
                 node.fatal.set(format!(
@@ -170,15 +170,6 @@ fn gather(node: &Node, identity: &Identity, answers: &Answers) -> PeerAnswers {
         founders_hash: node.config.founders_hash(),
         founders: founders.len(),
         uninitialized: record_uninitialized(node, answers),
-    }
-}
-
-/// Returns the choice for a cluster of the founders that this member has heard.
-fn derived_choice(node: &Node, known: &PeerAnswers) -> Choice {
-    if node.level_of_founders() >= Some(Level::FIFTH) {
-        Choice::WithId(derive_id(known, node.folder.marker))
-    } else {
-        Choice::WithoutId
     }
 }
 
@@ -254,6 +245,10 @@ async fn ask_for_admission(
             save(node, identity)?;
             return Err(Stopped);
         }
+        Readmitted::ByOldLeader => {
+            node.fatal.set(too_old("the cluster"));
+            return Err(Stopped);
+        }
         Readmitted::Unknown if *request == Request::Readmit => {
             *request = Request::Repeat;
             return Ok(None);
@@ -288,12 +283,14 @@ async fn initialize(node: &Node) {
     }
 }
 
-/// The first two have the committed entry of the admission. A leader before 0.7.0 names none.
+/// The first two have the committed entry of the admission.
 enum Readmitted {
     Yes(Option<Position>),
     NotAMember(Option<Position>),
     /// Another process answers as this member, at this address.
     Taken(String),
+    /// The leader names no committed entry, so the votes of this member would not be safe.
+    ByOldLeader,
     /// Certainly nothing was changed.
     NotYet,
     Unknown,
@@ -319,8 +316,7 @@ async fn readmit(node: &Node, others: &[MemberId], again: bool) -> Readmitted {
                     false => Readmitted::NotAMember(committed),
                 };
             }
-            Outcome::Member(_) => return Readmitted::Yes(None),
-            Outcome::NotAMember(()) => return Readmitted::NotAMember(None),
+            Outcome::Member(_) | Outcome::NotAMember(()) => return Readmitted::ByOldLeader,
             Outcome::Taken(address) => return Readmitted::Taken(address),
             Outcome::NotDone(()) => {}
             Outcome::Refused(reason) => {

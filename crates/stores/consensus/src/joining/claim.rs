@@ -98,8 +98,7 @@ impl Node {
         let Some(address) = self.recorded_address(member).filter(|old| *old != node.peer_address) else {
             return Ok(());
         };
-        // Members before version 0.4.0 tell no address.
-        let runs_elsewhere = |it: &HelloResponse| !it.peer_address.is_empty() && it.peer_address != node.peer_address;
+        let runs_elsewhere = |it: &HelloResponse| it.peer_address != node.peer_address;
         match self.living(member).await {
             Ok(living) if living.as_ref().is_none_or(|(_, it)| !runs_elsewhere(it)) => Ok(()),
             // The caller asks again, and gets the reason before its time is up.

@@ -119,7 +119,7 @@ fn beside_group(known: &PeerAnswers, answers: &Answers) -> Next {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Choice {
     WithId(u64),
-    /// One of the founders does not know ids.
+    /// The folder of another founder has the first entry of a cluster without an id (`unnamed.rs`).
     WithoutId,
 }
 
@@ -161,16 +161,16 @@ pub(crate) fn derive_id(known: &PeerAnswers, marker: u64) -> u64 {
 }
 
 /// Returns the choice of a founder that has taken one already, or else the `derived` one.
-pub(crate) fn choose(answers: &Answers, derived: Choice) -> Choice {
+pub(crate) fn choose(answers: &Answers, derived: u64) -> Choice {
     match cluster_of(answers) {
         ClusterId::Spreading(id) | ClusterId::Settled(id) => Choice::WithId(id),
         ClusterId::Absent => Choice::WithoutId,
-        ClusterId::Unknown | ClusterId::Proposed(_) | ClusterId::Repeated(_) => derived,
+        ClusterId::Unknown | ClusterId::Proposed(_) | ClusterId::Repeated(_) => Choice::WithId(derived),
     }
 }
 
-/// Decides for a founder that may bootstrap. It was in the state `own` during the round, and has now `derived` this choice.
-pub(crate) fn agree(known: &PeerAnswers, answers: &Answers, own: ClusterId, derived: Choice) -> Agreement {
+/// Decides for a founder that may bootstrap. It was in the state `own` during the round, and has now `derived` this id.
+pub(crate) fn agree(known: &PeerAnswers, answers: &Answers, own: ClusterId, derived: u64) -> Agreement {
     let choice = choose(answers, derived);
     let has_proposed = own.proposing(choice.proposal()) == own;
     // The only founder has nobody to tell.
@@ -335,7 +335,6 @@ mod tests {
     #[test]
     fn a_founder_takes_only_an_id_that_it_has_proposed_and_the_others_confirm() {
         use Agreement::{Propose, Take, Wait};
-        use Choice::{WithId, WithoutId};
         use ClusterId::{Absent, Proposed, Repeated, Settled, Unknown};
         use Proposal::{Nothing, Own};
         let answer = |state: ClusterId| HelloResponse {
@@ -346,20 +345,17 @@ mod tests {
             ..HelloResponse::default()
         };
         for (own, derived, others, expected) in [
-            (Unknown, WithId(7), &[Proposed(7), Proposed(7)][..], Propose(Own(7))),
-            (Repeated(7), WithId(7), &[Proposed(7), Proposed(7)], Propose(Own(7))),
-            (Proposed(7), WithId(7), &[Proposed(7), Repeated(7)], Take(Settled(7))),
-            (Proposed(7), WithId(7), &[Proposed(7), Proposed(8)], Wait),
-            (Proposed(7), WithId(7), &[Proposed(7), Unknown], Wait),
-            (Proposed(7), WithId(7), &[Proposed(7)], Wait),
-            (Proposed(7), WithId(8), &[Proposed(7), Proposed(7)], Propose(Own(8))),
-            // A founder of version 0.4.0 proposes nothing, and the others follow it.
-            (Proposed(7), WithId(7), &[Settled(8)], Propose(Own(8))),
-            (Proposed(8), WithId(7), &[Settled(8)], Take(Settled(8))),
-            (Unknown, WithoutId, &[Unknown, Unknown], Take(Absent)),
-            (Unknown, WithoutId, &[Unknown, Proposed(7)], Wait),
-            (Proposed(7), WithId(7), &[Absent, Unknown], Propose(Nothing)),
-            (Unknown, WithId(7), &[Absent, Unknown], Take(Absent)),
+            (Unknown, 7, &[Proposed(7), Proposed(7)][..], Propose(Own(7))),
+            (Repeated(7), 7, &[Proposed(7), Proposed(7)], Propose(Own(7))),
+            (Proposed(7), 7, &[Proposed(7), Repeated(7)], Take(Settled(7))),
+            (Proposed(7), 7, &[Proposed(7), Proposed(8)], Wait),
+            (Proposed(7), 7, &[Proposed(7), Unknown], Wait),
+            (Proposed(7), 7, &[Proposed(7)], Wait),
+            (Proposed(7), 8, &[Proposed(7), Proposed(7)], Propose(Own(8))),
+            (Proposed(7), 7, &[Settled(8)], Propose(Own(8))),
+            (Proposed(8), 7, &[Settled(8)], Take(Settled(8))),
+            (Proposed(7), 7, &[Absent, Unknown], Propose(Nothing)),
+            (Unknown, 7, &[Absent, Unknown], Take(Absent)),
         ] {
             let answers: Vec<_> = (2..).zip(others.iter().copied().map(answer)).collect();
             let decided = agree(&known(3, &[2, 3]), &answers, own, derived);

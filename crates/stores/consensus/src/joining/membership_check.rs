@@ -34,8 +34,6 @@ impl Node {
             let deadline = self.clock.now() + ANSWER_WITHIN;
             match self.ask_for_membership(other, deadline).await {
                 Outcome::Admission(exclusion) => return self.note_exclusion(other, exclusion),
-                // A leader before 0.7.0 names no entry.
-                Outcome::NotAMember(()) => return self.note_exclusion(other, Admission::default()),
                 Outcome::Member(_) => {
                     self.participation.is_removed.store(false, Ordering::Release);
                     // The leader may send its entries to another process.
@@ -94,16 +92,14 @@ impl Node {
         })
     }
 
-    /// As the leader: returns whether `member`, which has sent `marker`, belongs to the group.
-    pub(crate) async fn is_member(&self, member: MemberId, marker: u64, deadline: Instant) -> Outcome {
+    /// As the leader: returns whether `member` belongs to the group.
+    pub(crate) async fn is_member(&self, member: MemberId, deadline: Instant) -> Outcome {
         let Outcome::Index(confirmed_index) = self.read_index(deadline).await else {
             return Outcome::NotDone(());
         };
         let metrics = current(&self.raft);
         match metrics.membership_config.membership().get_node(&member.0) {
             Some(_) => Outcome::Member(member.0),
-            // A member before 0.7.0 sends no marker, and knows only this answer.
-            None if marker == 0 => Outcome::NotAMember(()),
             None => self.admission(false, confirmed_index, deadline).await,
         }
     }

@@ -1,4 +1,4 @@
-//! What only a cluster needs that an older release has founded: it has no id until it reaches feature level 5.
+//! Reads the data folders of a cluster below feature level 5, which has no id.
 //!
 //! The entry that raises the level brings the id. Members apply it at different times, so each takes two steps:
 //!

@@ -150,7 +150,7 @@ impl Node {
             Operation::TransferLeader(to) if to.id == 0 => self.hand_over(Cause::Command(None), deadline).await,
             Operation::TransferLeader(to) => self.hand_over(Cause::Command(Some(to.id)), deadline).await,
             Operation::Readmit(readmit) => self.readmit(readmit, deadline).await,
-            Operation::CheckMembership(check) => self.is_member(from, check.marker, deadline).await,
+            Operation::CheckMembership(_) => self.is_member(from, deadline).await,
         };
         Response::new([outcome])
     }

@@ -3,7 +3,7 @@
 use crate::error::ProposeError;
 use crate::level::{Level, MemberLevel};
 use crate::node::Node;
-use crate::raft::current;
+use crate::raft::{current, is_voter};
 use crate::wire::Outcome;
 use futures_util::future::join_all;
 use muster_model::MemberId;
@@ -15,11 +15,12 @@ impl Node {
         // Otherwise this member may not know all members.
         self.read_barrier(deadline).await?;
         let metrics = current(&self.raft);
-        let members = metrics.membership_config.membership().nodes();
-        let asked = members.map(|(id, _)| MemberId(*id)).map(|id| async move {
+        let membership = metrics.membership_config.membership();
+        let asked = membership.nodes().map(|(id, _)| MemberId(*id)).map(|id| async move {
             let answer = tokio::time::timeout_at(deadline.into(), self.levels.ask(id)).await;
             let level = answer.ok().flatten();
-            MemberLevel { id, level }
+            let is_voter = is_voter(membership, id.0);
+            MemberLevel { id, is_voter, level }
         });
         Ok(join_all(asked).await)
     }
@@ -27,8 +28,7 @@ impl Node {
     /// Records the level that a founder has reported before the bootstrap.
     pub(crate) fn founder_knows(&self, founder: MemberId, level: u32) {
         if self.config.founders.iter().any(|member| member.id == founder) {
-            let level = Level::reported(level).unwrap_or(Level::FIRST);
-            self.founding.founder_levels.lock().insert(founder, level);
+            self.founding.founder_levels.lock().insert(founder, Level(level));
         }
     }
 
@@ -41,12 +41,7 @@ impl Node {
     }
 
     /// As the leader: refuses a member that asks to join, if it does not know the level of the cluster.
-    pub(crate) async fn check_joining(&self, id: MemberId, reported: u32) -> Result<(), Outcome> {
-        let level = match Level::reported(reported) {
-            Some(level) => level,
-            // A new member cannot be called yet. If it knows less than the second release, it gets no entries.
-            None => self.levels.ask(id).await.unwrap_or(Level::SECOND),
-        };
+    pub(crate) fn check_joining(&self, id: MemberId, level: Level) -> Result<(), Outcome> {
         if level >= self.levels.cluster() {
             self.levels.forget(id);
             return Ok(());

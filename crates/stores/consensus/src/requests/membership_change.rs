@@ -3,6 +3,7 @@
 use crate::batcher::failed_write;
 use crate::disk_io::blocking;
 use crate::leadership::successor::Cause;
+use crate::level::{Level, too_old};
 use crate::node::Node;
 use crate::raft::{CAUGHT_UP_ENTRIES, current, current_term, is_alone, is_voter, matched};
 use crate::requests::hello::{HELLO_WITHIN, say_hello};
@@ -224,7 +225,10 @@ impl Node {
         let Some(node) = request.node else {
             return Outcome::Refused("the request names no member".into());
         };
-        if let Err(refused) = self.check_joining(MemberId(node.id), request.known_level).await {
+        if !request.knows_admission {
+            return Outcome::Refused(too_old(&format!("member {}", node.id)));
+        }
+        if let Err(refused) = self.check_joining(MemberId(node.id), Level(request.known_level)) {
             return refused;
         }
         // Only a leader that a majority confirms knows the current members.
@@ -248,10 +252,7 @@ impl Node {
         };
         let metrics = current(&self.raft);
         if metrics.membership_config.membership().get_node(&node.id).is_none() && !request.again {
-            return match request.knows_admission {
-                true => self.admission(false, confirmed_index, deadline).await,
-                false => Outcome::NotAMember(()),
-            };
+            return self.admission(false, confirmed_index, deadline).await;
         }
         let remaining = voters_without(&metrics, node.id);
         if let Err(refused) = self.check_majority(&remaining, deadline).await {
@@ -260,11 +261,11 @@ impl Node {
         match self.remove_and_add(&node, confirmed_index, deadline).await {
             // An earlier step may have removed the member. If it heard that nothing was done, it would take that for an operator's removal.
             Err(Outcome::NotDone(())) => Outcome::Unknown(()),
-            Ok(()) if request.knows_admission => match self.admission(true, confirmed_index, deadline).await {
+            Ok(()) => match self.admission(true, confirmed_index, deadline).await {
                 Outcome::NotDone(()) => Outcome::Unknown(()),
                 admission => admission,
             },
-            changed => done(node.id, changed),
+            Err(failed) => failed,
         }
     }
 

@@ -56,10 +56,10 @@ impl Applier {
         })
     }
 
-    /// Passes on the result of a change of the state up to `index`, after the level guard has acted on it.
-    async fn guarded<T>(&self, changed: io::Result<T>, index: u64) -> io::Result<T> {
+    /// Passes on the result of a change of the state, after the level guard has acted on it.
+    async fn guarded<T>(&self, changed: io::Result<T>) -> io::Result<T> {
         match (&self.levels, &changed) {
-            (Some(levels), Ok(_)) => levels.protect_folder(index).await?,
+            (Some(levels), Ok(_)) => levels.protect_folder().await?,
             (Some(levels), Err(error)) if error.kind() == io::ErrorKind::Unsupported => levels.halt(error),
             (_, Err(error)) => self.guard.fail(error),
             (None, Ok(_)) => {}
@@ -149,7 +149,7 @@ impl RaftStateMachine<Types> for Applier {
                 true => catch_panic(apply).unwrap_or_else(|panicked| Err(panicked.into())),
                 false => blocking(apply).await,
             };
-            let answers = self.guarded(answers, index).await?;
+            let answers = self.guarded(answers).await?;
             if answers.len() != asked {
                 return Err(io::Error::other(format!(
                     "the state machine returned {} responses to {asked} commands",
@@ -194,7 +194,7 @@ impl RaftStateMachine<Types> for Applier {
             machine.restore(&mut file.reader(), applied)?;
             snapshots.remove_older()
         });
-        self.guarded(restored.await, id.index).await?;
+        self.guarded(restored.await).await?;
         self.membership = membership;
         self.guard.set_applied(wire::position(id));
         self.applied_index.advance(id.index);

@@ -26,7 +26,6 @@ pub(crate) async fn run(node: Arc<Node>, snapshots: Arc<Snapshots>) {
         }
         let free = node.folder.space.free();
         limit_log(&node, free).await;
-        keep_first_release_out(&node).await;
         if node.leads() && node.folder.space.refusal(|| current(&node.raft)) == Some(Refusal::HandOver) {
             node.hand_over_for_fault(Cause::FullDisk).await;
         }
@@ -54,15 +53,6 @@ async fn limit_log(node: &Node, free: Free) {
     if status.snapshot_index >= upto {
         let _ = node.raft.trigger().purge_log(upto).await;
     } else if status.applied_index >= upto {
-        let _ = node.raft.trigger().snapshot().await;
-    }
-}
-
-/// See [`LevelGuard::snapshot_needed_from`](crate::level_guard::LevelGuard::snapshot_needed_from).
-async fn keep_first_release_out(node: &Node) {
-    let needed = node.levels.snapshot_needed_from();
-    if needed > 0 && current(&node.raft).snapshot.map_or(0, |id| id.index) < needed {
-        // Fails only if Raft has stopped, and the status task reports that.
         let _ = node.raft.trigger().snapshot().await;
     }
 }

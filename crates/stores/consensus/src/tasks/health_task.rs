@@ -7,7 +7,6 @@ use crate::leadership::successor::Cause;
 use crate::metrics;
 use crate::node::Node;
 use crate::proto::Probe;
-use crate::raft::current;
 use crate::status::Role;
 use crate::timing::PROBE_EVERY;
 use crate::wire;
@@ -209,11 +208,6 @@ impl Node {
                 let served = report.committed.map(|committed| (report.term, committed));
                 self.monitor.lock().answered(to, report, sent, self.clock.now());
                 served
-            }
-            // A leader before version 0.3.0 knows no probes. Its heartbeats say what it has committed.
-            Err(Error::Failed { .. }) if self.leader.leader() == Some(to) => {
-                let metrics = current(&self.raft);
-                Some((metrics.current_term, metrics.cluster_committed.map_or(0, |id| id.index)))
             }
             _ => None,
         };

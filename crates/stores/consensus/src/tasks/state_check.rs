@@ -30,8 +30,7 @@ pub(crate) async fn run(node: Arc<Node>) {
 }
 
 impl Node {
-    /// Asks the voters for their hashes at the last entry that this member has applied, and acts on the verdict. Members of
-    /// version 0.1.0 do not answer.
+    /// Asks the voters for their hashes at the last entry that this member has applied, and acts on the verdict.
     pub(crate) async fn check_state(&self) {
         let (status, local) = (self.current_status(), self.local());
         let index = self.guard.applied().map_or(0, |applied| applied.index);

@@ -18,7 +18,6 @@ fn end(last: u64, required: Option<u64>) -> LogEnd {
     let id = |index| (&wire::log_id(at(index))).into();
     LogEnd {
         last: Some(id(last)),
-        is_short: false,
         voters: vec![1, 2, 3],
         required: required.map(id),
     }

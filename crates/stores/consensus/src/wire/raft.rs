@@ -113,7 +113,6 @@ impl From<AppendResult<Types>> for AppendResponseMessage {
 }
 
 impl AppendResponseMessage {
-    /// A follower before 0.7.0 reports [`Free::Critical`] as [`Free::Low`].
     pub(crate) fn free_space(&self) -> Free {
         match (self.disk_is_critical, self.disk_is_low) {
             (true, _) => Free::Critical,

@@ -8,7 +8,7 @@ use muster_consensus::{Committed, Config, Consensus, Files, Level, ProposeError,
 use muster_model::{Member, MemberId};
 use muster_runtime::{Clock, Shutdown, Tasks, keep_to_one_thread};
 use muster_storage::testing::FaultyDisk;
-use muster_storage::{Disk, Done, RealDisk};
+use muster_storage::{Disk, Done, Identity, RealDisk};
 use muster_transport::memory::{MemoryTransport, Network};
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -113,12 +113,19 @@ impl Cluster {
         }
     }
 
-    /// A cluster whose founders know only level 4, so that it has no id.
-    pub(crate) async fn unnamed(size: u64) -> Self {
-        let mut cluster = Self::new(size);
-        cluster.known_levels = (1..=size).map(|id| (id, Level::FOURTH)).collect();
-        cluster.start_all(size).await;
-        cluster
+    /// Restarts the running nodes. All data folders then lack the id of their cluster, as they do below feature level 5.
+    pub(crate) async fn restart_without_ids(&mut self) {
+        let running: Vec<_> = self.nodes.keys().copied().collect();
+        self.crash_all().await;
+        for id in self.disks.keys().copied() {
+            let (disk, folder) = (self.disk(id), self.data_dir(id));
+            let mut identity = Identity::load(&*disk, &folder).unwrap().unwrap();
+            (identity.cluster, identity.is_strict) = (None, false);
+            identity.store(&*disk, &folder).unwrap();
+        }
+        for id in running {
+            self.start(id).await;
+        }
     }
 
     pub(crate) async fn started(size: u64) -> Self {

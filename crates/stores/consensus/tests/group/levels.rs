@@ -13,18 +13,19 @@ async fn restart_knowing(cluster: &mut Cluster, id: u64, level: Level) {
 #[tokio::test(start_paused = true)]
 async fn members_report_their_levels_and_a_new_group_knows_the_lowest() {
     let mut cluster = Cluster::new(3);
-    cluster.known_levels.insert(2, Level::SECOND);
+    cluster.known_levels.insert(2, Level::PREVIOUS);
     cluster.start_all(3).await;
     let founding = (1..=3).filter_map(|id| cluster.node(id).founding_level());
-    assert_eq!(founding.max(), Some(Level::SECOND));
+    assert_eq!(founding.max(), Some(Level::PREVIOUS));
     cluster.crash(3).await;
     cluster.leader().await;
     let levels = cluster.node(1).member_levels(cluster.soon()).await.unwrap();
-    let expected = [(1, Some(Level::NEWEST)), (2, Some(Level::SECOND)), (3, None)];
+    let expected = [(1, Some(Level::NEWEST)), (2, Some(Level::PREVIOUS)), (3, None)];
     assert_eq!(
         levels,
         expected.map(|(id, level)| MemberLevel {
             id: MemberId(id),
+            is_voter: true,
             level
         })
     );
@@ -35,28 +36,28 @@ async fn members_report_their_levels_and_a_new_group_knows_the_lowest() {
 
 #[tokio::test(start_paused = true)]
 async fn a_member_that_comes_back_with_an_older_program_gets_no_entries_and_says_why() {
-    let mut cluster = Cluster::unnamed(3).await;
+    let mut cluster = Cluster::started(3).await;
     let old = cluster.follower().await;
     cluster.crash(old).await;
     let leader = cluster.leader().await;
-    cluster.propose(leader, "level 3").await.unwrap();
+    cluster.propose(leader, "level 8").await.unwrap();
     assert_eq!(
         Identity::required_level(&*cluster.disk(leader), &cluster.data_dir(leader)).unwrap(),
-        3
+        8
     );
-    restart_knowing(&mut cluster, old, Level::SECOND).await;
+    restart_knowing(&mut cluster, old, Level::PREVIOUS).await;
     eventually("both sides notice it", || async {
         let is_named = cluster.status(cluster.leader().await).levels.outdated == [MemberId(old)];
         (is_named && cluster.status(old).levels.needs_upgrade).then_some(())
     })
     .await;
     let status = cluster.status(old);
-    assert!(status.fatal.unwrap().contains("the cluster uses feature level 3"));
+    assert!(status.fatal.unwrap().contains("the cluster uses feature level 8"));
     assert!(cluster.nodes[&old].journal.commands().is_empty());
 
     cluster.crash(old).await;
     restart_knowing(&mut cluster, old, Level::NEWEST).await;
-    cluster.holds(old, &["level 3"]).await;
+    cluster.holds(old, &["level 8"]).await;
     cluster.stop().await;
 }
 
@@ -76,15 +77,15 @@ async fn a_member_stops_at_an_entry_that_it_does_not_understand() {
 #[tokio::test(start_paused = true)]
 async fn an_older_program_is_not_added() {
     let mut cluster = Cluster::started(1).await;
-    restart_knowing(&mut cluster, 2, Level::SECOND).await;
+    restart_knowing(&mut cluster, 2, Level::PREVIOUS).await;
     eventually("it waits to be added", || async {
         let identity = Identity::load(&*cluster.disk(2), &cluster.data_dir(2)).unwrap();
         identity.unwrap().incomplete.then_some(())
     })
     .await;
-    cluster.propose(1, "level 3").await.unwrap();
+    cluster.propose(1, "level 8").await.unwrap();
     let refused = cluster.node(1).add_member(member(2), cluster.soon()).await.unwrap_err();
-    assert!(refused.to_string().contains("member 2 knows only level 2"), "{refused}");
+    assert!(refused.to_string().contains("member 2 knows only level 7"), "{refused}");
     eventually("it is no learner", || async {
         (cluster.status(1).members.len() == 1).then_some(())
     })
@@ -99,19 +100,4 @@ async fn a_folder_of_a_higher_level_is_refused() {
     Identity::require_level(&*cluster.disk(1), &cluster.data_dir(1), Level::NEWEST.0 + 1).unwrap();
     let refused = cluster.start_at(member(1)).await.unwrap_err();
     assert!(refused.to_string().contains("start a newer program"), "{refused}");
-}
-
-#[tokio::test(start_paused = true)]
-async fn level_2_is_written_to_a_snapshot_and_leaves_the_identity_to_the_second_release() {
-    let cluster = Cluster::unnamed(1).await;
-    let index = cluster.propose(1, "level 2").await.unwrap().index;
-    eventually("a snapshot", || async {
-        (cluster.status(1).snapshot_index >= index).then_some(())
-    })
-    .await;
-    assert_eq!(
-        Identity::required_level(&*cluster.disk(1), &cluster.data_dir(1)).unwrap(),
-        1
-    );
-    cluster.stop().await;
 }

@@ -113,7 +113,7 @@ async fn waits_for_an_added_voter(founders: u64, configured: u64, damage: fn(&mu
     edit_log(&cluster, 1, damage);
 
     if configured > founders {
-        // As if an older release had added the members.
+        // As in a data folder that does not note the growth.
         cluster.disk(1).remove(&cluster.data_dir(1).join("grown")).unwrap();
     }
     cluster.founders = (1..=configured).map(member).collect();

@@ -29,14 +29,18 @@ async fn with_stray(mut cluster: Cluster, fellows: &[u64], keeps_majority: bool)
         cluster.start(id).await;
     }
     cluster.founders = founders;
+    lead_own_group(&cluster, stray).await;
+    cluster.network.heal();
+    (cluster, ids)
+}
+
+async fn lead_own_group(cluster: &Cluster, stray: u64) {
     eventually("it leads its own group", || async {
         let to = Some(member(stray).id);
         let _ = cluster.node(stray).transfer_leader(to, cluster.soon()).await;
         (cluster.status(stray).role == Role::Leader).then_some(())
     })
     .await;
-    cluster.network.heal();
-    (cluster, ids)
 }
 
 #[tokio::test(start_paused = true)]
@@ -96,7 +100,9 @@ async fn a_stray_member_also_stops_if_the_others_have_no_leader_and_serves_when_
 
 #[tokio::test(start_paused = true)]
 async fn a_member_keeps_its_data_against_the_leader_of_a_group_that_it_does_not_belong_to() {
-    let (mut cluster, [stray, one, _]) = with_stray(Cluster::unnamed(3).await, &[4, 5], false).await;
+    let (mut cluster, [stray, one, _]) = with_stray(Cluster::started(3).await, &[4, 5], false).await;
+    cluster.restart_without_ids().await;
+    lead_own_group(&cluster, stray).await;
     let committed = cluster.node(stray).read_barrier(cluster.soon()).await.unwrap();
     // With its longer log, it could win the vote of the stray member, which would then lead no group.
     cluster.configure = |config| (config.election_min, config.election_max) = (SOON * 10, SOON * 20);

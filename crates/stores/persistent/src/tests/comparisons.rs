@@ -5,7 +5,7 @@ use crate::command::Action;
 use crate::key_values::Transaction;
 use crate::store::Store;
 use crate::{SavedState, snapshot};
-use muster_consensus::{Level, StateMachine};
+use muster_consensus::StateMachine;
 use muster_model::{
     ClusterName, ClusterSettings, Editor, HealthChecker, Instance, InstanceEdit, Metadata, Selector, ServiceSettings,
     Weight,
@@ -165,7 +165,7 @@ fn a_state_that_was_kept_aside_shows_what_the_cluster_lacks() {
     let mut file = Vec::new();
     snapshot::write(&after(&[both("old"), lost].concat()).state(), &mut file).unwrap();
     let kept = SavedState::read(&file).unwrap();
-    let cluster = SavedState(after(&both("new")).state(), Level::FIRST);
+    let cluster = SavedState(after(&both("new")).state());
     let names = |state: &SavedState| -> Vec<_> {
         let differences = state.differences(&cluster).into_iter();
         differences.map(|it| (it.name, it.is_missing)).collect()
@@ -180,10 +180,7 @@ fn a_state_that_was_kept_aside_shows_what_the_cluster_lacks() {
 #[test]
 fn a_protection_that_the_cluster_lacks_does_not_count_as_missing() {
     let records = [put("config/lost", "1"), put("config-protection/ended", "1")];
-    let (kept, cluster) = (
-        SavedState(after(&records).state(), Level::FIRST),
-        SavedState(after(&[]).state(), Level::FIRST),
-    );
+    let (kept, cluster) = (SavedState(after(&records).state()), SavedState(after(&[]).state()));
     assert_eq!(kept.differences(&cluster).len(), 2);
     let missing = kept.missing_in(&cluster).differences(&cluster);
     let names: Vec<_> = missing.iter().map(|it| &*it.name).collect();

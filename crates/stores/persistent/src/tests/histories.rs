@@ -65,10 +65,10 @@ impl Table {
 #[test]
 fn busy_configurations_displace_quiet_ones_only_below_level_6() {
     for (level, busy, quiet, deleted) in [
-        (Level::FIFTH, 12, vec![], vec![]),
-        (Level::SIXTH, 12, vec![1, 2, 3], vec![1, 2]),
+        (Level(5), 12, vec![], vec![]),
+        (Level(6), 12, vec![1, 2, 3], vec![1, 2]),
         // Not even one version of each fits.
-        (Level::SIXTH, 30, vec![3], vec![1, 2]),
+        (Level(6), 30, vec![3], vec![1, 2]),
     ] {
         let mut table = Table::at(level);
         table.publish("quiet", 10, 4);
@@ -82,7 +82,7 @@ fn busy_configurations_displace_quiet_ones_only_below_level_6() {
 
 #[test]
 fn a_busy_gray_version_does_not_displace_the_last_earlier_main_content() {
-    let mut table = Table::at(Level::SIXTH);
+    let mut table = Table::at(Level(6));
     table.publish("a", 10, 2);
     (0..120).for_each(|_| table.write("a", true, Some(10)));
     let numbers = table.numbers("a");
@@ -106,7 +106,7 @@ proptest! {
     // A main content and a gray version of each configuration fit into the budget.
     #[test]
     fn each_configuration_keeps_its_last_earlier_version_while_others_can_go(writes in writes(20, 9_000)) {
-        let (mut table, mut last_earlier) = (Table::at(Level::SIXTH), BTreeMap::new());
+        let (mut table, mut last_earlier) = (Table::at(Level(6)), BTreeMap::new());
         for (name, is_gray, bytes) in writes {
             let name = name.to_string();
             if !is_gray && let Some(replaced) = table.values.config(&name) {
@@ -123,7 +123,7 @@ proptest! {
 
     #[test]
     fn a_loaded_table_has_the_same_index_and_keeps_what_fits_into_its_room(writes in writes(60, 40_000)) {
-        let mut table = Table::at(Level::SIXTH);
+        let mut table = Table::at(Level(6));
         for (name, is_gray, bytes) in writes {
             table.write(&name.to_string(), is_gray, bytes);
         }

@@ -5,8 +5,7 @@ use super::writes::{group, in_seconds, restore};
 use crate::command::{Action, Command};
 use crate::proto::{ConfigCopy, KeyValueRecord};
 use crate::{ConfigChange, ConfigPut, ConfigWrite, Persistent, RestorePolicy, Transaction, Write, WriteError};
-use muster_consensus::{Level, MemberLevel};
-use muster_model::{ClusterName, ClusterSettings, Instance, MemberId, ServiceSettings};
+use muster_model::{ClusterName, ClusterSettings, Instance, ServiceSettings};
 
 fn put(key: &str, value: &str) -> Action {
     let (key, value) = (key.to_owned(), Some(value.to_owned().into()));
@@ -144,27 +143,16 @@ async fn a_history_of_several_commands_is_copied_whole_while_somebody_publishes(
 }
 
 #[tokio::test]
-async fn a_member_of_level_3_gets_no_part_of_a_restore() {
-    let saved = saved_after(each_kind(1).map(|(action, _)| action)).await;
-    let (_dir, cluster, group) = group([]);
-    let (id, level) = (MemberId(2), Some(Level::THIRD));
-    group.set_members(vec![MemberLevel { id, level }]);
-    let error = restore(&cluster, &saved, RestorePolicy::Overwrite).await.unwrap_err();
-    assert!(error.to_string().contains("upgrade member 2"), "{error}");
-    assert_eq!(group.applied_index(), 0);
-}
-
-#[tokio::test]
 async fn a_number_outlasts_the_history_only_from_level_4_on() -> Result<(), WriteError> {
-    let (_dir, cluster, group) = group([]);
-    let (id, level) = (MemberId(1), Some(Level::FOURTH));
-    group.set_members(vec![MemberLevel { id, level }]);
+    let (_dir, cluster, _group) = group([]);
     let Action::Configure(mut removal) = publish("") else {
         unreachable!()
     };
     (removal.changes[0].put, removal.history_bytes_max) = (None, 0);
-    for (level, next) in [(Level::THIRD, 1), (Level::FOURTH, 3)] {
-        cluster.require(level, in_seconds(5)).await?;
+    for (level, next) in [("3", 1), ("4", 3)] {
+        let revision = cluster.value(crate::level::KEY).map(|held| held.revision);
+        let raise = crate::Transaction::put_if(crate::level::KEY.to_owned(), revision, level.into());
+        cluster.transact(raise, in_seconds(5)).await?;
         write(
             &cluster,
             [publish("a"), Action::Configure(removal.clone()), publish("a")],
@@ -176,7 +164,7 @@ async fn a_number_outlasts_the_history_only_from_level_4_on() -> Result<(), Writ
 }
 
 #[test]
-fn the_encoding_of_the_commands_of_a_restore_has_not_changed() {
+fn the_stored_commands_of_a_restore_are_read() {
     let copy = ConfigCopy {
         records: vec![KeyValueRecord {
             key: "k".to_owned(),
@@ -188,12 +176,10 @@ fn the_encoding_of_the_commands_of_a_restore_has_not_changed() {
     };
     let keep = Action::KeepExisting(Box::new(Action::SetSwitch("s".to_owned(), None)));
     let frozen = include_str!("../../fixtures/commands-v4.hex").lines();
-    for (index, action) in [Action::CopyConfigs(copy), keep].into_iter().enumerate() {
+    assert_eq!(frozen.clone().count(), 2);
+    for (line, action) in frozen.zip([Action::CopyConfigs(copy), keep]) {
         let command = command(1, action);
-        assert_eq!(
-            Some(&*super::frozen_bytes::hex(&command.encode())),
-            frozen.clone().nth(index)
-        );
+        assert_eq!(Command::decode(&hex::decode(line).unwrap()).unwrap(), command);
         assert_eq!(Command::decode(&command.encode()).unwrap(), command);
     }
 }

@@ -1,6 +1,6 @@
 //! The world `twins`: two clusters with the same name and the same member ids share one network (G18).
 //!
-//! With an odd seed, both are founded at feature level 4 and get their ids by an upgrade. The seed chooses the [`EPISODES`], which are
+//! With an odd seed, both begin with data folders that have no id, and get their ids when they raise their level. The seed chooses the [`EPISODES`], which are
 //! mistakes of operators. Clients write all the time. These must hold at every moment:
 //! - No process has a record or an ephemeral instance of a cluster that it does not belong to.
 //! - A member that no episode has touched stays ready, and stays a voter at its address.

@@ -2,7 +2,7 @@
 
 use crate::hosts::{Host, Network, Port, Server, member};
 use crate::random::Random;
-use crate::sites::{seconds, within};
+use crate::sites::within;
 use crate::world::assembly::settings;
 use anyhow::{Context as _, Result, ensure};
 use futures_util::future::join_all;
@@ -12,11 +12,13 @@ use muster_naming::Context;
 use muster_naming::testing::{instance, service};
 use muster_persistent::Transaction;
 use muster_runtime::Clock;
+use muster_storage::Identity;
 use muster_storage::testing::FaultyDisk;
 use muster_transport::Transport;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Deref;
+use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -175,7 +177,7 @@ impl Stage {
             .flat_map(|cluster| (1..=3).map(move |id| (cluster, id)))
             .collect();
         *self.hosts.borrow_mut() = seats.iter().map(|seat| (*seat, self.new_host())).collect();
-        self.level.set(if is_upgraded { Level::FOURTH } else { Level::NEWEST });
+        self.level.set(if is_upgraded { Level(4) } else { Level::NEWEST });
         for (seat, host) in self.hosts.clone().into_inner() {
             self.seat(seat, host, FaultyDisk::new(host)).await?;
         }
@@ -194,31 +196,39 @@ impl Stage {
         .await
     }
 
+    /// Stops all nodes, takes the ids out of their folders, and starts them with the newest program.
     async fn upgrade(&self, seats: &[Seat]) -> Result<()> {
         self.level.set(Level::NEWEST);
-        for id in 1..=3 {
-            for seat in seats.iter().filter(|seat| seat.1 == id) {
-                let old = self.kill(&self.at(*seat)).await;
-                self.start(old).await?;
-            }
-            self.settle().await?;
-        }
-        for cluster in 0..2 {
-            let process = self.at((cluster, 1));
+        let mut stopped = BTreeMap::new();
+        for seat in seats {
+            let process = self.at(*seat);
             ensure!(
-                process.core.consensus.cluster_id().is_none(),
-                "an id before the upgrade is finished"
+                process.core.consensus.status().levels.cluster == Level::FIRST,
+                "an old program has raised the level"
             );
-            // This member misses the id at first, and must not be taken for a stranger.
-            let late = self.at((cluster, 2 + self.below(2)));
-            process
-                .core
-                .persistent
-                .finish_upgrade(self.clock.now() + 25 * TICK)
-                .await?;
-            let late = self.kill(&late).await;
-            seconds(3).await;
-            self.start(late).await?;
+            let launch = self.kill(&process).await;
+            let (disk, folder) = (launch.disk.mount(), Path::new("/data"));
+            let mut identity = Identity::load(&disk, folder)?.context("a member has no identity")?;
+            (identity.cluster, identity.is_strict) = (None, false);
+            identity.store(&disk, folder)?;
+            stopped.insert(*seat, launch);
+        }
+        // These members miss the id at first, and must not be taken for strangers.
+        let late = [0, 1].map(|cluster| stopped.remove(&(cluster, 2 + self.below(2))));
+        for launch in stopped.into_values() {
+            self.start(launch).await?;
+        }
+        let has_level = |process: &Rc<Process>| process.core.consensus.status().levels.cluster == Level::PREVIOUS;
+        within(30, async || {
+            self.all()
+                .iter()
+                .all(has_level)
+                .then_some(())
+                .context("a majority has not raised the level")
+        })
+        .await?;
+        for launch in late.into_iter().flatten() {
+            self.start(launch).await?;
         }
         self.settle().await
     }

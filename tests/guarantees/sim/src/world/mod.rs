@@ -150,7 +150,7 @@ impl World {
         let mut invariants = all(&self.plan);
         for index in 0..self.plan.members as usize {
             if self.plan.faults.change_version > 0 {
-                self.field.nodes[index].level = Level::FIRST;
+                self.field.nodes[index].level = Level::PREVIOUS;
             }
             self.field.start(index);
         }

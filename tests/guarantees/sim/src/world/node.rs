@@ -235,14 +235,14 @@ impl Running {
         self.runtime.block_on(consensus.prepare_reload()).is_ok()
     }
 
-    /// Lets an operator finish an upgrade at this node, and then write a record that the oldest program does not know.
+    /// Lets an operator finish an upgrade at this node, and then write a record.
     pub fn finish_upgrade(&self) {
         let Some(persistent) = self.parts().map(|parts| parts.core.persistent.clone()) else {
             return;
         };
         let (key, deadline) = (format!("sim/{}", self.clock.wall_ms()), self.clock.now() + WRITE_WITHIN);
         self.runtime.spawn(async move {
-            // Both are refused while a member is too old.
+            // It is refused while a member runs the previous release.
             let _ = persistent.finish_upgrade(deadline).await;
             let _ = persistent
                 .transact(Transaction::put_if(key, None, Bytes::new()), deadline)

@@ -216,21 +216,12 @@ pub fn key_problems(members: &[MemberStatus]) -> Vec<String> {
     problems
 }
 
-/// Says that the nodes can still go back to an older binary, until an upgrade is finished.
+/// Says that the nodes can still go back to the previous release, until an upgrade is finished.
 pub fn explain_level(FeatureLevel { cluster, known, .. }: &FeatureLevel) -> Option<String> {
-    let oldest = match cluster {
-        1 => "0.1.0 (46b4f80)",
-        2 => "0.1.0 (ddcb051d)",
-        3 => "0.2.0",
-        4 => "0.3.0",
-        5 => "0.4.0",
-        6 => "0.5.0",
-        _ => "the first release with this level",
-    };
     (cluster < known).then(|| {
         format!(
-            "feature level {cluster} of {known}: the nodes can still go back, as far as {oldest}; `muster cluster \
-             finish-upgrade` or the first use of a newer feature ends that"
+            "feature level {cluster} of {known}: the nodes can still go back to the previous release, and keep its rules for stored \
+             data; `muster cluster finish-upgrade` ends that"
         )
     })
 }
@@ -264,7 +255,7 @@ mod tests {
             known: 5,
             outdated_members: Vec::new(),
         };
-        assert!(explain_level(&level(4)).unwrap().contains("as far as 0.3.0"));
+        assert!(explain_level(&level(4)).unwrap().contains("level 4 of 5"));
         assert_eq!(explain_level(&level(5)), None);
     }
 

@@ -182,31 +182,6 @@ pub enum ConfigCommand {
 }
 
 impl ConfigCommand {
-    /// Whether it makes a proposal about one configuration.
-    pub(super) fn proposes_one(&self) -> bool {
-        use ConfigCommand as C;
-        match self {
-            C::Set { options, .. } | C::Edit { options, .. } => options.writing.note.propose && !options.dry_run,
-            C::Rollback { arguments, .. } => arguments.writing.note.propose && !arguments.dry_run,
-            C::Promote { arguments, .. } => arguments.writing.note.propose && !arguments.dry_run,
-            C::Rollout { note, .. } | C::End { note, .. } | C::Delete { note, .. } => note.propose,
-            // `bring_over` asks for these two, at the cluster that they write to.
-            C::Import { .. } | C::Clone { .. } => false,
-            C::List { .. }
-            | C::Get { .. }
-            | C::Diff { .. }
-            | C::History { .. }
-            | C::Watch { .. }
-            | C::Status { .. }
-            | C::Protect { .. }
-            | C::Unprotect { .. }
-            | C::Protections
-            | C::Proposal { .. }
-            | C::Export { .. }
-            | C::Compare { .. } => false,
-        }
-    }
-
     pub(crate) fn only_reads(&self) -> bool {
         use ConfigCommand as C;
         matches!(

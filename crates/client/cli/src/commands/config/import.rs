@@ -52,7 +52,6 @@ pub(super) async fn run(
         let limits = client.config_limits().await?.unwrap_or_default();
         bundle.skip_refused_names(NamePolicy {
             is_relaxed: limits.relaxed_names,
-            is_upgraded: limits.level_allows_relaxed_names,
         });
     }
     for path in &bundle.garbled {

@@ -37,7 +37,6 @@ pub(crate) use target::{check_options, show_diff};
 
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
-use crate::old_server::confirm_raised_level;
 use crate::output::Output;
 use anyhow::ensure;
 use command::{ImportArgs, Name, Policy};
@@ -62,9 +61,6 @@ pub(crate) async fn run(
         C::Import { options, .. } | C::Clone { options, .. } if !options.dry_run => Intent::Create,
         _ => Intent::Read,
     };
-    if command.proposes_one() {
-        confirm_raised_level(client, !matches!(command, C::Edit { yes: true, .. })).await?;
-    }
     let target = async |name: Name| Target::new(&name.id, intent, connection, client).await;
     match command {
         C::List {
@@ -200,9 +196,6 @@ async fn bring_over(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    if options.writing.options().propose && !options.dry_run {
-        confirm_raised_level(client, !options.keys.yes).await?;
-    }
     if options.policy == Policy::AddKeys {
         return add_keys::run(bundle, safeguards, options, client, output).await;
     }

@@ -5,7 +5,7 @@ use crate::Format;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
-use crate::old_server::{confirm_raised_level, needs_approvals};
+use crate::old_server::needs_approvals;
 use crate::output::{Output, Table, agrees, counted, note, or_dash};
 use anyhow::{anyhow, ensure};
 use muster_model::{ConfigKey, ErrorKind, NamespaceId};
@@ -78,8 +78,6 @@ pub(super) async fn protect(
     let sentence = if arguments.dry_run {
         "dry run: nothing is protected".to_owned()
     } else {
-        // The next question covers it.
-        confirm_raised_level(client, false).await?;
         let asks = !arguments.yes && io::stdin().is_terminal();
         ensure!(!asks || agrees("Protect?"), "nothing is protected");
         client.protect(&pattern, reviewers, exempt, false).await?;

@@ -8,7 +8,7 @@ use super::rollback_goal::{
     undoes_only_main,
 };
 use super::rollback_plan::{Plan, Step};
-use super::target::{NO_HISTORY, Target, check_options, described, end_command};
+use super::target::{Target, check_options, described, end_command};
 use crate::connection::{Connection, Rank};
 use crate::names::shell_word;
 use crate::output::{Output, ask_or_warn, note};
@@ -95,7 +95,6 @@ pub(super) async fn run(
     options.delete = arguments.delete;
     let served = client.config(key, true).await?;
     let history = client.config_history(key).await?;
-    ensure!(history.is_kept, NO_HISTORY);
     let follows_rollback = arguments.version.is_none() && is_last_change_rollback(target).await?;
     let keeps_main = only_ends_grays(&arguments, &history, follows_rollback);
     let had_grays = !served.grays.is_empty();

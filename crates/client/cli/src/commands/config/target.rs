@@ -18,7 +18,6 @@ use std::path::Path;
 
 /// Nacos's limit. The servers check their own.
 const CONTENT_BYTES_MAX: usize = 10 << 20;
-pub(super) const NO_HISTORY: &str = "the history starts with `muster cluster finish-upgrade`";
 
 pub(super) struct Target<'a> {
     pub(super) key: ConfigKey,

@@ -3,7 +3,7 @@
 use super::command::{MaskArgs, Sides};
 use super::rollback_goal::row_of;
 use super::rollback_plan::Plan;
-use super::target::{NO_HISTORY, Target, content_of, read_content, show_diff};
+use super::target::{Target, content_of, read_content, show_diff};
 use crate::Format;
 use crate::clock_face::{past_time, time_of_day};
 use crate::connection::Connection;
@@ -28,12 +28,9 @@ pub(super) async fn get(target: &Target<'_>, number: Option<u64>, output: &mut O
 
 pub(super) async fn history(target: &Target<'_>, output: &mut Output) -> anyhow::Result<()> {
     let history = target.client.annotated_config_history(&target.key).await?;
-    if !history.is_kept {
-        note(NO_HISTORY);
-    }
     ensure!(!history.writes.is_empty(), target.missing());
     let rows: Vec<_> = history.writes.iter().map(|it| row_of(&it.write)).collect();
-    if history.is_kept && has_dropped_versions(&rows) {
+    if has_dropped_versions(&rows) {
         note("the history has dropped older versions to make room (config_store.history_bytes_max)");
     }
     output.show(&history, |history, output| {
