@@ -28,19 +28,12 @@ def read_menu() -> Menu:
     return menu
 
 
-def has_moved(file: Path) -> bool:
-    """Such a page only keeps the links of earlier releases working. The site leaves it out, so a page that links to it fails the build."""
-    return file.read_bytes().startswith(b"This page has moved to ")
-
-
 def copy_sources(folder: Path) -> None:
     """Copies the pages and the files that they link to. The paths stay, so that the same links work in the repository and on the site."""
     pages = subprocess.check_output(["git", "ls-files", "*.md"], text=True).splitlines()
     for page in map(Path, pages):
         linked = [page.parent / target for target in re.findall(r"]\(([^)#:]+)[)#]", page.read_text())]
         for file in filter(Path.is_file, [page, *linked]):
-            if has_moved(file):
-                continue
             copy = folder / file.resolve().relative_to(ROOT)
             copy.parent.mkdir(parents=True, exist_ok=True)
             if file.suffix == ".md":
@@ -60,7 +53,7 @@ def main() -> None:
     logging.basicConfig()
     menu = read_menu()
     listed = {Path(path) for pages in menu.values() for path in pages.values()}
-    current = {page for page in INDEX.parent.rglob("*.md") if not has_moved(page) and page.parent.name != "adr"}
+    current = {page for page in INDEX.parent.rglob("*.md") if page.parent.name != "adr"}
     if missing := current - listed - {INDEX}:
         sys.exit(f"{INDEX} lacks {', '.join(sorted(map(str, missing)))}")
     with tempfile.TemporaryDirectory() as name:

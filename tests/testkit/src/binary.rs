@@ -21,7 +21,7 @@ pub fn muster() -> anyhow::Result<&'static Path> {
                 let selection: &[&str] = if cfg!(debug_assertions) {
                     &["--workspace", "--bin=muster"]
                 } else {
-                    &["--package=muster-server", "--features=dist", "--bin=muster"]
+                    &["--package=muster-server", "--bin=muster"]
                 };
                 build(selection).map(|folder| folder.join("muster"))
             }

@@ -207,7 +207,7 @@ impl Stage {
                 "an old program has raised the level"
             );
             let launch = self.kill(&process).await;
-            let (disk, folder) = (launch.disk.mount(), Path::new("/data"));
+            let (disk, folder) = (launch.disk.mount(), Path::new("/data/raft"));
             let mut identity = Identity::load(&disk, folder)?.context("a member has no identity")?;
             (identity.cluster, identity.is_strict) = (None, false);
             identity.store(&disk, folder)?;
