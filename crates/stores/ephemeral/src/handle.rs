@@ -352,7 +352,7 @@ impl Ephemeral {
             if tokio::time::timeout(deadline / 2, self.flush()).await.is_err() {
                 tracing::warn!("some changes were not acknowledged by the other members before the node stops");
             }
-            snapshot_file::write_last(&self.node).await;
+            snapshot_file::write(&self.node).await;
         });
         if drained.await.is_err() {
             tracing::warn!(?deadline, "could not write the snapshot file before the node stops");

@@ -31,8 +31,6 @@
 //! that they continue. If it has ended at another member, they are refuted: they neither bring an instance back nor undo a newer
 //! registration.
 //!
-//! Members of older releases drop the fields that they do not know. The others restore them: see `store/older_members.rs`.
-//!
 //! A write is sent to all members within milliseconds. Beats do not change the instance. Each member reports once a
 //! second which instances have sent beats to it. For the instances of its open connections it sends only digests.
 //!

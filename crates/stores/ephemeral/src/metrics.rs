@@ -56,7 +56,7 @@ metric!(pub(crate) MERGED: IntCounter = register_int_counter!(
 ));
 metric!(pub(crate) REFUTED: IntCounter = register_int_counter!(
     "muster_ephemeral_refuted_total",
-    "Writes of other members that this node corrected, because it knew of a later heartbeat, registration or removal, or of fields that an older member had dropped"
+    "Writes of other members that this node corrected, because it knew of a later heartbeat, registration or removal"
 ));
 metric!(pub(crate) REFUSED: IntCounter = register_int_counter!(
     "muster_ephemeral_refused_total",

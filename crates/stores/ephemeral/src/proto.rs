@@ -75,7 +75,7 @@ pub(crate) struct WireRecord {
     /// See `InstanceState::continues`.
     #[prost(fixed64, tag = "20")]
     pub continues: u64,
-    /// See `InstanceState::is_complete`. Members before 0.2.0 do not know this field, so it is false in what they send.
+    /// Always true, and never read. Without it, a member of the previous release would add fields of the state before.
     #[prost(bool, tag = "21")]
     pub is_complete: bool,
     /// For later releases. It stays with the instance until the client registers something else.
@@ -118,7 +118,7 @@ pub(crate) struct LastSeen {
     #[prost(uint32, repeated, tag = "4")]
     pub client_beats: ::prost::alloc::vec::Vec<u32>,
     /// In a response: indexes in the requested hashes of instances whose removal is held.
-    /// In a report: indexes in `hashes` of instances that a living connection to the sender publishes, too. Members before 0.4.0 ignore it.
+    /// In a report: indexes in `hashes` of instances that a living connection to the sender publishes, too.
     #[prost(uint32, repeated, tag = "5")]
     pub held: ::prost::alloc::vec::Vec<u32>,
 }
@@ -153,7 +153,7 @@ pub(crate) struct DigestRequest {
     pub leaves: ::prost::alloc::vec::Vec<u64>,
     #[prost(uint32, tag = "4")]
     pub first_leaf: u32,
-    /// The digests include the details of the records.
+    /// The digests include the details of the records. Only members of the previous release ask for that.
     #[prost(bool, tag = "5")]
     pub with_details: bool,
 }
@@ -169,7 +169,7 @@ pub(crate) struct DigestResponse {
     /// The responding member has dropped tombstones from before this minute early, so they cannot be compared. Usually 0.
     #[prost(uint64, tag = "4")]
     pub from_minute: u64,
-    /// As in the request. Always false from members before 0.2.0.
+    /// As in the request.
     #[prost(bool, tag = "5")]
     pub with_details: bool,
 }
@@ -217,7 +217,7 @@ pub(crate) struct SnapshotResponse {
     /// The position of its last record, in an order that the sender chooses. `None` if it is the last batch.
     #[prost(fixed64, optional, tag = "3")]
     pub last: ::core::option::Option<u64>,
-    /// The member has started without a majority, and has not caught up with one. Members before 0.7.0 do not say so.
+    /// The member has started without a majority, and has not caught up with one.
     #[prost(bool, tag = "4")]
     pub is_alone_since_start: bool,
 }

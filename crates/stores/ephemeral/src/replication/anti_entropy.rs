@@ -6,9 +6,6 @@
 //!
 //! A record that is missing on one side is sent to it. A missing record never means a removal, because removals are
 //! tombstones. The digests contain no lease times, and only tombstones that both members certainly still keep.
-//!
-//! Members also compare the [details](InstanceState::details) of their records, to repair copies that have passed an older member. With
-//! such a member itself, the comparison begins again without them.
 
 use super::batch::{BATCH_BYTES, BatchBuilder};
 use super::messages::{
@@ -203,26 +200,23 @@ pub(crate) async fn compare(node: &Node, peer: &Peer, in_flight: InFlight) -> bo
 
 /// Compares the two hashes over all records. If they differ, returns the request for the records that do.
 async fn compare_roots(node: &Node, peer: &Peer) -> Result<Option<DigestRequest>, Error> {
-    let (mut from_minute, mut with_details) = (node.store.first_compared_minute(), true);
+    let mut from_minute = node.store.first_compared_minute();
     loop {
-        let leaves = node.store.leaf_digests(from_minute, with_details);
+        let leaves = node.store.leaf_digests(from_minute, false);
         let mut request = DigestRequest {
             from_minute,
             root: root(&leaves),
-            with_details,
             ..DigestRequest::default()
         };
         let response = request_digests(node, peer, &request).await?;
-        peer.is_older.store(!response.with_details, Ordering::Release);
         if response.equal {
             return Ok(None);
         }
-        if response.from_minute <= from_minute && (response.with_details || !with_details) {
+        if response.from_minute <= from_minute {
             request.leaves = leaves;
             return Ok(Some(request));
         }
-        from_minute = from_minute.max(response.from_minute);
-        with_details &= response.with_details;
+        from_minute = response.from_minute;
     }
 }
 
@@ -292,7 +286,7 @@ impl Difference {
         Ok(difference)
     }
 
-    /// Adds the records of one leaf that only one member has, or that one member has in a newer version or with more details.
+    /// Adds the records of one leaf that only one member has, or that one member has in a newer version.
     /// Unless `in_flight` asks for their repair, very young writes are left out: normal replication is about to deliver them.
     fn add_leaf(
         &mut self,
@@ -304,30 +298,24 @@ impl Difference {
         let now_ms = node.store.hybrid.now_ms();
         let has_arrived =
             |version: Version| in_flight == InFlight::Repair || version.stamp.millis() + IN_FLIGHT_MS <= now_ms;
-        let entries = list
-            .entries()?
-            .map(|(hash, version, details)| (hash, (version, details)));
-        let mut theirs: HashMap<u64, (Version, Option<u8>)> = entries.collect();
+        let mut theirs: HashMap<u64, Version> = list.entries()?.collect();
         node.store.for_each_of_leaf(list.leaf as usize, |record| {
             let state = record.lock_state();
-            let Some((their_version, their_details)) = theirs.remove(&record.hash) else {
+            let Some(their_version) = theirs.remove(&record.hash) else {
                 // The other member does not list old tombstones, so their absence means nothing.
                 if is_compared(&state, from_minute) && has_arrived(state.version) {
                     self.to_send.push(record.hash);
                 }
                 return;
             };
-            // An older member sends no details. Then the versions alone decide.
-            let own_details = their_details.map(|_| state.details());
-            let order = state.version.cmp(&their_version).then(own_details.cmp(&their_details));
-            match order {
+            match state.version.cmp(&their_version) {
                 cmp::Ordering::Greater if has_arrived(state.version) => self.to_send.push(record.hash),
                 cmp::Ordering::Less if has_arrived(their_version) => self.to_fetch.push(record.hash),
                 _ => {}
             }
         });
         // The walk has removed every record that this node has.
-        let missing = theirs.into_iter().filter(|(_, (version, _))| has_arrived(*version));
+        let missing = theirs.into_iter().filter(|(_, version)| has_arrived(*version));
         self.to_fetch.extend(missing.map(|(hash, _)| hash));
         Ok(())
     }

@@ -102,7 +102,7 @@ impl WireRecord {
             timed_out: state.timed_out,
             held_by: state.held_by.map_or(0, |holder| holder.member().0),
             continues: state.continues.0,
-            is_complete: state.is_complete,
+            is_complete: true,
             extension: state.extension.as_deref().map_or_else(Vec::new, |bytes| bytes.to_vec()),
             ..Self::default()
         };
@@ -213,7 +213,6 @@ impl WireRecord {
                 held_by: Holder::new(MemberId(self.held_by)).filter(|_| !is_tombstone),
                 timed_out: self.timed_out && !is_tombstone,
                 continues: Stamp(self.continues),
-                is_complete: self.is_complete,
                 extension: (!self.extension.is_empty()).then(|| Arc::new(self.extension.into())),
             },
             seen: now.minus_ms(self.idle_ms.into()),

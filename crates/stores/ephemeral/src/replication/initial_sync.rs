@@ -30,7 +30,6 @@ use muster_model::MemberId;
 use muster_transport::{HandlerError, Route};
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 const STAGE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -222,18 +221,6 @@ async fn load(node: &Arc<Node>) {
             snapshot_file::read(node, RestoreScope::UnservedServices).await;
         }
         match step {
-            Step::JoinRunning => {
-                // Older members drop details, so the file of this node may have the only copy.
-                let has_older_peer = node
-                    .peers
-                    .all()
-                    .iter()
-                    .any(|peer| peer.is_older.load(Ordering::Acquire));
-                if has_older_peer {
-                    snapshot_file::read(node, RestoreScope::Details).await;
-                }
-                return become_ready(node, &progress).await;
-            }
             Step::ReadFile => {
                 read_file(node).await;
                 file_read_at = Some(node.clock.now());
@@ -242,7 +229,7 @@ async fn load(node: &Arc<Node>) {
                 read_file(node).await;
                 return become_ready(node, &progress).await;
             }
-            Step::Serve => return become_ready(node, &progress).await,
+            Step::JoinRunning | Step::Serve => return become_ready(node, &progress).await,
             Step::Wait => {
                 let reason = progress.reason_to_wait();
                 tracing::debug!(reason, "loading the ephemeral store");

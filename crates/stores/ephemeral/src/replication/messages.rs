@@ -75,23 +75,22 @@ impl LastSeen {
 }
 
 impl LeafList {
-    /// Returns hash, version and details of each entry. Fails if the lists have different lengths.
-    pub(crate) fn entries(&self) -> Result<impl Iterator<Item = (u64, Version, Option<u8>)> + '_, DecodeError> {
+    /// Returns hash and version of each entry. Fails if the lists have different lengths.
+    pub(crate) fn entries(&self) -> Result<impl Iterator<Item = (u64, Version)> + '_, DecodeError> {
         let count = self.hashes.len();
-        if self.stamps.len() != count || self.origins.len() != count || ![0, count].contains(&self.details.len()) {
+        if self.stamps.len() != count || self.origins.len() != count {
             return Err(DecodeError::OutOfBounds { what: "leaf list" });
         }
         Ok(self
             .hashes
             .iter()
             .zip(self.stamps.iter().zip(&self.origins))
-            .enumerate()
-            .map(|(index, (hash, (stamp, origin)))| {
+            .map(|(hash, (stamp, origin))| {
                 let version = Version {
                     stamp: Stamp(*stamp),
                     origin: MemberId(*origin),
                 };
-                (*hash, version, self.details.get(index).copied())
+                (*hash, version)
             }))
     }
 }

@@ -42,8 +42,6 @@ pub(crate) struct Peer {
     /// When the stores were last equal, or the member was last down. G4 counts the time for a repair from the end of a fault.
     diverged_since: AtomicU64,
     pub(crate) beat_reports_in_flight: AtomicUsize,
-    /// It runs a release before 0.2.0, as far as the last comparison has shown.
-    pub(crate) is_older: AtomicBool,
     /// This node has completed a comparison with it.
     pub(crate) was_compared: AtomicBool,
     /// It is no longer a member. Its tasks end.

@@ -1,7 +1,7 @@
 //! Tells the other members that the connections to this node are still open, with one digest for each leaf.
 //!
 //! A member that has other instances in a leaf renews none of them. The holder then reports each instance of that leaf as a beat.
-//! It does the same if a member does not answer, or runs a release before 0.4.0.
+//! It does the same if a member does not answer.
 //!
 //! A member that is loading the store differs in every leaf, so the holders would report all their instances. To spare them that, it
 //! answers that no leaf differs, for a short time after its start.

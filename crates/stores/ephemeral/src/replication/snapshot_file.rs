@@ -1,5 +1,5 @@
 //! The snapshot file: a copy of the store on disk, for a restart of the whole cluster. It is read if no other member
-//! has a newer state, and for the fields that members of older releases do not keep.
+//! has a newer state.
 //!
 //! A large store is written whole only now and then. In between, a second file gets the records that have changed since. Its name
 //! is the checksum of the first file, so it is never combined with another one.
@@ -42,8 +42,6 @@ pub(crate) enum RestoreScope {
     Everything,
     /// As `Everything`, but no instance of a service that has a living provider in the store.
     UnservedServices,
-    /// Only the copies of writes that it has loaded from other members. They renew no lease.
-    Details,
 }
 
 pub(crate) async fn run(node: Arc<Node>) {
@@ -101,17 +99,6 @@ pub(crate) async fn write(node: &Arc<Node>) -> Outcome {
             warn("could not write the snapshot file of the ephemeral store", &error);
             Outcome::NotWritten
         }
-    }
-}
-
-/// Saves the store before the node stops: first in the fastest way, and then in one file, because releases before 0.3.0 read no other.
-pub(crate) async fn write_last(node: &Arc<Node>) {
-    write(node).await;
-    let mut saved = node.saved.lock().await;
-    if saved.whole.is_some_and(|whole| whole.cost_of_changes > 0) {
-        *saved = SavedFiles::default();
-        drop(saved);
-        write(node).await;
     }
 }
 
@@ -194,16 +181,16 @@ pub(crate) fn read_file(node: &Node, path: &Path, wanted: RestoreScope) -> Resul
     let changes = path.with_file_name(changes_file(check(path)?));
     let served = match wanted {
         RestoreScope::UnservedServices => served_services(node),
-        RestoreScope::Everything | RestoreScope::Details => HashSet::new(),
+        RestoreScope::Everything => HashSet::new(),
     };
     // The older state of a record is left out: with its new lease, it would refute a removal.
     let mut changed = HashSet::new();
     match check(&changes) {
-        Ok(_) => merge_file(node, &changes, wanted, &served, |hash| changed.insert(hash))?,
+        Ok(_) => merge_file(node, &changes, &served, |hash| changed.insert(hash))?,
         Err(Error::Io(error)) if error.kind() == io::ErrorKind::NotFound => {}
         Err(error) => warn("ignored the last changes of the ephemeral store", &error),
     }
-    merge_file(node, path, wanted, &served, |hash| !changed.contains(&hash))
+    merge_file(node, path, &served, |hash| !changed.contains(&hash))
 }
 
 /// Returns the services with an instance whose client was seen lately.
@@ -217,7 +204,6 @@ fn served_services(node: &Node) -> HashSet<ServiceKey> {
 fn merge_file(
     node: &Node,
     path: &Path,
-    wanted: RestoreScope,
     served: &HashSet<ServiceKey>,
     mut is_taken: impl FnMut(u64) -> bool,
 ) -> Result<(), Error> {
@@ -225,18 +211,10 @@ fn merge_file(
         let now = node.clock.now();
         let mut incoming = batch.parse(now)?;
         incoming.retain(|record: &Incoming| is_taken(key_hash(&record.service, &record.key)));
-        incoming.retain_mut(|record| match wanted {
-            RestoreScope::Everything | RestoreScope::UnservedServices if record.state.is_tombstone() => true,
-            RestoreScope::Everything | RestoreScope::UnservedServices => {
-                record.seen = now.minus_ms(RESTORED_AGE_MS);
-                !served.contains(&record.service)
-            }
-            RestoreScope::Details => {
-                let loaded = node.store.record(key_hash(&record.service, &record.key));
-                let loaded = loaded.filter(|loaded| loaded.version() == record.state.version);
-                loaded.map(|loaded| record.seen = loaded.lease.last_seen()).is_some()
-            }
-        });
+        incoming.retain(|record| record.state.is_tombstone() || !served.contains(&record.service));
+        for record in incoming.iter_mut().filter(|record| !record.state.is_tombstone()) {
+            record.seen = now.minus_ms(RESTORED_AGE_MS);
+        }
         node.merge_all(incoming, node.clock.instant());
         Ok(())
     })

@@ -72,7 +72,6 @@ impl Store {
         };
         record.lease.beat(now);
         let state = InstanceState {
-            is_complete: current.is_complete,
             extension: current.extension,
             ..self.next_state(body, self.here())
         };

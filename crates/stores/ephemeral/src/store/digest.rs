@@ -39,7 +39,7 @@ pub(crate) struct Leaf {
     pub(super) unsaved: Option<Vec<u64>>,
     /// Digest of the listed instances.
     listed: u64,
-    /// Digest of the [details](InstanceState::details) of the listed instances. Members before 0.2.0 do not compare it.
+    /// Digest of the [details](InstanceState::details) of the listed instances. Only members of the previous release ask for it.
     details: u64,
     /// Digests of the tombstones, by minute. There are few minutes, so a list is enough.
     tombstones: Vec<(u64, u64)>,

@@ -1,7 +1,7 @@
 //! Merges records of other members into the store.
 //!
-//! [`order`](super::order) says which of two states of a key wins. Before an incoming state is stored, this node adds the fields that
-//! [older members](super::older_members) have dropped, and [refutes](super::refutation) the state if it knows better.
+//! [`order`](super::order) says which of two states of a key wins. Before an incoming state is stored, this node
+//! [refutes](super::refutation) the state if it knows better.
 
 use super::digest::{Leaf, minute_of};
 use super::order::Order;
@@ -36,7 +36,7 @@ pub(crate) enum MergeOutcome {
         hash: u64,
     },
     Accepted(Applied),
-    /// This node has written a state of its own, because it knows better, the record lacks fields, or its time lies
+    /// This node has written a state of its own, because it knows better, or the time of the record lies
     /// in the future. The write must be sent to the other members.
     Refuted(Applied),
     /// The store is full, or another instance has the same hash.
@@ -132,24 +132,17 @@ impl Store {
         match order {
             Order::Stale => return keep_current(MergeOutcome::Ignored),
             Order::LateRelease => return keep_current(MergeOutcome::Outranked { hash: record.hash }),
-            Order::BetterCopy => return Resolution::Accept(incoming),
             Order::HigherRank | Order::NewerLife => {}
         }
 
-        let restored = self.restored(&current, &incoming);
-        let has_restored_fields = restored.is_some();
-        let newer = restored.unwrap_or(incoming);
-        if let Some(applied) = self.refute(leaf, record, &current, &newer, seen, now) {
+        if let Some(applied) = self.refute(leaf, record, &current, &incoming, seen, now) {
             return Resolution::Finished(MergeOutcome::Refuted(applied));
         }
         if order == Order::NewerLife {
-            // With its own version, this state would lose at members that compare only ranks.
-            Resolution::Rewrite(self.rewritten(with_later_edit(newer, &current), &current))
-        } else if has_restored_fields {
-            // The content has changed, and a version names only one content.
-            Resolution::Rewrite(self.rewritten(newer, &current))
+            // With its own version, this state would lose against the current one at the other members.
+            Resolution::Rewrite(self.rewritten(with_later_edit(incoming, &current), &current))
         } else {
-            Resolution::Accept(newer)
+            Resolution::Accept(incoming)
         }
     }
 }

@@ -10,7 +10,6 @@
 //! - [`silent_clients`]: instances whose client does not answer on its connection.
 //! - [`merge`]: writes of other members. [`order`] has the table that says which of two states wins.
 //! - [`refutation`]: writes of other members that this node knows to be wrong.
-//! - [`older_members`]: fields that members of older releases drop.
 //! - [`listing`]: the instances of a service, as queries return them.
 //! - [`digest`]: hashes over parts of the store, by which members find out that they differ.
 
@@ -23,7 +22,6 @@ mod listing;
 pub(crate) mod local_writes;
 pub(crate) mod merge;
 mod moves;
-mod older_members;
 mod order;
 mod publications;
 pub(crate) mod publishing;
@@ -323,7 +321,6 @@ impl Store {
     fn continued(&self, before: &InstanceState, body: Body, held_by: Option<Holder>) -> InstanceState {
         InstanceState {
             continues: before.life(),
-            is_complete: before.is_complete,
             extension: before.extension.clone(),
             ..self.next_state(body, held_by)
         }

@@ -8,7 +8,6 @@
 //!
 //! | the incoming state has | [`Order`] | this node |
 //! | --- | --- | --- |
-//! | the same version, and more [details](InstanceState::details) | `BetterCopy` | stores it |
 //! | a higher rank | `HigherRank` | stores it, unless it [refutes](super::refutation) it |
 //! | a newer life, so it [supersedes](InstanceState::supersedes) the current state | `NewerLife` | writes it again, unless it refutes it |
 //! | a newer version | `LateRelease` | keeps the current state, and sends that to the other members |
@@ -18,8 +17,6 @@ use super::record::InstanceState;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Order {
-    /// The same write. The current copy came through a member of an older release, which dropped fields.
-    BetterCopy,
     HigherRank,
     /// For example a deregistration, when the current state is a later edit by a member that had not seen the deregistration.
     NewerLife,
@@ -30,9 +27,7 @@ pub(super) enum Order {
 
 impl Order {
     pub(super) fn of(incoming: &InstanceState, current: &InstanceState) -> Self {
-        if incoming.version == current.version && incoming.details() > current.details() {
-            Self::BetterCopy
-        } else if incoming.rank() > current.rank() {
+        if incoming.rank() > current.rank() {
             Self::HigherRank
         } else if incoming.supersedes(current) {
             Self::NewerLife
@@ -50,14 +45,8 @@ mod tests {
     use crate::tests::states::{deregistration, edit, expiry, registration, release};
 
     #[test]
-    fn states_are_ordered_by_details_then_by_rank_and_then_by_life() {
-        let stripped = InstanceState {
-            is_complete: false,
-            ..registration(1)
-        };
+    fn states_are_ordered_by_rank_and_then_by_life() {
         for (incoming, current, expected) in [
-            (registration(1), stripped.clone(), Order::BetterCopy),
-            (stripped, registration(1), Order::Stale),
             (registration(1), registration(1), Order::Stale),
             (registration(1), deregistration(2), Order::Stale),
             (registration(2), registration(1), Order::HigherRank),

@@ -108,10 +108,8 @@ pub(crate) struct InstanceState {
     /// that has seen a later beat refutes it.
     pub(crate) timed_out: bool,
     /// For a write that only continues an earlier one, such as an edit or the end of a lease: the [life](Self::life) that it
-    /// belongs to. [`NO_STAMP`] for a registration, for a deregistration, and for a write that has passed an older member.
+    /// belongs to. [`NO_STAMP`] for a registration and for a deregistration.
     pub(crate) continues: Stamp,
-    /// No older member has made or passed on this write or one that it continues. See [`older_members`](super::older_members).
-    pub(crate) is_complete: bool,
     /// The fields of later releases, which this one keeps and passes on without reading them.
     pub(crate) extension: Option<Arc<Bytes>>,
 }
@@ -128,7 +126,6 @@ impl InstanceState {
             held_by,
             timed_out: false,
             continues: NO_STAMP,
-            is_complete: true,
             extension: None,
         }
     }
@@ -143,22 +140,19 @@ impl InstanceState {
 
     /// Whether `other` continues a life that had ended or was replaced when this one began. Its writer did not know that.
     ///
-    /// Of an older member's writes, only a deregistration certainly begins a life. No instance supersedes an expiry: its client may
-    /// have died, too, so its lease decides.
+    /// No instance supersedes an expiry: its client may have died, too, so its lease decides.
     pub(crate) fn supersedes(&self, other: &InstanceState) -> bool {
         if !self.is_tombstone() && other.body == Body::Tombstone(Removal::Expired) {
             return false;
         }
-        let is_deregistration = matches!(self.body, Body::Tombstone(Removal::Deregistered));
-        let knows_its_life = self.is_complete || self.continues != NO_STAMP || is_deregistration;
-        knows_its_life && other.continues != NO_STAMP && other.continues < self.life() && other.version != self.version
+        other.continues != NO_STAMP && other.continues < self.life() && other.version != self.version
     }
 
-    /// Returns one bit for each field that this state has and that an older member drops. Of two copies of a write, the one with
-    /// the higher number has lost less.
+    /// Returns one bit for each optional field that this state has. Members of the previous release compare these bits in anti-entropy.
     pub(crate) fn details(&self) -> u8 {
         let fields = [
-            self.is_complete,
+            // `WireRecord::is_complete`.
+            true,
             self.continues != NO_STAMP,
             self.extension.is_some(),
             self.edited().is_some(),
@@ -188,7 +182,7 @@ impl InstanceState {
     }
 
     /// Whether a client has deregistered over its connection. That is a release of all registrations up to the write itself, so
-    /// it ranks by its own version and begins a life, and members of older releases reclaim the instance for their connections.
+    /// it ranks by its own version and begins a life.
     pub(crate) fn is_withdrawal(&self) -> bool {
         matches!(&self.body, Body::Tombstone(Removal::Released(release)) if release.registration == self.version)
     }

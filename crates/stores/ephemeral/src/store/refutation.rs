@@ -7,7 +7,7 @@
 //!
 //! A write that only continues a [life](InstanceState::life), such as an edit or an unhealthy mark, can have a newer version than a
 //! registration or deregistration that its writer did not know. A node that sees both refutes it in the same way. The rank itself
-//! does not depend on the life, because members of older releases must end with the same write.
+//! does not depend on the life, so it stays a total order.
 //!
 //! Members do not refute each other forever: a refutation needs a living connection, a later beat, an ended lease or a newer life.
 //! It belongs to the newer life of the two writes, so no other member refutes it for its life.

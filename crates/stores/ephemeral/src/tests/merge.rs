@@ -56,7 +56,6 @@ fn record((port, at, origin): (u16, u64, u64)) -> Incoming {
             held_by: Holder::new(MemberId(origin)).filter(|_| kind == 2),
             timed_out: kind == 3,
             continues: NO_STAMP,
-            is_complete: true,
             extension: None,
         },
         // A recent beat would refute a removal. The test is only about the order of writes.
