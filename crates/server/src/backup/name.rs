@@ -1,9 +1,16 @@
 //! The name of a backup, such as `000042-20270115T080000Z-9f86d081.backup`.
 
-use muster_model::utc_date_time;
 use ring::digest::{SHA256, digest};
 use std::fmt;
-use time::{Date, Month};
+use time::UtcDateTime;
+use time::format_description::well_known::Iso8601;
+use time::format_description::well_known::iso8601::{Config, EncodedConfig, TimePrecision};
+
+/// The basic format of ISO 8601 has no colons, which some file systems refuse.
+const BASIC: EncodedConfig = Config::DEFAULT
+    .set_use_separators(false)
+    .set_time_precision(TimePrecision::Second { decimal_digits: None })
+    .encode();
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Name {
@@ -18,15 +25,13 @@ pub(super) struct Name {
 impl Name {
     /// Returns `None` for any name that a node does not write.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let (number, rest) = text.split_once('-')?;
-        let pair = |at: usize| rest.get(at..at + 2)?.parse::<u8>().ok();
-        let (year, month) = (rest.get(..4)?.parse().ok()?, Month::try_from(pair(4)?).ok()?);
-        let date = Date::from_calendar_date(year, month, pair(6)?).ok()?;
-        let time = date.with_hms(pair(9)?, pair(11)?, pair(13)?).ok()?;
+        let mut parts = text.strip_suffix(".backup")?.split('-');
+        let (number, time, checksum) = (parts.next()?, parts.next()?, parts.next()?);
+        let time = UtcDateTime::parse(time, &Iso8601::<BASIC>).ok()?;
         let name = Self {
             number: number.parse().ok()?,
-            at_ms: u64::try_from(time.as_utc().unix_timestamp()).ok()? * 1_000,
-            checksum: u32::from_str_radix(rest.get(17..25)?, 16).ok()?,
+            at_ms: u64::try_from(time.unix_timestamp()).ok()? * 1_000,
+            checksum: u32::from_str_radix(checksum, 16).ok()?,
         };
         (name.to_string() == text).then_some(name)
     }
@@ -34,12 +39,38 @@ impl Name {
 
 impl fmt::Display for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let time = utc_date_time(self.at_ms).replace(['-', ':'], "");
-        write!(f, "{:06}-{time}Z-{:08x}.backup", self.number, self.checksum)
+        let time = UtcDateTime::from_unix_timestamp((self.at_ms / 1_000) as i64).unwrap_or(UtcDateTime::MAX);
+        let time = time.format(&Iso8601::<BASIC>).map_err(|_| fmt::Error)?;
+        write!(f, "{:06}-{time}-{:08x}.backup", self.number, self.checksum)
     }
 }
 
 /// Returns the first eight digits that `sha256sum` prints.
 pub(super) fn checksum(file: &[u8]) -> u32 {
     u32::from_be_bytes(*digest(&SHA256, file).as_ref().first_chunk().expect("it has 32 bytes"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_has_one_spelling() {
+        let text = "000042-20270115T080009Z-9f86d081.backup";
+        let name = Name {
+            number: 42,
+            at_ms: 1_800_000_009_000,
+            checksum: 0x9f86_d081,
+        };
+        assert_eq!((Name::parse(text), name.to_string().as_str()), (Some(name), text));
+        for (usual, other) in [
+            ("000042", "42"),
+            ("09Z", "09.5Z"),
+            ("Z", "+0000"),
+            ("0115", "0230"),
+            ("9f", "9F"),
+        ] {
+            assert_eq!(Name::parse(&text.replace(usual, other)), None, "{other}");
+        }
+    }
 }

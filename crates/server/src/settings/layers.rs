@@ -273,7 +273,8 @@ impl Layers {
                 extract(&with_value).map(|loaded| (loaded, with_value))
             };
             let loaded = load(&value).or_else(|error| {
-                let respelled = spelling::respell(&value, &error.kind, self.resolve);
+                let accepts = |other: Value| load(&other).is_ok();
+                let respelled = spelling::respell(&value, &error.kind, accepts, self.resolve);
                 let respelled = respelled.unwrap_or_else(|| Err(explain(&error)))?;
                 load(&respelled).map_err(|error| explain(&error))
             });
@@ -342,7 +343,6 @@ fn explain(error: &figment::Error) -> String {
         Kind::UnknownVariant(_, known) => format!("must be one of {}", known.join(", ")),
         Kind::InvalidType(_, expected) | Kind::InvalidValue(_, expected) => match expected.as_str() {
             "u64" | "usize" | "u32" | "u16" => "must be a whole number from 0".to_owned(),
-            "socket address" => spelling::NO_ADDRESS.to_owned(),
             section if section.starts_with("struct ") => "must be a section with keys of its own".to_owned(),
             other => format!("must be {other}"),
         },

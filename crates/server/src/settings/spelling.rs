@@ -7,7 +7,7 @@ use muster_resolver::Resolver;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 
-pub(super) const NO_ADDRESS: &str = "must be HOST:PORT, such as localhost:8848, 0.0.0.0:8848 or [::]:8848";
+const NO_ADDRESS: &str = "must be HOST:PORT, such as localhost:8848, 0.0.0.0:8848 or [::]:8848";
 
 /// Returns the address of a host name with a port.
 pub(super) type Resolve = fn(&str, u16) -> io::Result<SocketAddr>;
@@ -24,26 +24,34 @@ pub(super) fn resolve_by_system(host: &str, port: u16) -> io::Result<SocketAddr>
 }
 
 /// Returns the usual spelling of a value that deserialization has refused, or why there is none. `None`: `refusal` says why.
-pub(super) fn respell(value: &Value, refusal: &Kind, resolve: Resolve) -> Option<Result<Value, String>> {
-    let text = value.as_str()?.trim();
+///
+/// `accepts` says whether the setting would take another value, which tells its type.
+pub(super) fn respell(
+    value: &Value,
+    refusal: &Kind,
+    accepts: impl Fn(Value) -> bool,
+    resolve: Resolve,
+) -> Option<Result<Value, String>> {
+    let text = value.as_str().unwrap_or_default().trim();
     match refusal {
         Kind::UnknownVariant(_, known) => {
             let found = known.iter().find(|known| known.eq_ignore_ascii_case(text))?;
             Some(Ok(Value::from(*found)))
         }
-        Kind::InvalidType(_, expected) if expected == "a boolean" => Some(match text.to_ascii_lowercase().as_str() {
-            "true" | "yes" | "on" => Ok(true.into()),
-            "false" | "no" | "off" => Ok(false.into()),
-            _ => Err("must be true or false".to_owned()),
-        }),
-        Kind::Message(message)
-            if ""
-                .parse::<SocketAddr>()
-                .is_err_and(|error| error.to_string() == *message) =>
-        {
+        _ if accepts(true.into()) => Some(truth(text).map(Value::from)),
+        // A setting for any text or path takes an address, too.
+        _ if accepts("127.0.0.1:1".into()) && !accepts("text".into()) => {
             Some(address(text, resolve).map(|address| address.to_string().into()))
         }
         _ => None,
+    }
+}
+
+fn truth(text: &str) -> Result<bool, String> {
+    match text.to_ascii_lowercase().as_str() {
+        "true" | "yes" | "on" => Ok(true),
+        "false" | "no" | "off" => Ok(false),
+        _ => Err("must be true or false".to_owned()),
     }
 }
 
