@@ -211,6 +211,7 @@ async fn restore(
         .with_options(options)?
         .prepare_restore(&context, &saved, policy)?;
     let restoring = admin.naming.restore_state(&context, &saved, policy, &signature);
+    let restoring = admin.auth.keeping_secrets(restoring, context.deadline);
     let restored = admin.link.during_restore(context.deadline, restoring).await;
     restored.map_err(migration::failure)??;
     change.done();

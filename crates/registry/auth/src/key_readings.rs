@@ -15,7 +15,7 @@ pub(crate) const BASE64: GeneralPurpose = GeneralPurpose::new(
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize, Serialize)]
 pub(crate) enum Reading {
-    /// Nacos 2.2.1 to 2.2.4, if the text is base64. muster up to 0.4.0 knows only this one.
+    /// Nacos 2.2.1 to 2.2.4, if the text is base64.
     Base64,
     /// All other versions.
     LenientBase64,

@@ -41,8 +41,8 @@ impl Auth {
         }
     }
 
-    /// Starts the task that removes the shared password from the rows that earlier releases have copied, also for nodes that still run
-    /// such a release. If somebody has logged in with it, the tokens of that user end. The task also sees the rows of a restore.
+    /// Starts the task that removes the shared password from the rows that earlier releases have copied. If somebody has logged in with
+    /// it, the tokens of that user end. The task also sees the rows of a restore.
     pub(crate) fn revoke_shared_logins(&self) {
         let (auth, mut changes) = (self.clone(), self.changes());
         let revoking = async move {

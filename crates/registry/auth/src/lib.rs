@@ -108,4 +108,5 @@ pub use records::{ADMIN_ROLE, NAME_BYTES_MAX, PASSWORD_BYTES_MAX};
 pub use rotation::{KEEP_DEFAULT, OldLogins};
 pub use running_clients::{LoginState, RunningClient};
 pub use secret::{TokenSecret, TokenSecretError, UnsafeTokenSecret};
+pub use stored_secret::{SECRETS_RENEWED_EVERY, SITES_KEY};
 pub use user_tokens::{AuthorizationRequest, CodeExchange};

@@ -375,11 +375,13 @@ impl Auth {
             // One write for all. Otherwise, a failure could leave some of the old keys, and end the login that could try again.
             table::change(&inner.accounts.persistent, request.deadline, |draft| {
                 inner.keyring.replicated.rotate(draft, ends_others, now_ms)?;
-                for keys in [&inner.oauth_keys, &inner.seal_keys] {
-                    // Without a key, there was no token yet that it could sign.
-                    if keys.signer(now_ms).is_some() {
-                        keys.rotate(draft, ends_others, now_ms)?;
-                    }
+                // Without a key, there was no token yet that it could sign.
+                if inner.oauth_keys.signer(now_ms).is_some() {
+                    inner.oauth_keys.rotate(draft, ends_others, now_ms)?;
+                }
+                if inner.seal_keys.signer(now_ms).is_some() {
+                    let new = inner.seal_keys.rotate(draft, ends_others, now_ms)?;
+                    self.hand_secrets_over(draft, &new.secret);
                 }
                 Ok(())
             })

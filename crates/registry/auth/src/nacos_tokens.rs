@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 /// The replicated key that exists as long as the link with Nacos does.
 pub const LINK_KEY: &str = "link/nacos";
-/// The key of the [`Record`]. Nodes before version 0.5.0 replicate it, and do not read it.
+/// The key of the [`Record`].
 const RECORD_KEY: &str = "link/tokens";
 const FORMAT: u32 = 1;
 const LOOK_EVERY: Duration = Duration::from_millis(500);

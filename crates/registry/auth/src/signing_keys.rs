@@ -57,6 +57,11 @@ impl SigningKeys {
         keys
     }
 
+    /// Returns all keys, newest first. No token may be verified with them: see [`Self::all`].
+    pub(crate) fn stored(&self) -> impl Iterator<Item = SigningKeyRecord> {
+        self.numbered().into_iter().rev().map(|(_, key)| key)
+    }
+
     /// Returns the numbers of the keys whose last token has expired, if tokens are valid for `token_ttl` at most.
     fn ended(&self, keys: &[(u64, SigningKeyRecord)], token_ttl: Duration, now_ms: u64) -> Vec<u64> {
         let last_token_ms = self.published_before_use.saturating_add(token_ttl).as_millis() as u64;
@@ -109,8 +114,13 @@ impl SigningKeys {
     }
 
     /// Creates a key, which signs all tokens after `published_before_use`. Deletes keys whose last token has expired. If it
-    /// `ends_others`, it deletes all other keys and signs at once.
-    pub(crate) fn rotate(&self, draft: &mut Draft<'_>, ends_others: bool, now_ms: u64) -> Result<(), AccountError> {
+    /// `ends_others`, it deletes all other keys and signs at once. Returns the new key.
+    pub(crate) fn rotate(
+        &self,
+        draft: &mut Draft<'_>,
+        ends_others: bool,
+        now_ms: u64,
+    ) -> Result<SigningKeyRecord, AccountError> {
         let keys = self.numbered();
         let ended: Vec<_> = match ends_others {
             true => keys.iter().map(|(number, _)| *number).collect(),
@@ -126,10 +136,11 @@ impl SigningKeys {
         let key = format!("{}{number}", self.prefix);
         // Makes the write fail if another member creates the same key now.
         draft.read::<SigningKeyRecord>(&key);
-        draft.put(key, &(self.create)(now_ms));
+        let new = (self.create)(now_ms);
+        draft.put(key, &new);
         for number in ended {
             draft.delete(format!("{}{number}", self.prefix));
         }
-        Ok(())
+        Ok(new)
     }
 }

@@ -2,14 +2,33 @@
 //!
 //! The key is derived from the first of [`Config::token_secrets`](crate::Config::token_secrets), which is not in the data folder. Without
 //! one it is derived from a replicated key, so whoever has the whole folder can still decrypt the secret.
+//!
+//! Invariant: no replicated key ends while a stored secret needs it. Time ends a key only for tokens, and it decrypts as long as it is
+//! stored. Whatever takes a key away encrypts the secrets again:
+//!
+//! | a key is | by | the secrets get the new key |
+//! | --- | --- | --- |
+//! | deleted | [`Auth::rotate_key`] | in the same write |
+//! | overwritten | the restore of a backup of another cluster | after it, by [`Auth::keeping_secrets`] |
+//! | removed from the file | the operator | before that, by [`Auth::renew_secrets`] |
+//!
+//! A backup has no stored secrets, so it needs no key.
 
 use crate::password::random;
-use crate::{AccountError, Auth};
+use crate::table::{self, Draft};
+use crate::{AccountError, Auth, LINK_KEY};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce};
 use ring::hkdf::{HKDF_SHA256, Salt};
-use std::time::Instant;
+use std::time::{Duration, Instant};
+
+/// The key of the record with the sites that this cluster reads.
+pub const SITES_KEY: &str = "site/sources";
+/// How often the owner of a record calls [`Auth::renew_secrets`].
+pub const SECRETS_RENEWED_EVERY: Duration = Duration::from_secs(60);
+/// The records with secrets. Each is JSON, and its key is the purpose for which its secrets are encrypted.
+const RECORDS: [&str; 2] = [LINK_KEY, SITES_KEY];
 
 fn key(secret: &[u8], purpose: &str) -> LessSafeKey {
     let (extracted, info) = (Salt::new(HKDF_SHA256, b"muster").extract(secret), [purpose.as_bytes()]);
@@ -33,21 +52,51 @@ fn decrypt(secret: &[u8], purpose: &str, encrypted: &str) -> Option<String> {
     String::from_utf8(opened.ok()?.to_vec()).ok()
 }
 
+/// Returns the JSON of a record, in which `new` has encrypted all that one of `old` had. `None` if there is no such secret.
+///
+/// Base64 needs no escapes, so a secret is all that stands between two quotes. No other text passes the check of the tag.
+fn reencrypted(record: &str, json: &[u8], old: &[Vec<u8>], new: &[u8]) -> Option<String> {
+    let json = str::from_utf8(json).ok()?;
+    let renewed = |text: &str| {
+        let mut replaced = old.iter().filter(|secret| *secret != new);
+        let plain = replaced.find_map(|secret| decrypt(secret, record, text));
+        plain.map_or_else(|| text.to_owned(), |plain| encrypt(new, record, &plain))
+    };
+    let texts: Vec<_> = json.split('"').map(renewed).collect();
+    Some(texts.join("\"")).filter(|changed| changed != json)
+}
+
+fn reencrypt(draft: &mut Draft<'_>, record: &str, old: &[Vec<u8>], new: &[u8]) {
+    let json = draft.read_bytes(record);
+    if let Some(changed) = json.and_then(|json| reencrypted(record, &json, old, new)) {
+        draft.put_bytes(record.to_owned(), changed.into_bytes());
+    }
+}
+
 impl Auth {
-    /// The secrets from which keys are derived. The first one is for new texts.
-    fn key_secrets(&self) -> impl Iterator<Item = Vec<u8>> {
-        let inner = &self.inner;
-        let configured = inner.config.token_secrets.iter().map(|secret| secret.bytes().to_vec());
-        let now_ms = inner.clock.trusted_ms();
-        let replicated = inner
-            .seal_keys
-            .signer(now_ms)
-            .into_iter()
-            .chain(inner.seal_keys.all(now_ms));
-        configured.chain(replicated.map(|key| key.secret))
+    /// The secrets of all replicated keys, also of those that verify no token any more. The newest is first: every member has it before
+    /// it has a text that was encrypted with it.
+    fn replicated_secrets(&self) -> Vec<Vec<u8>> {
+        self.inner.seal_keys.stored().map(|key| key.secret).collect()
     }
 
-    /// Encrypts `text`. Each `purpose` has its own key.
+    /// The secrets from which keys are derived. The first one is for new texts.
+    fn key_secrets(&self) -> impl Iterator<Item = Vec<u8>> {
+        let configured = self.inner.config.token_secrets.iter();
+        configured
+            .map(|secret| secret.bytes().to_vec())
+            .chain(self.replicated_secrets())
+    }
+
+    /// Adds to a rotation that its `new` key encrypts what the other replicated keys have encrypted.
+    pub(crate) fn hand_secrets_over(&self, draft: &mut Draft<'_>, new: &[u8]) {
+        let old = self.replicated_secrets();
+        for record in RECORDS {
+            reencrypt(draft, record, &old, new);
+        }
+    }
+
+    /// Encrypts `text`. `purpose` is the key of the record that stores it: [`LINK_KEY`] or [`SITES_KEY`].
     ///
     /// # Errors
     /// There is no key yet, and none can be stored.
@@ -68,10 +117,51 @@ impl Auth {
             .find_map(|secret| decrypt(&secret, purpose, encrypted))
     }
 
-    /// Returns the text if its key has been replaced. Encrypt it again, before that key ends.
-    pub fn decrypt_if_outdated(&self, purpose: &str, encrypted: &str) -> Option<String> {
-        let is_current = decrypt(&self.key_secrets().next()?, purpose, encrypted).is_some();
-        self.decrypt(purpose, encrypted).filter(|_| !is_current)
+    /// Encrypts the secrets of a record again, unless they have the key for new texts. Call it on one member only: while the members
+    /// have different files of secrets, they would undo each other's writes.
+    ///
+    /// # Errors
+    /// The write has failed.
+    pub async fn renew_secrets(&self, record: &str, deadline: Instant) -> Result<(), AccountError> {
+        self.move_secrets(record, &Vec::from_iter(self.key_secrets()), deadline)
+            .await
+    }
+
+    /// Runs a restore, which can overwrite the replicated keys with those of another cluster, and keeps the secrets readable.
+    pub async fn keeping_secrets<T>(&self, restore: impl Future<Output = T>, deadline: Instant) -> T {
+        let mut lost = self.replicated_secrets();
+        let restored = restore.await;
+        let persistent = &self.inner.accounts.persistent;
+        if RECORDS.iter().all(|record| persistent.value(record).is_none()) {
+            return restored;
+        }
+        // If this fails, the keys are compared as this member knows them.
+        let _ = persistent.read_barrier(deadline).await;
+        let kept = self.replicated_secrets();
+        lost.retain(|secret| !kept.contains(secret));
+        for record in RECORDS {
+            if let Err(error) = self.move_secrets(record, &lost, deadline).await {
+                tracing::error!(record, %error, "the restore has replaced the key of a stored password: enter the password again");
+            }
+        }
+        restored
+    }
+
+    /// Gives the key for new texts to the secrets that one of `old` has encrypted.
+    async fn move_secrets(&self, record: &str, old: &[Vec<u8>], deadline: Instant) -> Result<(), AccountError> {
+        let persistent = &self.inner.accounts.persistent;
+        let stored = persistent.value(record).zip(self.key_secrets().next());
+        // Usually nothing is to do, and then no leader is needed.
+        if stored.is_none_or(|(stored, new)| reencrypted(record, &stored.value, old, &new).is_none()) {
+            return Ok(());
+        }
+        table::change(persistent, deadline, |draft| {
+            if let Some(new) = self.key_secrets().next() {
+                reencrypt(draft, record, old, &new);
+            }
+            Ok(())
+        })
+        .await
     }
 }
 

@@ -32,16 +32,24 @@ pub(crate) struct Draft<'a> {
 
 impl Draft<'_> {
     pub(crate) fn read<R: Message + Default>(&mut self, key: &str) -> Option<R> {
+        decode(key, &self.read_bytes(key)?)
+    }
+
+    pub(crate) fn read_bytes(&mut self, key: &str) -> Option<Vec<u8>> {
         let held = self.persistent.value(key);
         self.transaction.conditions.push(Condition {
             key: key.to_owned(),
             revision: held.as_ref().map(|held| held.revision),
         });
-        decode(key, &held?.value)
+        Some(held?.value.to_vec())
     }
 
     pub(crate) fn put(&mut self, key: String, record: &impl Message) {
-        let value = Some(record.encode_to_vec().into());
+        self.put_bytes(key, record.encode_to_vec());
+    }
+
+    pub(crate) fn put_bytes(&mut self, key: String, bytes: Vec<u8>) {
+        let value = Some(bytes.into());
         self.transaction.writes.push(Write { key, value });
     }
 

@@ -6,6 +6,7 @@ mod nacos_tokens;
 mod oauth;
 mod providers;
 mod rotation;
+mod stored_secrets;
 
 use crate::token::{Claims, TokenKey};
 use crate::{

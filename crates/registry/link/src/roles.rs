@@ -53,6 +53,7 @@ impl Roles {
                     tokio::select! {
                         () = self.copy(&source, &mut keys) => {}
                         () = self.publish(&source) => {}
+                        () = self.renew_key() => {}
                     }
                 }
                 ended => {
@@ -64,6 +65,19 @@ impl Roles {
                     node.is_loaded.send_replace(true);
                     changed(&mut keys).await;
                 }
+            }
+        }
+    }
+
+    /// Never returns.
+    async fn renew_key(&self) {
+        let node = &self.node;
+        loop {
+            sleep(muster_auth::SECRETS_RENEWED_EVERY).await;
+            if node.members().other_reader().is_none()
+                && let Err(error) = node.parts.auth.renew_secrets(record::KEY, node.deadline()).await
+            {
+                tracing::warn!(%error, "cannot encrypt the password for Nacos with the new key");
             }
         }
     }

@@ -15,7 +15,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) const SOURCES: &str = "site/sources";
+pub(crate) const SOURCES: &str = muster_auth::SITES_KEY;
 pub(crate) const READERS: &str = "site/reader/";
 const SERVERS_MAX: usize = 16;
 const TEXT_BYTES_MAX: usize = 512;
@@ -54,11 +54,9 @@ pub(crate) struct Reader {
     pub(crate) user: Option<String>,
     pub(crate) seen_ms: u64,
     /// The patterns of what it could read since it has last read all lists. `None` stands for everything, as in the records of version
-    /// 0.3.0. That version also reads this record as one of a site that may have everything.
+    /// 0.3.0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) readable: Option<BTreeSet<String>>,
-    /// The digest of permissions that version 0.3.0 stores in place of `readable`. This version writes none.
-    pub(crate) rights: Option<u64>,
 }
 
 pub(crate) fn read<T: DeserializeOwned>(parts: &Parts, key: &str) -> Option<T> {
@@ -141,22 +139,6 @@ pub(crate) fn unless_commanded(revision: Option<u64>, writes: Vec<Write>) -> Tra
 }
 
 impl Source {
-    /// Encrypts the password again if its key has been replaced, because a replaced key ends.
-    pub(crate) async fn renew_key(&self, parts: &Parts) -> Result<(), Error> {
-        let outdated = |(_, encrypted): &(String, String)| parts.auth.decrypt_if_outdated(SOURCES, encrypted);
-        let Some(password) = self.login.as_ref().and_then(outdated) else {
-            return Ok(());
-        };
-        let encrypted = parts.auth.encrypt(SOURCES, &password, parts.deadline()).await;
-        let mut sources = Sources::newest(parts).await?;
-        let same = sources.all.iter_mut().find(|it| *it == self);
-        let Some((_, stored)) = same.and_then(|it| it.login.as_mut()) else {
-            return Ok(());
-        };
-        *stored = encrypted.map_err(Error::failed)?;
-        sources.store(parts, Vec::new()).await
-    }
-
     pub(crate) async fn parse(site: NewSite, parts: &Parts) -> Result<Self, Error> {
         // No error quotes an address, which may contain a password.
         let invalid = |text: &str| Error::Invalid(text.to_owned());
@@ -210,7 +192,8 @@ mod tests {
         }
         check::<Vec<Source>>(r#"[{"name":"east","id":1,"key":2,"servers":["http://a:1/nacos"],"login":["u","AAAA"]}]"#);
         check::<Progress>(r#"{"home":1,"seen":7,"refused":{"public/G/a":5}}"#);
-        check::<Reader>(r#"{"site":1,"address":"10.0.0.1","user":"u","seen_ms":3,"rights":4}"#);
-        check::<Reader>(r#"{"site":1,"address":"10.0.0.1","user":"u","seen_ms":3,"readable":["a:*:*"],"rights":null}"#);
+        check::<Reader>(r#"{"site":1,"address":"10.0.0.1","user":"u","seen_ms":3,"readable":["a:*:*"]}"#);
+        let first = r#"{"site":1,"address":"10.0.0.1","user":"u","seen_ms":3,"rights":4}"#;
+        assert_eq!(serde_json::from_str::<Reader>(first).unwrap().readable, None);
     }
 }

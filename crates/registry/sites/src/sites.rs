@@ -27,7 +27,6 @@ const LOADED_WITHIN: Duration = Duration::from_secs(30);
 /// The same as that of `muster_naming`, so it adds no wake-up.
 const TICK: Duration = Duration::from_millis(500);
 const METRICS_EVERY: Duration = Duration::from_secs(2);
-const KEY_CHECKED_EVERY: Duration = Duration::from_secs(60);
 /// The time in which a node takes up a command.
 pub(crate) const COMMANDED_WITHIN: Duration = Duration::from_millis(1_500);
 
@@ -262,9 +261,13 @@ impl Node {
     /// Never returns.
     async fn renew_keys(&self, source: &Source) {
         loop {
-            self.parts.clock.tick(KEY_CHECKED_EVERY).await;
+            self.parts.clock.tick(muster_auth::SECRETS_RENEWED_EVERY).await;
             if self.parts.members().other_reader().is_none()
-                && let Err(error) = source.renew_key(&self.parts).await
+                && let Err(error) = self
+                    .parts
+                    .auth
+                    .renew_secrets(muster_auth::SITES_KEY, self.parts.deadline())
+                    .await
             {
                 tracing::warn!(site = source.name, %error, "cannot encrypt the password of a site with the new key");
             }

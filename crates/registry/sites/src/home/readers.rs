@@ -119,14 +119,7 @@ pub(super) async fn note_rights(parts: &Parts, context: &Context, reader: u64) {
     if let Some(known) = known(parts, context, reader).filter(|known| known.readable != readable) {
         let writing = parts.transact(Transaction {
             conditions: Vec::new(),
-            writes: vec![records::put(
-                key_of(reader),
-                &Reader {
-                    readable,
-                    rights: None,
-                    ..known
-                },
-            )],
+            writes: vec![records::put(key_of(reader), &Reader { readable, ..known })],
         });
         // The next request tries again.
         let _ = tokio::time::timeout(RENEW_WITHIN, writing).await;
@@ -140,7 +133,6 @@ pub(super) async fn remember(parts: &Parts, context: &Context, request: &Request
         address: context.source.to_string(),
         user: context.caller.principal.user().map(str::to_owned),
         seen_ms: parts.clock.trusted_ms(),
-        rights: None,
         readable: readable(
             parts,
             context,

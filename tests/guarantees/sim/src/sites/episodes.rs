@@ -2,7 +2,7 @@
 
 use super::cluster::{EAST, NORTH, WEST, Weather};
 use super::stage::{Stage, config, grant, seconds, within};
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 use muster_model::{ConfigKey, Instance, Kind, MemberId};
 use muster_naming::testing::{instance, service};
 use std::time::Duration;
@@ -141,24 +141,16 @@ impl Stage {
 
     async fn new_keys(&self) -> Result<()> {
         let node = self.at(WEST);
-        let are_current = async || {
-            let stored = node.core.persistent.value("site/sources").context("no sites")?;
-            for site in serde_json::from_slice::<Vec<serde_json::Value>>(&stored.value)? {
-                let password = site["login"][1].as_str().context("no password")?;
-                let outdated = node.core.auth.decrypt_if_outdated("site/sources", password);
-                ensure!(outdated.is_none(), "a password has a key that will end");
-            }
-            Ok(())
-        };
-        node.core.auth.rotate_key(&self.request(), false).await?;
         let stored = || node.core.persistent.value("site/sources").map(|it| it.value);
-        let before = stored();
-        seconds(11).await;
-        within(200, are_current).await?;
-        ensure!(stored() != before, "the passwords have the old key");
-        node.core.auth.rotate_key(&self.request(), true).await?;
-        self.reports("add the site again").await?;
-        self.read_others(WEST).await
+        for ends_others in [false, true] {
+            let before = stored();
+            node.core.auth.rotate_key(&self.request(), ends_others).await?;
+            ensure!(stored() != before, "the passwords have the old key");
+            // The request that was open during the rotation has ended by then.
+            seconds(11).await;
+            self.changes_arrive(3).await?;
+        }
+        Ok(())
     }
 
     async fn reader_cut(&self) -> Result<()> {
@@ -268,8 +260,14 @@ impl Stage {
     }
 
     async fn sick(&self) -> Result<()> {
+        let without_names_of_pollers = r#"{"format":1,"site":1,"waited_ms":0,"body":
+            {"may_read":true,"page":{"services":[],"next":{"epoch":1,"change":2},"is_last":true},"drains":[]}}"#;
         for (weather, text) in [
             (Weather::Answers(404, ""), "upgrade that site"),
+            (
+                Weather::Answers(200, without_names_of_pollers),
+                "runs a release of muster before",
+            ),
             (Weather::Answers(200, r#"{"format":2}"#), "another format"),
             (
                 Weather::Answers(200, r#"{"format":1,"site":1,"body":{}}"#),
