@@ -143,10 +143,6 @@ impl Asker {
         let mut to_ldap = route.clone();
         to_ldap.may_be_proxy &= has_no_password;
         let (pods, ldap) = tokio::join!(self.ask(&of_pods, route, pods), self.ask(&of_ldap, &to_ldap, ldap));
-        let limits = match told.is_some_and(|told| told.details.is_none()) {
-            true => self.time.run(route.ask(Client::config_limits)).await,
-            false => None,
-        };
 
         let mut data = self.data.borrow_mut();
         data.pods
@@ -154,9 +150,6 @@ impl Asker {
         let no_directory = || LdapServers::new(Vec::new(), Vec::new());
         data.ldap
             .extend(ldap.map(|found| (id, found.unwrap_or_else(no_directory))));
-        if let Some(Ok(Some(limits))) = limits {
-            data.relaxed_names.insert(id, limits.relaxed_names);
-        }
     }
 
     async fn of_services(&self, route: &Route) {

@@ -117,8 +117,6 @@ pub struct Data {
     pub site_readers: Vec<SiteReader>,
     pub namespaces: Vec<String>,
     pub disabled: Vec<DisabledService>,
-    /// The setting `naming.relaxed_names` of the members whose reports lack it.
-    pub relaxed_names: BTreeMap<u64, bool>,
     pub refusals: Vec<RefusedRegistration>,
     /// A subscription whose client answers no UDP pushes.
     pub polling_example: Option<String>,

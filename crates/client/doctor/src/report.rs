@@ -16,7 +16,7 @@ pub struct NodeReport {
     pub(crate) metrics: BTreeMap<String, f64>,
     /// Why a write at this member has failed.
     pub(crate) write_error: Option<String>,
-    /// `None` if the node, or the one that has relayed its answer, has a version before 0.7.0.
+    /// `None` if the node has told only its status and its metrics.
     pub(crate) details: Option<NodeDetails>,
     /// Whether the node has told only its status and its metrics in time.
     pub(crate) is_partial: bool,
@@ -66,7 +66,7 @@ impl NodeReport {
         raised.filter_map(move |(series, _)| series.strip_prefix(name)?.strip_prefix('{')?.strip_suffix("\"}"))
     }
 
-    /// Nodes before version 0.5.0 do not tell it.
+    /// `None` until the node belongs to a cluster with an id.
     pub(crate) fn cluster_id(&self) -> Option<&str> {
         cluster_id_in(&self.metrics)
     }

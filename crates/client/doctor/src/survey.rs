@@ -243,12 +243,11 @@ async fn relayed_report(entry: &Route, guide: &NodeReport, member: u64) -> Optio
     None
 }
 
-/// A node before version 0.7.0 sends no report while it is behind, and tries its write for 5 s. It still tells its status then.
+/// A node that is too busy for a report in time can still tell its status.
 async fn own_report(client: &Client, end: Instant) -> Result<NodeReport, Error> {
     let told = glance(client).await?;
     Ok(match timeout_at(end, client.quick_report(None)).await {
         Ok(Ok(report)) => report.into(),
-        Ok(Err(error)) if error.is_not_found() => told,
         Ok(Err(error)) => told.partial(error.to_string()),
         Err(_) => told.partial("it has not ended in time".to_owned()),
     })

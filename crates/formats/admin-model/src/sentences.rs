@@ -120,6 +120,15 @@ pub fn mentions(sentence: &str, kind: ErrorKind) -> bool {
         .any(|(part, its_kind)| *its_kind == kind && sentence.contains(part))
 }
 
+/// Returns the parts of `sentence` that refuse a member for its release, each with the step to take.
+pub fn refusals_of_releases(sentence: &str) -> impl Iterator<Item = &str> {
+    sentence.match_indices(" runs muster ").filter_map(|(middle, _)| {
+        let refusal = &sentence[sentence[..middle].rfind("member ")?..];
+        let last_words = "and start them";
+        Some(&refusal[..refusal.find(last_words)? + last_words.len()])
+    })
+}
+
 /// Whether `sentence` says that a node cannot use the member `id`.
 pub fn mentions_unusable_member(sentence: &str, id: u64) -> bool {
     sentence.contains(&format!("cannot use member {id} "))

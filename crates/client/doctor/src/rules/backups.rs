@@ -13,10 +13,8 @@ pub(super) fn is_awaited(told: &NodeReport) -> bool {
     is_scheduled(told) && told.metric("muster_backup_failing") == 0.0 && lacks_data(told)
 }
 
-/// A node before version 0.7.0 does not tell what its backup contains.
 fn lacks_data(told: &NodeReport) -> bool {
-    let items = told.metrics.get("muster_backup_newest_items");
-    told.metric("muster_backup_newest_seconds") == 0.0 || items.is_some_and(|items| *items == 0.0)
+    told.metric("muster_backup_newest_seconds") == 0.0 || told.metric("muster_backup_newest_items") == 0.0
 }
 
 pub(super) fn judge(reports: &[&NodeReport], now_ms: u64, found: &mut Findings) {

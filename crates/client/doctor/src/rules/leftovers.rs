@@ -79,7 +79,7 @@ fn forgotten(disabled: &[DisabledService], now_ms: u64) -> Option<String> {
 
 /// Applications notice that a member lacks `naming.relaxed_names` only at their next start.
 fn lacking_relaxed_names(facts: &Facts) -> Option<String> {
-    let mut relaxed = facts.data.relaxed_names.clone();
+    let mut relaxed = std::collections::BTreeMap::new();
     for told in facts.survey.reports() {
         let value = told.setting("naming.relaxed_names");
         relaxed.extend(value.map(|value| (told.id(), value == "true")));

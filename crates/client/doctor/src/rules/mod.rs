@@ -15,6 +15,7 @@ mod migration;
 mod pods;
 mod production;
 mod reasons;
+mod releases;
 mod settings;
 mod silence;
 mod surroundings;
@@ -36,6 +37,11 @@ use crate::finding::{Findings, Stage, Verdict};
 pub fn judge(facts: &Facts, goal: &Goal) -> Verdict {
     let Facts { survey, data, now_ms } = facts;
     let mut found = Findings::default();
+    // To the other rules, a member that is refused for its release looks like a wrong key or a broken network.
+    found.extend(Stage::Identity, releases::refusals(survey));
+    if found.has_cause_of(Stage::Trust) {
+        return found.into_verdict();
+    }
     // Every other problem follows from this one.
     if let Some(problem) = members::lost_majority(survey).or_else(|| members::missing_writes(survey)) {
         found.add(Stage::Identity, problem);

@@ -125,13 +125,10 @@ fn those(reports: &[&NodeReport], has_gap: impl Fn(&NodeReport) -> bool) -> Opti
 }
 
 fn untold(reports: &[&NodeReport]) -> Option<String> {
-    if let Some(names) = those(reports, |told| told.is_partial) {
-        return Some(format!(
-            "the settings of {names} have not come in time: run this command again"
-        ));
-    }
     let names = those(reports, |told| told.details.is_none())?;
-    Some(format!("the check needs version 0.7.0 at {names}: upgrade all nodes"))
+    Some(format!(
+        "the settings of {names} have not come in time: run this command again"
+    ))
 }
 
 fn too_few_nodes(reports: &[&NodeReport]) -> Option<String> {

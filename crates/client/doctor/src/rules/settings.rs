@@ -222,11 +222,10 @@ fn awaited_restart(told: &NodeReport, found: &mut Findings) {
 
 fn uncompared_settings(reports: &[&NodeReport]) -> Vec<String> {
     let sentence = |told: &&NodeReport| {
-        let why = match told.is_partial {
-            true => "it has sent no full report",
-            false => "a node before version 0.7.0 neither tells nor relays them",
-        };
-        format!("the settings of member {} are not compared: {why}", told.id())
+        format!(
+            "the settings of member {} are not compared: it has sent no full report",
+            told.id()
+        )
     };
     let silent = reports.iter().filter(|told| told.details.is_none());
     silent.map(sentence).collect()

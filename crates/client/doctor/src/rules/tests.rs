@@ -73,6 +73,30 @@ fn fault(peer: u64) -> Fault {
 }
 
 #[test]
+fn a_member_whose_release_is_too_old_is_the_only_finding() {
+    let (gate, member) = (muster_transport::Gate::default(), muster_model::MemberId(2));
+    gate.note_release(member, muster_model::Release::of_version("0.6.0"));
+    let reason = gate.refusal_of_release(member).unwrap();
+    let error = muster_transport::Error::Forbidden {
+        member,
+        reason: reason.clone(),
+    };
+    let serving = node(1, |told| {
+        (told.status.members, told.status.faults) = (members(1..=2), vec![fault(2)]);
+        (told.status.leader, told.status.members[1].ping_error) = (None, Some(error.to_string()));
+    });
+    let reasons = format!("this node is starting: this node cannot use member 2 at a:2: {reason}; no raft leader");
+    let starting = Node {
+        told: Err(reasons.as_str().into()),
+        ..node(3, |_| {})
+    };
+    for others in [vec![serving.clone()], vec![starting.clone()], vec![serving, starting]] {
+        let nodes = [others, vec![node(2, |_| {})]].concat();
+        assert_eq!(problems(&nodes, 0), [reason.as_str()]);
+    }
+}
+
+#[test]
 fn the_address_for_members_is_the_one_that_the_node_has() {
     let caller = node(1, |told| {
         (told.status.members, told.status.faults) = (members(1..=2), vec![fault(2)]);
