@@ -4,8 +4,7 @@
 //! The last node must be ready, or a Service of Kubernetes sends it no clients. The other one must not be ready, or a rolling restart
 //! stops the next member. Only the last stop tells them apart: a rolling restart stops a node while a majority goes on.
 //!
-//! So an empty file exists while the node runs, and only such a stop removes it. Releases before 0.6.0 leave no file, which is right
-//! for a rolling upgrade.
+//! So an empty file exists while the node runs, and only such a stop removes it.
 
 use muster_membership::View;
 use std::io;

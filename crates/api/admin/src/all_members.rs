@@ -6,7 +6,7 @@ use crate::state::Admin;
 use muster_admin_model::envelopes::AccessEvents;
 use muster_model::ServiceKey;
 use muster_operations::activity::Activity;
-use muster_operations::ask_members::{Absence, Answers, answering};
+use muster_operations::ask_members::{Answers, answering};
 use muster_operations::latest_edits::LatestEdit;
 use muster_operations::verdicts::{LatestVerdict, Outline, SentVerdict};
 use serde::de::DeserializeOwned;
@@ -57,7 +57,7 @@ impl Admin {
         let mut answers: Answers<T> = if self.naming.conduct().authorizes {
             ask_others(self, query).await
         } else {
-            let reason = Absence::NoAnswer(format!("node {local} is behind, and asks no other member"));
+            let reason = format!("node {local} is behind, and asks no other member");
             let others = answering(&self.naming).into_keys();
             others.map(|id| (id, Err(reason.clone()))).collect()
         };

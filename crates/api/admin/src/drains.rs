@@ -184,7 +184,7 @@ async fn drain(
     ))
 }
 
-/// Returns the addresses as their instances spell them, because members and sites before 0.7.0 compare texts. An address without an
+/// Returns the addresses as their instances spell them, so that they equal the keys of these instances. An address without an
 /// instance stays as it is.
 fn as_registered(list: &ServiceSnapshot, addresses: &BTreeSet<InstanceKey>) -> Vec<InstanceKey> {
     let wanted = AddressSet::from_iter(addresses);

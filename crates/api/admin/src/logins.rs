@@ -5,19 +5,16 @@ use crate::running_clients::KnownClients;
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
-use hyper::StatusCode;
-use muster_admin_model::answers::AskedMember;
 use muster_admin_model::envelopes::{DONE, Done};
 use muster_admin_model::logins::Logins;
 use muster_auth::{AccountError, KEEP_DEFAULT, OldLogins};
 use muster_http::accounts::HASHING;
-use muster_http::code::Code;
 use muster_http::endpoint::{AUTHENTICATED, Endpoint};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::AuditAction;
-use muster_operations::ask_members::Absence;
+use muster_operations::ask_members::asked;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
@@ -95,16 +92,6 @@ async fn rotate(
 ) -> Result<Json<Done>, Failure> {
     let (auth, user) = (&admin.auth, &rotation.username);
     let request = caller.account_request(auth).await?;
-    // Whoever may not change the password makes this node ask nobody. `change_password` refuses them, and records that.
-    if auth.check_owner(&request, user).is_ok()
-        && let Some(obstacle) = admin.logins(Some(user)).await.obstacle_to_keeping()
-    {
-        return Err(Failure::detailed(
-            StatusCode::CONFLICT,
-            Code::ResourceConflict,
-            obstacle,
-        ));
-    }
     let time = rotation.keep_seconds.map(|seconds| Duration::from_secs(seconds.into()));
     let old_logins = OldLogins::Keep(time.unwrap_or(KEEP_DEFAULT));
     auth.change_password(&request, user, &rotation.password, old_logins)
@@ -129,23 +116,13 @@ impl Admin {
         let query = &Query::Logins(user.map(str::to_owned));
         let answers = ask_others::<KnownClients>(self, query).await;
         let mut known = KnownClients::of_this_member(self, user);
-        let (mut members, mut outdated_members) = (Vec::new(), Vec::new());
-        for (id, answer) in answers {
-            let error = match answer {
-                Ok(of_member) => {
-                    known.add(of_member);
-                    None
-                }
-                Err(Absence::OlderVersion) => {
-                    outdated_members.push(id.0);
-                    Some("it has a version before 0.6.0".to_owned())
-                }
-                Err(Absence::NoAnswer(reason)) => Some(reason),
-            };
-            members.push(AskedMember { id: id.0, error });
-        }
+        let members = asked(&answers);
+        answers
+            .into_values()
+            .flatten()
+            .for_each(|of_member| known.add(of_member));
         let mut all = known.into_logins();
-        (all.members, all.outdated_members) = (members, outdated_members);
+        all.members = members;
         all.old_until_ms = user.and_then(|user| self.auth.old_logins_end_ms(user));
         all
     }

@@ -11,9 +11,9 @@ use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::{Resource, ServiceKey};
 use muster_naming::{Context, Naming};
-use muster_operations::ask_members::{Absence, asked};
+use muster_operations::ask_members::asked;
 use muster_operations::selection::parse_address;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
 
 pub(crate) fn routes() -> Routes<Admin> {
@@ -30,14 +30,7 @@ pub(crate) fn routes() -> Routes<Admin> {
 async fn list(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<RefusedRegistrations>, Failure> {
     let admin = &*admin;
     admin.naming.check_read(&caller, Resource::Anything)?;
-    let explained = |absence| match absence {
-        Absence::NoAnswer(reason) => reason,
-        Absence::OlderVersion => "a member before version 0.6.0 remembers no refusals".to_owned(),
-    };
-    let answers = ask_others::<Vec<RefusedRegistration>>(admin, &Query::Refusals)
-        .await
-        .into_iter();
-    let answers = BTreeMap::from_iter(answers.map(|(id, rows)| (id, rows.map_err(explained))));
+    let answers = ask_others::<Vec<RefusedRegistration>>(admin, &Query::Refusals).await;
     let mut all = RefusedRegistrations::default();
     all.members = asked(&answers);
     let mut rows = own_refusals(admin);

@@ -28,7 +28,7 @@ use muster_http::routes::Routes;
 use muster_model::{AuditAction, ErrorKind, MemberId, ServiceKey};
 use muster_naming::{Context, json_rpc};
 use muster_operations::activity::Activity;
-use muster_operations::ask_members::{Absence, Answers, answering};
+use muster_operations::ask_members::{Answers, answering};
 use muster_operations::latest_edits::LatestEdit;
 use muster_transport::grpc::BODY_BYTES_MAX;
 use muster_transport::{Error, HandlerError, Route, RpcError};
@@ -51,9 +51,6 @@ const MEMBER_WAIT: Duration = Duration::from_secs(7);
 const QUICK_WAIT: Duration = Duration::from_secs(2);
 /// Leaves the time to say that the member has not answered.
 const WITHIN: Duration = Duration::from_millis(7_500);
-
-/// The words with which all releases refuse a query that they do not know.
-const UNKNOWN_QUERY: &str = "unknown variant";
 
 pub(crate) fn routes() -> Routes<Admin> {
     Routes::new()
@@ -205,10 +202,7 @@ async fn answer_of<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: Quer
     let body = match answering(&admin.naming).remove(&id) {
         _ if id == admin.naming.membership().view().local => respond(admin, query).await?,
         Some(Err(reason)) => return Err(reason),
-        _ => match (call(admin, id, &query).await, query) {
-            (Err(why), Query::QuickReport) if why.contains(UNKNOWN_QUERY) => call(admin, id, &Query::Report).await?,
-            (answer, _) => answer?,
-        },
+        _ => call(admin, id, &query).await?,
     };
     serde_json::from_slice(&body).map_err(|error| error.to_string())
 }
@@ -218,7 +212,7 @@ pub(crate) async fn ask_others<T: DeserializeOwned>(admin: &Admin, query: &Query
     let ask = |(id, answers): (MemberId, Result<(), String>)| async move {
         let answer = match answers {
             Ok(()) => ask_member(admin, id, query).await,
-            Err(reason) => Err(Absence::NoAnswer(reason)),
+            Err(reason) => Err(reason),
         };
         (id, answer)
     };
@@ -228,32 +222,18 @@ pub(crate) async fn ask_others<T: DeserializeOwned>(admin: &Admin, query: &Query
         .collect()
 }
 
-async fn ask_member<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: &Query) -> Result<T, Absence> {
+async fn ask_member<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: &Query) -> Result<T, String> {
     let (transport, rpc) = (&*admin.operations.parts.transport, json_rpc(Route::Relay));
-    match rpc.call(transport, id, query, QUICK_WAIT).await {
-        Ok(body) => serde_json::from_slice(&body).map_err(|error| Absence::NoAnswer(error.to_string())),
-        Err(RpcError::Transport(Error::Failed { text, .. }))
-            if text.starts_with(UNKNOWN_QUERY) || text.ends_with("is not known") =>
-        {
-            Err(Absence::OlderVersion)
-        }
-        Err(error) => Err(Absence::NoAnswer(error.to_string())),
-    }
+    let answer = rpc.call(transport, id, query, QUICK_WAIT).await;
+    let body = answer.map_err(|error| error.to_string())?;
+    serde_json::from_slice(&body).map_err(|error| error.to_string())
 }
 
 async fn call(admin: &Admin, id: MemberId, query: &Query) -> Result<Bytes, String> {
     let transport = &*admin.operations.parts.transport;
     let rpc = json_rpc(Route::Relay);
     let answer = repeated_if_broken(|within| rpc.call(transport, id, query, within)).await;
-    answer.map_err(|error| match error {
-        // All releases refuse an unknown route with these words.
-        RpcError::Transport(Error::Failed { text, .. })
-            if text == format!("route {} is not known", Route::Relay as u32) =>
-        {
-            "a member before version 0.4.0 answers only direct calls".to_owned()
-        }
-        other => other.to_string(),
-    })
+    answer.map_err(|error| error.to_string())
 }
 
 /// Calls once more if the connection breaks, within the same time. Members close a connection whose ping is late, so a busy member, about
@@ -355,7 +335,7 @@ async fn compare_secrets(admin: &Admin) -> Vec<SecretComparison> {
     let Some(own) = admin.settings.digests.as_ref().filter(|own| !own.is_empty()) else {
         return Vec::new();
     };
-    let compare = |(id, theirs): (MemberId, Result<Option<Digests>, Absence>)| {
+    let compare = |(id, theirs): (MemberId, Result<Option<Digests>, String>)| {
         let theirs = theirs.ok()??;
         let differs = |key: &&String| theirs.get(*key).is_some_and(|digest| *digest != own[*key]);
         Some(SecretComparison::new(
@@ -382,19 +362,15 @@ impl Admin {
         answer_of(self, id, Query::QuickReport).await
     }
 
-    /// Returns what any member sees of Kubernetes and of its LDAP directory. A member before version 0.7.0 is not asked about the
-    /// directory, because it would try a refused password each time.
+    /// Returns what any member sees of Kubernetes and of its LDAP directory.
     ///
     /// # Errors
     /// The member does not answer.
-    pub async fn surroundings_of(&self, id: MemberId) -> Result<(PodsStatus, Option<LdapServers>), String> {
-        let ldap = async {
-            match answer_of(self, id, Query::LdapNotPaused).await {
-                Err(why) if why.contains(UNKNOWN_QUERY) => Ok(None),
-                answer => answer.map(Some),
-            }
-        };
-        tokio::try_join!(answer_of(self, id, Query::Pods), ldap)
+    pub async fn surroundings_of(&self, id: MemberId) -> Result<(PodsStatus, LdapServers), String> {
+        tokio::try_join!(
+            answer_of(self, id, Query::Pods),
+            answer_of(self, id, Query::LdapNotPaused)
+        )
     }
 }
 

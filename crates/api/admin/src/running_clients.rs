@@ -9,15 +9,13 @@ use std::collections::HashSet;
 /// The most clients that one member lists. They fit into one message between members.
 const CLIENTS_MAX: usize = 10_000;
 
-/// The running clients that one member or several know. A member of 0.6.0 sends and reads only `applications`.
+/// The running clients that one member or several know.
 #[derive(Default, Deserialize, Serialize)]
 pub(crate) struct KnownClients {
     #[serde(flatten)]
     applications: Logins,
-    #[serde(default)]
     tools: Vec<RunningClient>,
     /// The ids of the tools that rotate a password. Other members can know the same tools from other requests.
-    #[serde(default)]
     rotators: HashSet<String>,
 }
 

@@ -5,20 +5,18 @@ use crate::extract::Service;
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
-use muster_admin_model::drains::Overrides;
+use muster_admin_model::answers::{LastPush, MemberSubscribers, Subscriber};
 use muster_admin_model::pushes::{Oversize, Oversized, SubscriberStates};
 use muster_http::endpoint::{Endpoint, READ};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::MemberId;
-use muster_operations::drains::{Drain, Readers, released};
+use muster_operations::ask_members::Answers;
 use muster_operations::selection::parse_addresses;
-use muster_operations::subscribers::{Query, SubscriberInfo, by_member};
-use muster_wire::Refusal;
+use muster_operations::subscribers::{MemberSubscriptions, Query, SubscriberInfo, by_member, whole_ms};
 use schemars::JsonSchema;
 use serde::Deserialize;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(crate) fn routes() -> Routes<Admin> {
@@ -33,8 +31,6 @@ pub(crate) fn routes() -> Routes<Admin> {
 struct Filter {
     /// host:port of instances, separated by commas: whether members still show one of them to clients
     addresses: Option<String>,
-    /// member:milliseconds, separated by commas: only count the subscribers that wait for a list from this time on
-    waiting_since: Option<String>,
 }
 
 async fn list(
@@ -44,32 +40,49 @@ async fn list(
     Params(filter): Params<Filter>,
 ) -> Result<Json<SubscriberStates>, Failure> {
     let addresses = filter.addresses.as_deref().map(parse_addresses).transpose()?;
-    let since_ms = filter.waiting_since.as_deref().map(parse_since).transpose()?;
     let only_writes = only_writes(&admin, &caller, &service)?;
     let addresses: Vec<_> = addresses.into_iter().flatten().collect();
     let query = Query::exactly(&service, addresses.iter().map(ToString::to_string).collect());
-    let mut told = by_member(&admin.operations, &admin.naming, &query, since_ms.as_ref()).await?;
+    let mut told = by_member(&admin.operations, &admin.naming, &query).await?;
     if only_writes {
         let of_members = told.values_mut().flatten();
         of_members.for_each(|told| told.subscribers.values_mut().for_each(leave_out_details));
     }
-    let mut members = released::told(&told);
-    let drain = Drain {
-        service,
-        addresses,
-        caller_cache: None,
-    };
-    if !drain.addresses.is_empty() {
-        released::add_blockers(
-            &mut members,
-            &drain.verdict(&admin.operations, None, Overrides::default()).await?,
-        );
-    }
-    released::add_sites(&mut members, &admin.sites.facts(&drain).await);
+    let members = told.iter().map(|(id, told)| of_member(*id, told)).collect();
     Ok(Json(SubscriberStates::new(members, oversized(&told))))
 }
 
-fn oversized(members: &released::Members) -> Vec<Oversized> {
+fn of_member(id: MemberId, told: &Result<MemberSubscriptions, String>) -> MemberSubscribers {
+    let silent = MemberSubscriptions::default();
+    let MemberSubscriptions { subscribers, head } = told.as_ref().unwrap_or(&silent);
+    let subscribers = subscribers.iter().map(|(key, info)| Subscriber {
+        address: info.shown.to_string(),
+        app: info.app.to_string(),
+        agent: info.agent.to_string(),
+        clusters: key.clusters.to_string(),
+        connected: info.connected,
+        acked_ms: info.acked_ms,
+        failures: info.failures,
+        last_push: info.last_push.map(|push| LastPush {
+            list_ms: push.list_ms,
+            attempts: push.attempts,
+            sent_after_ms: push.sent_after.map(whole_ms),
+            acked_after_ms: push.acked_after.map(whole_ms),
+        }),
+    });
+    MemberSubscribers {
+        id: id.0,
+        error: told.as_ref().err().cloned(),
+        newest_ms: head.newest_ms,
+        shows: head.shows,
+        cut: head.cut,
+        waiting: 0,
+        polled: false,
+        subscribers: subscribers.collect(),
+    }
+}
+
+fn oversized(members: &Answers<MemberSubscriptions>) -> Vec<Oversized> {
     let mut found = Vec::new();
     for (member, told) in members {
         for (key, info) in told.iter().flat_map(|told| &told.subscribers) {
@@ -94,13 +107,4 @@ fn leave_out_details(info: &mut SubscriberInfo) {
     info.app = "".into();
     info.agent = "".into();
     info.last_push = None;
-}
-
-fn parse_since(text: &str) -> Result<BTreeMap<MemberId, u64>, Refusal> {
-    let time = |text: &str| {
-        let (member, ms) = text.split_once(':')?;
-        Some((MemberId(member.parse().ok()?), ms.parse().ok()?))
-    };
-    let times: Option<_> = text.split(',').map(time).collect();
-    times.ok_or_else(|| Refusal::Text(format!("waitingSince is a list of member:milliseconds, not {text:?}")))
 }

@@ -18,7 +18,7 @@ use muster_net::fair_queue::QueuePermit;
 use muster_operations::ask_members::answering;
 use muster_telemetry::TraceId;
 use muster_telemetry::zipkin::Span;
-use muster_transport::{Error, RpcError, Transport};
+use muster_transport::Transport;
 use prost::Message;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,8 +36,6 @@ const MEMBER_WAIT: Duration = Duration::from_secs(3);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Missing {
     NoAnswer,
-    /// It does not know the question.
-    OlderRelease,
     /// It has sent only its newest traces.
     TooMany,
 }
@@ -46,7 +44,6 @@ impl fmt::Display for Missing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Missing::NoAnswer => "does not answer",
-            Missing::OlderRelease => "runs an older release",
             Missing::TooMany => "has sent only its newest traces",
         })
     }
@@ -184,7 +181,7 @@ impl<'c> Reader<'c> {
         let (transport, local) = (self.transport, self.local);
         let calls = self.members.iter().copied().map(|id| async move {
             let response = RPC.call(transport, id, request, MEMBER_WAIT).await;
-            (id, response.map_err(|error| reason(&error)))
+            (id, response.map_err(|_| Missing::NoAnswer))
         });
         let told = join_all(calls.collect::<Vec<_>>()).await;
         let joining = move |kept: &mut WorkerState| {
@@ -217,14 +214,6 @@ impl<'c> Reader<'c> {
             .retain(|id| matches!(missing.get(id), None | Some(Missing::TooMany)));
         self.missing.extend(missing);
         Ok(joined)
-    }
-}
-
-fn reason(error: &RpcError) -> Missing {
-    match error {
-        // The transport says this of a route, and the collector of a question.
-        RpcError::Transport(Error::Failed { text, .. }) if text.ends_with("is not known") => Missing::OlderRelease,
-        _ => Missing::NoAnswer,
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! Eureka identifies an instance by its id, and the registry by its address. If several ids have one address, the newest registration
 //! has it. Each of the others is a *standby*: a disabled instance of weight 0 at a [`spare`] address, with a lease of its own. So clients
-//! of other protocols see the address once, and Eureka clients see each id. Members of older releases show a standby as out of service.
+//! of other protocols see the address once, and Eureka clients see each id.
 
 use crate::details::{Details, PORT};
 use muster_model::{Host, InstanceKey, canonical_host, is_same_host};

@@ -190,7 +190,7 @@ fn standby(registration: Registration) -> Instance {
     let key = spare(&registration.details.id);
     Instance {
         enabled: false,
-        // Members of older releases can enable it.
+        // It gets no calls even if somebody enables it.
         weight: Weight::new(0.0).expect("0 is a weight"),
         ..instance(registration, key, false)
     }

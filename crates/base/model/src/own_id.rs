@@ -1,7 +1,7 @@
 //! The id that a client has chosen for its instance.
 //!
-//! The attachment stores it, after a mark. `Instance` cannot get a field, because programs build it with the SDK. Members and sites of
-//! older releases keep an attachment and pass it on. They do not misread this one: it is neither JSON nor the origin of a copy.
+//! The attachment stores it, after a mark. `Instance` cannot get a field, because programs build it with the SDK. The mark keeps it apart
+//! from other attachments: it is neither JSON nor the origin of a copy.
 
 use crate::Instance;
 

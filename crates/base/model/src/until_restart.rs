@@ -12,7 +12,7 @@
 //!
 //! No request tells a reconnect from a restart. So a reconnect ends the drain, too, and the process drains itself again.
 //!
-//! The mark is metadata, because every store, file and member of an older release keeps that.
+//! The mark is metadata, because every store and file keeps that.
 
 use crate::{Instance, InstanceEdit, Metadata, MetadataEdit};
 use std::borrow::Cow;

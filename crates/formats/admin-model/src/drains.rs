@@ -37,7 +37,7 @@ pub struct Verdict {
     pub unconfirmed: Vec<Blocker>,
     /// The number of rows that these two lists leave out.
     pub omitted: usize,
-    /// Repeats the parameter `callerCache`, which servers before version 0.5.0 ignore.
+    /// Repeats the parameter `callerCache`. Programs of the previous release trust the verdict only then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller_cache: Option<u64>,
 }

@@ -16,22 +16,15 @@ pub struct Logins {
     pub old_until_ms: Option<u64>,
     /// The other members. The clients of one that has not answered are missing.
     pub members: Vec<AskedMember>,
-    /// The members with a version before 0.6.0. They refuse old logins.
-    pub outdated_members: Vec<u64>,
+    /// Always empty. Programs of the previous release cannot read an answer without it.
+    #[serde(default)]
+    outdated_members: Vec<u64>,
 }
 
 impl Logins {
     /// Returns the clients whose login is in this state.
     pub fn in_state(&self, state: LoginState) -> impl Iterator<Item = &RunningClient> {
         self.clients.iter().filter(move |client| client.login == state)
-    }
-
-    /// Returns why old logins cannot be kept in this cluster.
-    pub fn obstacle_to_keeping(&self) -> Option<String> {
-        let id = self.outdated_members.first()?;
-        Some(format!(
-            "member {id} has a version before 0.6.0, and would refuse the old logins: upgrade it first"
-        ))
     }
 }
 

@@ -10,8 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct SubscriberStates {
     /// One row for each member.
     pub members: Vec<MemberSubscribers>,
-    /// The UDP subscribers that get no pushes because of the size of their list. Servers before version 0.7.0 name none.
-    #[serde(default)]
+    /// The UDP subscribers that get no pushes because of the size of their list.
     pub oversized: Vec<Oversized>,
 }
 

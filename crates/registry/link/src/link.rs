@@ -197,16 +197,7 @@ impl Link {
         let is_idle = parts.persistent.value(record::KEY).is_none() && (parts.eureka)().is_empty();
         match node.members().other_reader().filter(|_| !is_idle) {
             None => Box::pin(own_status(roles, purpose)).await,
-            Some(member) if purpose == Purpose::Command => peers::ask(node, member, &PeerRequest::Status).await,
-            Some(member) => match peers::ask(node, member, &PeerRequest::StatusFor(purpose)).await {
-                // Version 0.2.0 knows only this request, whose answer does not tell whether it was safe to stop Nacos.
-                Err(_) => {
-                    let mut report: MigrationReport = peers::ask(node, member, &PeerRequest::Status).await?;
-                    report.may_run |= purpose == Purpose::Finish;
-                    Ok(report)
-                }
-                answer => answer,
-            },
+            Some(member) => peers::ask(node, member, &PeerRequest::StatusFor(purpose)).await,
         }
     }
 

@@ -15,7 +15,7 @@ const SENT_MAX: usize = 16;
 /// With this many merge bases, further removals are not remembered.
 const BASES_MAX: usize = 200_000;
 
-/// What both sides had last. Version 0.2.0 knows only the first two fields, and drops the others.
+/// What both sides had last. Version 0.2.0 has stored only the first two fields.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize)]
 pub(crate) struct MergeBase {
     /// `None` if neither side had the thing.

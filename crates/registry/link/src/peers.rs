@@ -35,6 +35,7 @@ pub(crate) enum PeerRequest {
     /// Answered when the member lists the copies that the reader had then.
     Fetched(Cursor),
     /// For the reader.
+    /// As `StatusFor` a command. Only members of the previous release send it.
     Status,
     StatusFor(Purpose),
     Move(Side, Vec<String>),

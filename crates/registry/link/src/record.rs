@@ -38,8 +38,7 @@ pub(crate) struct Record {
     /// Name and password.
     login: Option<(String, String)>,
     keep_minutes: u32,
-    /// The URL at which each member of Nacos answered at the start, by its name. The named addresses can lead elsewhere later. Version
-    /// 0.4.0 ignores this field and the next one.
+    /// The URL at which each member of Nacos answered at the start, by its name. The named addresses can lead elsewhere later.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) members: BTreeMap<String, String>,
     /// Whether the operator has chosen [`GrpcTls::Off`].

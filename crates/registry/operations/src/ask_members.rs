@@ -7,35 +7,17 @@ use muster_model::MemberId;
 use muster_naming::Naming;
 use muster_transport::{Rpc, RpcError};
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 
 /// How long a member may take to answer. A person waits for it.
 const PEER_WAIT: Duration = Duration::from_secs(1);
 
-/// What each member has answered to a query.
-pub type Answers<T> = BTreeMap<MemberId, Result<T, Absence>>;
+/// What each member has answered to a query, or why its answer is missing.
+pub type Answers<T> = BTreeMap<MemberId, Result<T, String>>;
 
-/// Why the answer of a member is missing.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Absence {
-    NoAnswer(String),
-    /// Its version does not know the query.
-    OlderVersion,
-}
-
-impl fmt::Display for Absence {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::NoAnswer(reason) => f.write_str(reason),
-            Self::OlderVersion => f.write_str("it runs an older version"),
-        }
-    }
-}
-
-/// The members whose answers are missing.
-pub fn absences<T>(answers: &Answers<T>) -> Vec<(MemberId, Absence)> {
-    let absence = |(id, answer): (&MemberId, &Result<T, Absence>)| Some((*id, answer.as_ref().err()?.clone()));
+/// The members whose answers are missing, with the reasons.
+pub fn absences<T>(answers: &Answers<T>) -> Vec<(MemberId, String)> {
+    let absence = |(id, answer): (&MemberId, &Result<T, String>)| Some((*id, answer.as_ref().err()?.clone()));
     answers.iter().filter_map(absence).collect()
 }
 
@@ -62,13 +44,13 @@ pub fn asked<T>(responses: &BTreeMap<MemberId, Result<T, String>>) -> Vec<AskedM
 }
 
 /// Sends the same request to all other members at the same time. Returns the response of each, or why there is none.
-pub(crate) async fn ask_members<Request: Clone + 'static, Response: 'static>(
+pub(crate) async fn ask_members<Request: 'static, Response: 'static>(
     operations: &Operations,
     naming: &Naming,
     rpc: &Rpc<Request, Response>,
     request: &Request,
 ) -> BTreeMap<MemberId, Result<Response, String>> {
-    let responses = ask_each(operations, naming, rpc, |_| request.clone()).await;
+    let responses = ask_each(operations, naming, rpc, request).await;
     let simplified = |(id, response)| match response {
         Ok(response) => (id, Ok(response)),
         Err(NoResponse::Unreachable(reason)) => (id, Err(reason)),
@@ -83,17 +65,17 @@ pub(crate) enum NoResponse {
     Invalid(String),
 }
 
-/// As [`ask_members`], with a request for each member.
+/// As [`ask_members`], and tells an invalid response from a missing one.
 pub(crate) async fn ask_each<Request: 'static, Response: 'static>(
     operations: &Operations,
     naming: &Naming,
     rpc: &Rpc<Request, Response>,
-    request: impl Fn(MemberId) -> Request,
+    request: &Request,
 ) -> BTreeMap<MemberId, Result<Response, NoResponse>> {
     let ask = async |id: MemberId, answers: Result<(), String>| {
         answers.map_err(NoResponse::Unreachable)?;
         let transport = &operations.parts.transport;
-        let response = rpc.call(&**transport, id, &request(id), PEER_WAIT).await;
+        let response = rpc.call(&**transport, id, request, PEER_WAIT).await;
         response.map_err(|error| match error {
             RpcError::Transport(error) => NoResponse::Unreachable(error.to_string()),
             RpcError::InvalidResponse(reason) => NoResponse::Invalid(reason),

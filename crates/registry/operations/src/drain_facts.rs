@@ -132,8 +132,4 @@ impl Observation {
         // Whoever may read the service can make up pollers, so too many of them only cost the time in which all have asked again.
         self.facts.has_unknown |= self.facts.clients.len() < with_pollers;
     }
-
-    pub(crate) fn has_pollers(&self) -> bool {
-        self.facts.clients.iter().any(|it| it.kind() == Kind::Polls)
-    }
 }

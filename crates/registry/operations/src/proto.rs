@@ -17,16 +17,13 @@ pub struct SubscribersQuery {
     /// The response says whether clients still see an instance with one of these addresses.
     #[prost(string, repeated, tag = "5")]
     pub addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
-    /// The response to an exact query only counts the subscribers that have acknowledged no list from this time on.
-    #[prost(uint64, optional, tag = "6")]
-    pub since_ms: ::core::option::Option<u64>,
     /// If not empty, selects only subscribers at this IP address.
     #[prost(string, tag = "7")]
     pub ip: ::prost::alloc::string::String,
-    /// The response to an exact query has the facts for a drain of `addresses`, and no records. Members up to 0.3.0 ignore it.
+    /// The response to an exact query has the facts for a drain of `addresses`, and no records.
     #[prost(bool, tag = "8")]
     pub drain: bool,
-    /// The sender needs only the last request of a client that polls. Members of 0.4.0 need more, and do not set this.
+    /// Always set with `drain`, and never read. Without it, a member of the previous release would delay the drain by a round of polls.
     #[prost(bool, tag = "9")]
     pub needs_only_last_poll: bool,
 }
@@ -38,15 +35,9 @@ pub struct SubscribersHead {
     /// The time of the newest list.
     #[prost(uint64, tag = "2")]
     pub newest_ms: u64,
-    /// Whether the newest list shows one of the addresses to clients.
+    /// Whether clients may still get one of the addresses: from the newest list, from a cached DNS answer, or while they move.
     #[prost(bool, tag = "3")]
     pub shows: bool,
-    /// The number of subscribers that wait for a list, if the query asks for it.
-    #[prost(uint64, tag = "4")]
-    pub waiting: u64,
-    /// Whether clients use lists of this service that learn of a change only when they ask again.
-    #[prost(bool, tag = "5")]
-    pub polled: bool,
     /// If the query asks for it.
     #[prost(message, optional, tag = "6")]
     pub drain: ::core::option::Option<DrainFacts>,
@@ -86,10 +77,9 @@ pub struct DrainFacts {
     pub poll_every_ms: u64,
     #[prost(message, repeated, tag = "11")]
     pub clients: ::prost::alloc::vec::Vec<DrainClient>,
-    /// Members before 0.5.0 send none.
     #[prost(message, optional, tag = "12")]
     pub caches: ::core::option::Option<DrainCaches>,
-    /// Whether none of its Eureka clients has the cache of a load balancer. Members before 0.6.0 never say so.
+    /// Whether none of its Eureka clients has the cache of a load balancer.
     #[prost(bool, tag = "13")]
     pub is_eureka_uncached: bool,
 }
@@ -139,7 +129,7 @@ pub struct DrainClient {
     /// Its last request or ack, or the end of its connection.
     #[prost(uint64, tag = "8")]
     pub seen_ms_ago: u64,
-    /// Its last poll; members of 0.4.0 add earlier ones. On a connection, the start of the subscription.
+    /// One number: its last poll. On a connection, the start of the subscription.
     #[prost(uint64, repeated, tag = "9")]
     pub asked_ms_ago: ::prost::alloc::vec::Vec<u64>,
     /// For a client that only polls: when it began to ask without a long pause.
@@ -263,7 +253,7 @@ pub struct ChangeRecord {
     /// Where the request came from. Only the member knows it that has handled the request.
     #[prost(string, optional, tag = "9")]
     pub source: ::core::option::Option<::prost::alloc::string::String>,
-    /// The first values that have changed. Members of older versions do not tell them.
+    /// The first values that have changed.
     #[prost(message, repeated, tag = "10")]
     pub values: ::prost::alloc::vec::Vec<ChangedValue>,
 }

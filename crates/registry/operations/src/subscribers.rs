@@ -3,9 +3,8 @@
 //! A member answers [`Route::Subscribers`] with a [`Head`] and one [`Record`] for each subscriber. Each message has its length in
 //! front, so that the reader can stop after too many.
 
-use crate::ask_members::{NoResponse, ask_each};
+use crate::ask_members::{Answers, NoResponse, ask_each};
 use crate::drain_facts::Observation;
-use crate::drain_times::POLL;
 use crate::metrics::SUBSCRIBERS_MISSED;
 use crate::operations::Operations;
 use crate::proto::{PushRecord, SubscriberRecord as Record};
@@ -59,9 +58,9 @@ pub struct SubscriberInfo {
     pub acked_ms: Option<u64>,
     /// Pushes in a row that it has not acknowledged.
     pub failures: u32,
-    /// The newest list is too large to push it to this subscriber. Members of older versions do not tell it.
+    /// The newest list is too large to push it to this subscriber.
     pub is_too_large: bool,
-    /// It acknowledges small datagrams, but no large ones. Members of older versions do not tell it.
+    /// It acknowledges small datagrams, but no large ones.
     pub loses_fragments: bool,
     pub last_push: Option<LastPush>,
 }
@@ -153,14 +152,6 @@ impl Query {
         }
     }
 
-    /// The query for a member. With `since_ms`, it asks about lists from the time of that member on.
-    fn for_member(&self, member: MemberId, since_ms: Option<&BTreeMap<MemberId, u64>>) -> Self {
-        Self {
-            since_ms: since_ms.map(|times| times.get(&member).copied().unwrap_or_default()),
-            ..self.clone()
-        }
-    }
-
     fn read(body: Bytes) -> Result<Self, String> {
         if body.len() > QUERY_BYTES_MAX {
             return Err("the query is too long".to_owned());
@@ -231,50 +222,33 @@ fn local_state(operations: &Operations, naming: &Naming, query: &Query) -> Resul
         let mut seen = Observation::of_list(operations, service, &addresses)?;
         if query.drain {
             seen.add_clients(operations, service, &addresses);
-            // From one request, a member of 0.4.0 would conclude that the client does not poll. This makes it wait a whole round.
-            seen.facts.has_unknown |= !query.needs_only_last_poll && seen.has_pollers();
             head.drain = Some(seen.facts);
             let subscribers = Subscribers::new();
             return Ok(MemberSubscriptions { subscribers, head });
         }
-        // Programs up to version 0.3.0 know only these two reasons to wait.
-        let facts = seen.facts;
         head.newest_ms = seen.list.newest_ms;
-        head.shows = facts.is_listed || facts.cached_for_ms > 0 || facts.is_moving;
-        head.polled = facts.eureka_lag_ms.is_some() || facts.lost_ms_ago.is_some_and(|ms| ms < whole_ms(POLL));
+        head.shows = seen.facts.is_listed || seen.facts.cached_for_ms > 0 || seen.facts.is_moving;
     }
-    let Some((service, since_ms)) = service.zip(query.since_ms) else {
-        let subscribers = local(naming.push(), query);
-        return Ok(MemberSubscriptions { subscribers, head });
-    };
-    let reach = naming.push().reach(&service, since_ms);
-    head.waiting = (reach.subscribers - reach.confirmed) as u64;
-    Ok(MemberSubscriptions {
-        subscribers: Subscribers::new(),
-        head,
-    })
+    let subscribers = local(naming.push(), query);
+    Ok(MemberSubscriptions { subscribers, head })
 }
 
-/// The subscribers of one service on each member, or why a member does not tell them. With `since_ms`, each member only counts
-/// those that have acknowledged no list from its time on.
+/// The subscribers of one service on each member, or why a member does not tell them.
 pub async fn by_member(
     operations: &Operations,
     naming: &Naming,
     query: &Query,
-    since_ms: Option<&BTreeMap<MemberId, u64>>,
-) -> Result<BTreeMap<MemberId, Result<MemberSubscriptions, String>>, Error> {
-    let here = naming.membership().view().local;
-    let query_here = query.for_member(here, since_ms);
-    let local = local_state(operations, naming, &query_here)?;
-    let mut all = ask(operations, naming, query, since_ms).await;
-    all.insert(here, Ok(local));
+) -> Result<Answers<MemberSubscriptions>, Error> {
+    let local = local_state(operations, naming, query)?;
+    let mut all = ask(operations, naming, query).await;
+    all.insert(naming.membership().view().local, Ok(local));
     Ok(all)
 }
 
 /// The subscribers on other members, and whether these are all: a member can fail to respond, or have too many.
 pub async fn of_peers(operations: &Operations, naming: &Naming, query: &Query) -> (Subscribers, bool) {
     let (mut all, mut is_complete) = (Subscribers::new(), true);
-    for response in ask(operations, naming, query, None).await.into_values() {
+    for response in ask(operations, naming, query).await.into_values() {
         let Ok(response) = response else {
             is_complete = false;
             continue;
@@ -288,13 +262,8 @@ pub async fn of_peers(operations: &Operations, naming: &Naming, query: &Query) -
 }
 
 /// Asks the other members, as [`by_member`].
-pub async fn ask(
-    operations: &Operations,
-    naming: &Naming,
-    query: &Query,
-    since_ms: Option<&BTreeMap<MemberId, u64>>,
-) -> BTreeMap<MemberId, Result<MemberSubscriptions, String>> {
-    let responses = ask_each(operations, naming, &RPC, |member| query.for_member(member, since_ms)).await;
+pub async fn ask(operations: &Operations, naming: &Naming, query: &Query) -> Answers<MemberSubscriptions> {
+    let responses = ask_each(operations, naming, &RPC, query).await;
     let responses = responses.into_iter();
     responses
         .map(|(member, response)| (member, counted(member, response)))
@@ -379,10 +348,7 @@ fn decode(mut answer: Bytes, query: &Query) -> Result<MemberSubscriptions, Decod
         if !query.matches(&key.service) {
             return Err(DecodeError::NotAsked);
         }
-        // A member of an older version names the subscribers at all addresses.
-        if query.is_about(key.target) || query.is_about(info.shown) {
-            subscribers.insert(key, info);
-        }
+        subscribers.insert(key, info);
     }
     Ok(MemberSubscriptions { subscribers, head })
 }
@@ -480,8 +446,6 @@ mod tests {
             cut: false,
             newest_ms: 7,
             shows: true,
-            waiting: 0,
-            polled: true,
             drain: None,
         };
         MemberSubscriptions { subscribers, head }
@@ -574,14 +538,6 @@ mod tests {
         assert_eq!(decode(encode(&few), &query), Ok(few));
         let told = decode(encode(&of_member(subscribers(RECORDS_MAX + 1))), &query).unwrap();
         assert_eq!((told.subscribers.len(), told.head.cut), (RECORDS_MAX, true));
-    }
-
-    #[test]
-    fn only_the_subscribers_at_one_address_are_read_also_if_a_member_names_all() {
-        let query = Query::at_host(&NamespaceId::public(), IpAddr::from([10, 0, 0, 1]));
-        let told = decode(encode(&of_member(subscribers(3))), &query).unwrap();
-        let targets: Vec<_> = told.subscribers.keys().map(|key| key.target.to_string()).collect();
-        assert_eq!(targets, ["10.0.0.1:80"]);
     }
 
     #[test]

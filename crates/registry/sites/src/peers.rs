@@ -15,7 +15,7 @@ pub(crate) enum PeerRequest {
     Status(Option<u64>),
     /// What the sites that read from the member say about a drain.
     Drain(Drain),
-    /// The keys of the sites that have read from the member lately. Members up to version 0.3.0 refuse it.
+    /// The keys of the sites that have read from the member lately.
     Reading,
 }
 

@@ -88,7 +88,7 @@ pub(crate) struct Instances {
     pub(crate) may_read: bool,
     pub(crate) page: Page<ServiceList>,
     pub(crate) drains: Vec<(u64, Drain)>,
-    /// Whether the home shows the note of a confirmed drain, as from version 0.5.0 on.
+    /// Whether the home shows the note of a confirmed drain. A reader refuses a home that does not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) names_pollers: bool,
 }
@@ -119,7 +119,7 @@ impl Name {
 pub(crate) struct Drain {
     pub(crate) service: Name,
     pub(crate) addresses: BTreeSet<String>,
-    /// How long the callers cache a list, if the drain says so. Sites before version 0.5.0 ignore it.
+    /// How long the callers cache a list, if the drain says so.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) caller_cache_ms: Option<u64>,
 }
@@ -210,7 +210,7 @@ pub(crate) struct Listing {
     pub(crate) is_last: bool,
     /// Whether the home follows some of the pattern itself.
     pub(crate) overlaps: bool,
-    /// The newest removals in the home's history. Only the last page of a request without `since` has them. Version 0.3.0 sends none.
+    /// The newest removals in the home's history. Only the last page of a request without `since` has them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) removals: Option<Vec<(String, Removal)>>,
 }

@@ -170,7 +170,7 @@ impl Examiner {
             match answer {
                 Ok((pods, ldap)) => {
                     data.pods.push((*id, pods));
-                    data.ldap.extend(ldap.map(|ldap| (*id, ldap)));
+                    data.ldap.push((*id, ldap));
                 }
                 Err(why) => data
                     .unexamined

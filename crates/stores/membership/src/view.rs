@@ -77,7 +77,7 @@ impl View {
     /// highest weight wins. When a member dies, only its own clients move.
     ///
     /// The others also take over from a member that is behind, because it may lack instances or get no answers. It keeps its clients
-    /// nevertheless: members before version 0.3.0 do not take over.
+    /// nevertheless, because the others take over only when its ping has told them. Until then, nobody else would end these leases.
     pub fn responsible_for_hash(&self, client_hash: u64) -> Responsibility {
         if !self.quorum {
             return Responsibility::Unknown;

@@ -603,7 +603,7 @@ async fn the_list_of_a_large_registry_is_reused_for_a_second_unless_a_drain_wait
     let operations = &states.operations;
     for (drained, is_written) in [("s2", false), ("s1", true)] {
         let query = Query::exactly(&service(drained), Vec::new());
-        by_member(operations, naming, &query, None).await.unwrap();
+        by_member(operations, naming, &query).await.unwrap();
         assert_eq!(is_written_at(1_001), is_written, "{drained}");
     }
 }

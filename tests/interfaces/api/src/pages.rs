@@ -468,14 +468,20 @@ async fn a_change_of_instances_can_be_undone_by_its_author() {
         let page = get(&rig, "/nacos/ui/service?name=orders", headers).await.body;
         page.contains("You have changed 10.0.0.1:80.") && page.contains("action=\"undo\"")
     };
-    let undo = |headers| post(&rig, "undo", headers, "name=orders");
+    let form_of = async |headers: &str| {
+        let page = get(&rig, "/nacos/ui/service?name=orders", headers).await.body;
+        let (_, rest) = page.split_once("name=\"at\" value=\"").unwrap();
+        format!("name=orders&at={}", rest.split('"').next().unwrap())
+    };
+    let undo = async |headers: &str, form: &str| post(&rig, "undo", headers, form).await;
 
     let edit = "name=orders&address=10.0.0.1:80&kind=ephemeral&act=edit&weight=3&metadata=a%3D1";
     assert_eq!(post(&rig, "instance", &ann, edit).await.status, 303);
     assert!(offers_undo(&ann).await && !offers_undo(&bob).await);
-    assert_eq!(undo(&bob).await.status, 409);
+    let form = form_of(&ann).await;
+    assert_eq!(undo(&bob, &form).await.status, 409);
     assert_eq!(first().weight.get(), 3.0);
-    let undone = undo(&ann).await;
+    let undone = undo(&ann, &form).await;
     assert_eq!(
         (undone.status, undone.header("location")),
         (303, Some("service?name=orders"))
@@ -485,17 +491,21 @@ async fn a_change_of_instances_can_be_undone_by_its_author() {
 
     // Nobody undoes what somebody else has changed since then.
     assert_eq!(post(&rig, "instance", &ann, edit).await.status, 303);
+    let form = form_of(&ann).await;
     let other = edit.replace("weight=3", "weight=4");
     assert_eq!(post(&rig, "instance", &bob, &other).await.status, 303);
     assert!(!offers_undo(&ann).await && offers_undo(&bob).await);
-    assert_eq!((undo(&ann).await.status, first().weight.get()), (409, 4.0));
+    assert_eq!((undo(&ann, &form).await.status, first().weight.get()), (409, 4.0));
 
     // Undoing the enabling would disable the instance, which needs the usual confirmation.
     assert_eq!(post(&rig, "instance", &ann, DISABLE).await.status, 303);
     let enable = DISABLE.replace("disable", "enable");
     assert_eq!(post(&rig, "instance", &ann, &enable).await.status, 303);
     let question = "instances?name=orders&address=10.0.0.1%3A80&act=disable";
-    assert_eq!(undo(&ann).await.header("location"), Some(question));
+    assert_eq!(
+        undo(&ann, &form_of(&ann).await).await.header("location"),
+        Some(question)
+    );
     assert_eq!(enabled(&rig), 2);
 }
 

@@ -120,16 +120,6 @@ async fn an_operator_sees_the_subscribers_of_each_member_and_which_member_is_sil
             (&json!(address), &json!(false))
         );
     }
-    let counted = one.call("GET", &format!("{path}&waitingSince=1:1,2:1")).await.json()["members"].clone();
-    for member in [0, 1] {
-        assert_eq!(
-            (&counted[member]["waiting"], &counted[member]["subscribers"]),
-            (&json!(1), &json!([]))
-        );
-    }
-    assert_eq!(counted[0]["shows"], true);
-    let wrong = one.call("GET", &format!("{path}&waitingSince=1")).await;
-    assert_eq!(wrong.status, 400);
     // Here the name must match exactly. In Nacos's list, a part of it is enough.
     let part = one
         .call("GET", "/v3/admin/muster/subscribers?serviceName=sv")

@@ -6,8 +6,8 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use muster_collector::{GrpcConfig, GrpcPort};
 use muster_model::{MemberId, Networks};
+use muster_transport::Transport;
 use muster_transport::memory::Network;
-use muster_transport::{HandlerError, Route, Transport};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::sync::Arc;
@@ -297,7 +297,7 @@ async fn each_member_answers_for_a_trace_whose_parts_are_on_both() {
 }
 
 #[tokio::test]
-async fn an_answer_names_a_member_that_is_down_or_older_but_not_one_without_a_collector() {
+async fn an_answer_names_a_member_that_is_down_but_not_one_without_a_collector() {
     let network = Network::new();
     let [one, _two] = split(&network).await;
     let warning = async || {
@@ -315,13 +315,6 @@ async fn an_answer_names_a_member_that_is_down_or_older_but_not_one_without_a_co
         assert!(page.contains("Node 2 did not answer: its spans are missing."), "{page}");
     }
     let two: Arc<dyn Transport> = network.join(MemberId(2));
-    let unknown = |_, _| {
-        std::future::ready(Err::<bytes::Bytes, _>(HandlerError::Failed(
-            "route 70 is not known".to_owned(),
-        )))
-    };
-    two.serve(Route::Traces, Arc::new(unknown));
-    assert!(warning().await.contains("node 2 runs an older release"));
     muster_collector::join(None, &two);
     assert_eq!(warning().await, "");
 }

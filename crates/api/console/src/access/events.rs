@@ -9,7 +9,7 @@ use maud::{Html, html};
 use muster_admin_model::answers::AccessEvent;
 use muster_auth::Outcome;
 use muster_model::MemberId;
-use muster_operations::ask_members::{Absence, absences};
+use muster_operations::ask_members::absences;
 use std::cmp::Reverse;
 
 /// The newest events that a page shows.
@@ -23,7 +23,7 @@ pub(crate) struct EventList {
     outcome: String,
     /// The newest first.
     rows: Vec<(MemberId, AccessEvent)>,
-    absences: Vec<(MemberId, Absence)>,
+    absences: Vec<(MemberId, String)>,
 }
 
 impl EventList {

@@ -293,9 +293,6 @@ async fn save_user(
     if is_new && password.is_empty() {
         return Err(Refusal::Required("password").into());
     }
-    if let Some(obstacle) = kept.and_then(Logins::obstacle_to_keeping) {
-        return Err(Refusal::Text(obstacle).into());
-    }
     let old_logins = kept.map_or(OldLogins::End, |_| OldLogins::Keep(KEEP_DEFAULT));
     let roles = parts(&call.form, "roles", ',');
     let saved = call

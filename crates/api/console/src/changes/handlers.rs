@@ -31,7 +31,6 @@ pub(super) async fn show_one(call: Visit) -> Result<Reply, Failure> {
         &call.operations,
         &call.naming,
         &subscribers::Query::exactly(&key, Vec::new()),
-        None,
     )
     .await?;
     let mut rows: Vec<DeliveryRow> = members

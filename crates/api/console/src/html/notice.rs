@@ -6,7 +6,6 @@ use super::frame::{Frame, Options, Visitor, document};
 use crate::assets::SCRIPT;
 use maud::{Html, html};
 use muster_model::{ErrorMessage, MemberId};
-use muster_operations::ask_members::Absence;
 
 /// A page that sends the browser to the form to sign in. It is not an HTTP redirect: browsers send no cookie with a request that
 /// a page of another site has started, nor with its redirects. The next request has the cookie if the visitor is signed in
@@ -33,12 +32,9 @@ pub(crate) fn to_sign_in(texts: Texts, page: &str, is_known: bool) -> Html {
 }
 
 /// Says for each absent member that its `part` of the page is missing.
-pub(crate) fn missing_parts(texts: Texts, absences: &[(MemberId, Absence)], part: &str) -> Html {
-    html! { @for (member, absence) in absences {
-        @match absence {
-            Absence::NoAnswer(reason) => p.note.warn title=(reason) { (texts.part_of_silent(member.0, part)) },
-            Absence::OlderVersion => p.note.warn { (texts.part_of_older(member.0, part)) },
-        }
+pub(crate) fn missing_parts(texts: Texts, absences: &[(MemberId, String)], part: &str) -> Html {
+    html! { @for (member, reason) in absences {
+        p.note.warn title=(reason) { (texts.part_of_silent(member.0, part)) }
     } }
 }
 

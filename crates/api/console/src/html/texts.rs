@@ -171,7 +171,6 @@ sentences! {
     leader_is(leader: u64) "leader {leader}" "Leader {leader}"
     edited_by(who: &str) "changed by {who}" "由 {who} 修改"
     part_of_silent(member: u64, part: &str) "Node {member} did not answer: its {part} are missing." "节点 {member} 没有响应：缺少它的{part}。"
-    part_of_older(member: u64, part: &str) "Node {member} runs an older version: its {part} are missing." "节点 {member} 版本较旧：缺少它的{part}。"
     waiting_proposals(count: usize) "To review: {count}" "待审批：{count}"
     member_silent(member: u64) "Node {member} did not answer: its subscribers are missing." "节点 {member} 没有响应：缺少它的订阅者。"
     sign_in_with(provider: &str) "Sign in with {provider}" "通过 {provider} 登录"

@@ -35,7 +35,7 @@ texts! {
     still_listed "It still shows the instance to clients." "该节点仍向客户端展示此实例。"
     clients_lost "A node has restarted or left, and its clients may not have asked again." "有节点刚重启或被移除，其客户端可能尚未重新查询。"
     clients_moving "It has just asked subscribers to move." "该节点刚要求订阅者迁移。"
-    clients_unknown "It has not recorded all its clients, because it runs an older version or has too many." "该节点版本较旧或客户端过多，未能记录全部客户端。"
+    clients_unknown "It has not recorded all its clients, because it has too many." "该节点的客户端过多，未能记录全部客户端。"
     answer_cached "Resolvers may have cached its DNS answer." "解析器可能仍缓存着它的 DNS 应答。"
     list_cached "It may still use the old list from its own cache." "它可能仍在使用自己缓存的旧列表。"
     not_asked_again "It polls, and learns of the change only when it asks again." "它通过轮询获取列表，再次查询时才会得知变更。"

@@ -9,7 +9,7 @@ use muster_http::code::Code;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ErrorKind, ErrorMessage, InstanceEdit, MemberId, Resource};
-use muster_operations::ask_members::{Absence, Answers, absences};
+use muster_operations::ask_members::{Answers, absences};
 use muster_operations::latest_edits::{LatestEdit, newest};
 use muster_operations::selection::{parse_address, select};
 use schemars::JsonSchema;
@@ -17,8 +17,8 @@ use serde::Deserialize;
 
 #[derive(Deserialize, JsonSchema)]
 struct UndoForm {
-    /// The time of the edit that the page has shown. Pages before 0.7.0 do not send it.
-    at: Option<u64>,
+    /// The time of the edit that the page has shown.
+    at: u64,
 }
 
 /// Edits instances of a service, and remembers how they were.
@@ -55,24 +55,16 @@ pub(super) async fn undo(call: Visit) -> Result<Reply, Failure> {
     Ok(see_other(&service_link(&service)))
 }
 
-/// Returns the edit that the visitor means. `at` is its time, if the form has named one.
-fn edit_to_undo(answers: Answers<Option<LatestEdit>>, at: Option<u64>) -> Result<LatestEdit, ErrorMessage> {
-    let mut absent = absences(&answers).into_iter();
-    let Some(at_ms) = at else {
-        // A member of an older version has probably served the form, for an edit of its own. The newest known edit is then another one.
-        return match absent.find(|(_, absence)| *absence == Absence::OlderVersion) {
-            Some(older) => Err(why_not(Some(older))),
-            None => newest(answers).ok_or_else(|| why_not(None)),
-        };
-    };
+/// Returns the edit that the visitor has seen, which was made at `at_ms`.
+fn edit_to_undo(answers: Answers<Option<LatestEdit>>, at_ms: u64) -> Result<LatestEdit, ErrorMessage> {
     // If a page has shown an edit that no answer names, an absent member may have it.
     let known_ms = answers.values().flatten().flatten().map(|edit| edit.at_ms).max();
-    let holder = absent.next().filter(|_| at > known_ms);
+    let holder = absences(&answers).into_iter().next().filter(|_| Some(at_ms) > known_ms);
     let shown = newest(answers).filter(|edit| edit.at_ms == at_ms);
     shown.ok_or_else(|| why_not(holder))
 }
 
-fn why_not(absent_holder: Option<(MemberId, Absence)>) -> ErrorMessage {
+fn why_not(absent_holder: Option<(MemberId, String)>) -> ErrorMessage {
     let outdated = "the instances have changed since then, or your change is too old";
     match absent_holder {
         Some((member, absence)) => ErrorKind::NoAnswer.with(format!(
@@ -87,19 +79,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_form_without_a_time_takes_nothing_back_while_a_member_runs_an_older_version() {
+    fn only_the_edit_that_the_page_has_shown_is_taken_back() {
         let known = r#"{"at_ms":5,"reversals":[{"address":"10.0.0.1:80","is_ephemeral":true,"weight":1.0}]}"#;
         let edit: LatestEdit = serde_json::from_str(known).unwrap();
         let undone = |other, at| {
             let answers = Answers::from([(MemberId(1), Ok(Some(edit.clone()))), (MemberId(2), other)]);
             edit_to_undo(answers, at).map(|edit| edit.at_ms).map_err(|it| it.text)
         };
-        let reason = undone(Err(Absence::OlderVersion), None).unwrap_err();
-        assert!(
-            reason.contains("node 2") && reason.contains("older version"),
-            "{reason}"
-        );
-        assert_eq!(undone(Err(Absence::OlderVersion), Some(5)), Ok(5));
-        assert_eq!(undone(Ok(None), None), Ok(5));
+        assert_eq!(undone(Err("it is down".to_owned()), 5), Ok(5));
+        let reason = undone(Err("it is down".to_owned()), 6).unwrap_err();
+        assert!(reason.contains("node 2") && reason.contains("it is down"), "{reason}");
+        assert!(undone(Ok(None), 4).unwrap_err().contains("have changed"));
     }
 }

@@ -24,7 +24,7 @@ impl<'c> Subscriptions<'c> {
         let turn = call.server.listings.turn_to_ask(call.context.source).await?;
         let requests: Vec<_> = queries
             .iter()
-            .map(|query| subscribers::ask(&call.operations, &call.naming, query, None))
+            .map(|query| subscribers::ask(&call.operations, &call.naming, query))
             .collect();
         let reports = join_all(requests).await.into_iter().flatten();
         let members = call.naming.membership().view();

@@ -3,7 +3,7 @@
 use crate::html::comparison::Comparison;
 use muster_model::MemberId;
 use muster_operations::activity::Activity;
-use muster_operations::ask_members::{Absence, Answers, absences};
+use muster_operations::ask_members::{Answers, absences};
 use muster_operations::last_hour::{self, Minute};
 use muster_operations::member_status::MemberStatus;
 
@@ -24,7 +24,7 @@ pub(crate) struct NodeRow {
 #[derive(Clone, Debug)]
 pub(crate) struct ClusterActivity {
     pub nodes: Vec<NodeRow>,
-    pub absences: Vec<(MemberId, Absence)>,
+    pub absences: Vec<(MemberId, String)>,
     /// All members hold the services and instances. These are the counts of the reference.
     pub services: usize,
     pub ephemeral: usize,
@@ -86,8 +86,7 @@ impl ClusterActivity {
     }
 
     pub(crate) fn has_silent_member(&self) -> bool {
-        let mut absences = self.absences.iter();
-        absences.any(|(_, absence)| matches!(absence, Absence::NoAnswer(_)))
+        !self.absences.is_empty()
     }
 }
 
@@ -104,12 +103,12 @@ mod tests {
                 ..Activity::default()
             })
         };
-        let answers = [Err(Absence::OlderVersion), told(20, 2), told(30, 3)];
+        let answers = [Err("down".to_owned()), told(20, 2), told(30, 3)];
         let answers: Answers<Activity> = (1..).map(MemberId).zip(answers).collect();
         for (leader, services) in [(Some(3), 30), (Some(1), 20), (None, 20)] {
             let cluster = ClusterActivity::new(Vec::new(), leader.map(MemberId), &answers);
             assert_eq!((cluster.services, cluster.subscriptions), (services, 5), "{leader:?}");
-            assert_eq!(cluster.absences, [(MemberId(1), Absence::OlderVersion)]);
+            assert_eq!(cluster.absences, [(MemberId(1), "down".to_owned())]);
         }
     }
 
@@ -142,7 +141,7 @@ mod tests {
                 ..Activity::default()
             })
         };
-        let answers = [told(60), told(59), told(0), Err(Absence::OlderVersion)];
+        let answers = [told(60), told(59), told(0), Err("down".to_owned())];
         let answers: Answers<Activity> = (1..).map(MemberId).zip(answers).collect();
         let cluster = ClusterActivity::new(Vec::new(), None, &answers);
         assert_eq!(cluster.short_records, [(MemberId(2), 59), (MemberId(3), 0)]);

@@ -121,7 +121,7 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
         }
         Tab::Subscribers => {
             let query = Query::exactly(&key, Vec::new());
-            let members = by_member(&call.operations, &call.naming, &query, None).await?;
+            let members = by_member(&call.operations, &call.naming, &query).await?;
             let found = distinct_subscribers(&members);
             view.total = found.len();
             let shown = found.into_iter().skip(skipped).take(ServicePage::SIZE);

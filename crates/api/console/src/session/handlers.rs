@@ -204,19 +204,13 @@ pub(super) async fn set_options(call: Visit) -> Result<Reply, Failure> {
     Ok(see_other(&form.to).with_header(header::SET_COOKIE, cookie(&call, OPTIONS_COOKIE, &value, OPTIONS_KEPT)))
 }
 
-/// Removes the cookie of a login, also one that version 0.2.0 has set with a path.
+/// Removes the cookie of a login.
 fn without_session(call: &Visit, reply: Reply) -> Reply {
-    let prefix = call.server.config.prefix.trim_end_matches('/');
-    let with_path = HeaderValue::from_bytes(format!("{SESSION_COOKIE}=; Path={prefix}/ui/; Max-Age=0").as_bytes());
     let own = [SESSION_COOKIE, ORIGIN_COOKIE].map(|name| own_name(&call.auth, name));
-    let cookies = [cookie(call, SESSION_COOKIE, "", Duration::ZERO)]
+    let names = [SESSION_COOKIE]
         .into_iter()
-        .chain(with_path)
-        .chain(
-            own.into_iter()
-                .flatten()
-                .map(|name| cookie(call, &name, "", Duration::ZERO)),
-        );
+        .chain(own.iter().flatten().map(String::as_str));
+    let cookies = names.map(|name| cookie(call, name, "", Duration::ZERO));
     cookies.fold(reply, |reply, cookie| reply.with_header(header::SET_COOKIE, cookie))
 }
 

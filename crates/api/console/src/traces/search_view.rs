@@ -19,7 +19,6 @@ pub(crate) fn missing_spans(texts: Texts, missing: &MissingSpans) -> Html {
         @for (MemberId(member), reason) in missing {
             p.note.warn { @match reason {
                 Missing::NoAnswer => (texts.spans_of_silent(*member)),
-                Missing::OlderRelease => (texts.spans_of_older(*member)),
                 Missing::TooMany => (texts.spans_of_full(*member)),
             } }
         }

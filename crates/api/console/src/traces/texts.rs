@@ -33,7 +33,6 @@ texts! {
 
 sentences! {
     spans_of_silent(member: u64) "Node {member} did not answer: its spans are missing." "节点 {member} 没有响应：缺少它的 Span。"
-    spans_of_older(member: u64) "Node {member} runs an older release: its spans are missing." "节点 {member} 的版本较旧：缺少它的 Span。"
     spans_of_full(member: u64) "Node {member} has sent only its newest traces." "节点 {member} 只返回了最新的链路数据。"
     last_minutes(minutes: u64) "last {minutes} min" "最近 {minutes} 分钟"
     last_hours(hours: u64) "last {hours} h" "最近 {hours} 小时"

@@ -154,7 +154,6 @@ pub fn example(endpoint: &Endpoint, parameter: &Parameter) -> Option<Value> {
         "after" => "DEFAULT_GROUP@@ledger",
         "host" => "10.0.0.1",
         "since" => "1700000000000",
-        "waitingSince" => "1:1700000000000",
         "entry" => "healthCheckTimes",
         "logName" => "muster",
         "logLevel" => "info",

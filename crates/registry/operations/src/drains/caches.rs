@@ -8,7 +8,7 @@
 //! | subscribes on a connection | when it has confirmed |
 //! | has subscribed during the drain, and may have lost another connection before | when it has confirmed on the new connection |
 //! | has subscribed during the drain for the first time | has never had the old list |
-//! | has no connection, or its member tells no times | one round of polls after the change |
+//! | has no connection, or its member has too many clients to record it | one round of polls after the change |
 //!
 //! All times are milliseconds before now, so the smaller one is the later one.
 
@@ -32,7 +32,7 @@ pub(super) fn blockers(members: &[(MemberId, &DrainFacts)], times: Times, cache_
 
     let mut found = Vec::new();
     for &(id, facts) in members {
-        if has_untold_callers(facts) {
+        if facts.has_unknown {
             let text = format!("member {id} cannot tell which of its clients cache the list");
             found.push((
                 Blocker::new(Kind::Member, Reason::ClientsUnknown, id, text),
@@ -69,12 +69,6 @@ pub(super) fn blockers(members: &[(MemberId, &DrainFacts)], times: Times, cache_
         blocker
     };
     found.into_iter().map(with_end).collect()
-}
-
-fn has_untold_callers(facts: &DrainFacts) -> bool {
-    let has_clients = facts.confirmed > 0 || !facts.clients.is_empty();
-    let is_older_version = facts.caches.is_none();
-    facts.has_unknown || is_older_version && has_clients
 }
 
 fn cached_at(kind: Kind, client: &DrainClient) -> Blocker {

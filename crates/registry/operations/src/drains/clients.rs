@@ -160,7 +160,6 @@ impl<'a> Subscriptions<'a> {
     fn of(connected: &[Record<'a>]) -> Self {
         let mut by_program = BTreeMap::<_, Vec<u64>>::new();
         for record in connected {
-            // Members up to 0.3.0 do not tell the age.
             let age = record.client.asked_ms_ago.first();
             by_program.entry(program(record.client)).or_default().extend(age);
         }

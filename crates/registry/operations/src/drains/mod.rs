@@ -7,7 +7,6 @@ mod caches;
 mod clients;
 #[cfg(test)]
 mod node_tests;
-pub mod released;
 #[cfg(test)]
 mod tests;
 mod verdict;
@@ -59,19 +58,14 @@ impl Drain {
             needs_only_last_poll: true,
             ..Query::exactly(&self.service, addresses.map(InstanceKey::to_string).collect())
         };
-        let responses = by_member(operations, naming, &query, None).await?;
+        let responses = by_member(operations, naming, &query).await?;
         let view = naming.membership().view();
         // No member has died or returned for this time.
         let steady_ms = (operations.parts.clock.now() - view.since).as_millis() as u64;
-        let own = responses[&view.local]
-            .as_ref()
-            .ok()
-            .and_then(|own| own.head.drain.as_ref());
-        let withdrawn_ms_ago = own.and_then(|own| own.withdrawn_ms_ago).map(|ms| ms.min(steady_ms));
         let members = responses.into_iter().map(|(id, response)| {
             // Without a majority, it is rather this node that is cut off.
             let down_ms = (view.quorum && !view.is_living_peer(id)).then_some(steady_ms);
-            let facts = response.map(|response| released::facts(response, withdrawn_ms_ago));
+            let facts = response.and_then(|it| it.head.drain.ok_or_else(|| "its answer has no facts".to_owned()));
             (id, facts.map_err(|error| Silence { error, down_ms }))
         });
         let members = members.collect();

@@ -1,9 +1,8 @@
 //! The rules of the verdict. The simulation checks it against clients.
 
 use super::verdict::{Facts, Silence, verdict};
-use super::{SiteFacts, SiteState, released};
+use super::{SiteFacts, SiteState};
 use crate::proto::{CachingCaller, DrainCaches, DrainClient, DrainClientKind as ClientKind, DrainFacts};
-use crate::subscribers::MemberSubscriptions;
 use muster_admin_model::drains::{Kind, Overrides, Reason, Verdict, WATCH_APP};
 use muster_model::MemberId;
 use std::time::Duration;
@@ -242,10 +241,16 @@ fn it_is_not_safe_while_a_member_lists_the_instance_moves_clients_or_cannot_name
 }
 
 #[test]
-fn a_member_of_an_older_version_delays_a_drain_until_every_client_has_polled() {
-    let old = |ago| waits(&judge(&[released::facts(MemberSubscriptions::default(), Some(ago))]));
-    assert_eq!(old(2_000), [(Kind::Member, Reason::ClientsUnknown, Some(30_000))]);
-    assert_eq!(old(32_000), []);
+fn a_member_with_unrecorded_clients_delays_a_drain_until_every_client_has_polled() {
+    let overflowed = |ago| DrainFacts {
+        has_unknown: true,
+        ..member(ago, &[])
+    };
+    assert_eq!(
+        waits(&judge(&[overflowed(2_000)])),
+        [(Kind::Member, Reason::ClientsUnknown, Some(30_000))]
+    );
+    assert_eq!(waits(&judge(&[overflowed(32_000)])), []);
 }
 
 #[test]
@@ -373,16 +378,7 @@ fn the_cache_of_a_client_that_polls_counts_from_the_end_of_a_round() {
 }
 
 #[test]
-fn all_clients_of_a_member_that_tells_nothing_about_caches_count_as_having_one() {
-    let older = |confirmed| DrainFacts {
-        caches: None,
-        confirmed,
-        ..member(60_000, &[])
-    };
-    assert_eq!(
-        [0, 1].map(|confirmed| with_caches(&[older(confirmed)])),
-        [None, Some(8_000)]
-    );
+fn clients_that_a_member_has_not_recorded_count_as_having_a_cache() {
     let overflowed = DrainFacts {
         has_unknown: true,
         ..member(60_000, &[])

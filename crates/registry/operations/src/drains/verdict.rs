@@ -133,7 +133,7 @@ impl Findings {
             );
         }
         if facts.has_unknown {
-            let text = "has not recorded all its clients, because it runs an older version or has too many";
+            let text = "has not recorded all its clients, because it has too many";
             self.wait(
                 member(Reason::ClientsUnknown, text),
                 Some(POLL_MS.saturating_sub(changed_ago)),

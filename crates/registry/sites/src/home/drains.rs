@@ -61,8 +61,7 @@ pub(crate) struct Report {
     age: Duration,
     /// Only those that it has heard lately, or that have answered.
     readers: BTreeMap<u64, SiteDrain>,
-    /// A reader that is `Unconfirmed` without a note is split. Members up to version 0.3.0 send none.
-    #[serde(default)]
+    /// A reader that is `Unconfirmed` without a note is split.
     notes: BTreeMap<u64, String>,
 }
 
@@ -281,7 +280,6 @@ mod tests {
         let drain = drain_of("h:1".to_owned());
         drains.ask(&drain, service("a"), None, now);
         let id = drains.open_for(7, |_| true, now)[0].0;
-        // Sites up to version 0.3.0 send no notes.
         drains.answered(7, &[(id, SiteDrain::Unconfirmed)], &[]);
         let states = [true, false].map(|has_quorum| {
             drains.heard(7, has_quorum, now);

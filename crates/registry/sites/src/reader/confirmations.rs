@@ -2,7 +2,7 @@
 
 use super::site::Site;
 use crate::Parts;
-use crate::protocol::{DRAINS_MAX, Drain, Listing};
+use crate::protocol::{DRAINS_MAX, Drain};
 use futures_util::future::join_all;
 use muster_admin_model::drains::{Kind, Overrides, Verdict};
 use muster_admin_model::sites::SiteDrain;
@@ -17,35 +17,6 @@ use std::time::Duration;
 pub(super) struct Answers {
     pub(super) results: Vec<(u64, SiteDrain)>,
     pub(super) notes: Vec<(u64, String)>,
-    /// The drains that all have confirmed except clients that have stopped polling. Their result depends on the [`HomeVersion`].
-    pub(super) left_by_pollers: Vec<u64>,
-}
-
-#[derive(Clone, Copy)]
-pub(super) enum HomeVersion {
-    V0_3,
-    V0_4,
-    Later,
-    Unknown,
-}
-
-impl HomeVersion {
-    /// The feed names no version, but only 0.3.0 lists configurations without their removals.
-    pub(super) fn of_listing(listing: Option<&Listing>) -> Self {
-        match listing {
-            Some(Listing { removals: None, .. }) => Self::V0_3,
-            Some(_) => Self::V0_4,
-            None => Self::Unknown,
-        }
-    }
-
-    /// Version 0.3.0 has never counted pollers, and fails a drain for `Unconfirmed`. Version 0.4.0 names them only with that result.
-    pub(super) fn result_for_pollers(self) -> SiteDrain {
-        match self {
-            Self::V0_3 | Self::Later => SiteDrain::Confirmed,
-            Self::V0_4 | Self::Unknown => SiteDrain::Unconfirmed,
-        }
-    }
 }
 
 #[derive(Debug, PartialEq)]
@@ -66,8 +37,8 @@ pub(super) async fn answer(parts: &Parts, site: &Site, operations: &Operations, 
         let Some(verdict) = verdict else { continue };
         match progress_of(&verdict) {
             Progress::Waiting => {}
-            Progress::Confirmed => answers.results.push((*id, SiteDrain::Confirmed)),
-            Progress::PollersLeft => answers.left_by_pollers.push(*id),
+            // The note names the pollers.
+            Progress::Confirmed | Progress::PollersLeft => answers.results.push((*id, SiteDrain::Confirmed)),
             Progress::OthersLeft => answers.results.push((*id, SiteDrain::Unconfirmed)),
         }
         let rows = if verdict.safe_to_stop {
@@ -133,18 +104,6 @@ mod tests {
             (vec![], [scripts(), vec![subscriber]].concat(), Progress::OthersLeft),
         ] {
             assert_eq!(progress_of(&Verdict::new(0, blockers, unconfirmed)), expected);
-        }
-    }
-
-    #[test]
-    fn pollers_fail_no_drain_of_version_0_3_0_and_are_named_by_0_4_0() {
-        let start = r#"{"position":{"index":1,"count":0,"scope":3},"heads":[],"is_last":true,"overlaps":false"#;
-        for (end, expected) in [
-            ("}", SiteDrain::Confirmed),
-            (r#","removals":[]}"#, SiteDrain::Unconfirmed),
-        ] {
-            let listing: Listing = serde_json::from_str(&format!("{start}{end}")).unwrap();
-            assert_eq!(HomeVersion::of_listing(Some(&listing)).result_for_pollers(), expected);
         }
     }
 }

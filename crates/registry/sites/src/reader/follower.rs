@@ -180,16 +180,8 @@ impl Follower<'_> {
             }
         }
         self.compared = None;
-        let known = self.known.take();
-        let mut all = self.remote.catalog(&self.patterns, None).await?;
-        if let Some((known, read)) = known
-            && !all.has_records
-            && is_fresh(&self.remote, read)
-            && continues(&known, &all)
-        {
-            all.infer_removals(known);
-        }
-        Ok(all)
+        self.known = None;
+        self.remote.catalog(&self.patterns, None).await
     }
 
     async fn apply(&mut self, catalog: &Catalog, before: &KeyValues) -> Result<(), Error> {

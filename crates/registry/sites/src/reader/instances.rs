@@ -1,11 +1,11 @@
 //! Keeps the copies of a site's instances up to date. The first member that serves clients reads the site, and the others mirror it.
 //! While that member has no news, each of the others tries for itself.
 
-use super::confirmations::{Answers, HomeVersion, answer};
-use super::remote::Remote;
+use super::confirmations::{Answers, answer};
+use super::remote::{Remote, too_old};
 use super::site::Site;
 use crate::peers::PeerRequest;
-use crate::protocol::{Answer, Drain, Instances, LIST_BYTES_MAX, Listing, Query, ServiceList};
+use crate::protocol::{Answer, Drain, Instances, LIST_BYTES_MAX, Query, ServiceList};
 use crate::records::Source;
 use crate::{Error, Parts};
 use muster_model::{MemberId, ServiceKey};
@@ -95,8 +95,6 @@ struct Reader<'a> {
     refused: HashSet<ServiceKey>,
     /// Those that the site has asked about in its last answer.
     drains: Vec<(u64, Drain)>,
-    /// As in that answer.
-    home_names_pollers: bool,
 }
 
 /// Never returns.
@@ -114,7 +112,6 @@ pub(crate) async fn run(parts: &Parts, site: &Site, source: &Source, operations:
         reread_at: None,
         refused: HashSet::new(),
         drains: Vec::new(),
-        home_names_pollers: false,
     };
     reader.load().await;
     parts.members().follow(&mut reader).await;
@@ -196,33 +193,12 @@ impl Reader<'_> {
         ))
     }
 
-    async fn home_version(&mut self) -> HomeVersion {
-        if self.home_names_pollers {
-            return HomeVersion::Later;
-        }
-        let query = Query::Configs {
-            patterns: Vec::new(),
-            since: None,
-            after: String::new(),
-        };
-        let answer = self.remote.ask_one::<Listing>(&query).await;
-        HomeVersion::of_listing(answer.ok().map(|it| it.body).as_ref())
-    }
-
     /// Fetches a page from the site.
     async fn read_page(&mut self) -> Result<(), Error> {
-        let Answers {
-            mut results,
-            notes,
-            left_by_pollers,
-        } = match self.operations.get().and_then(Weak::upgrade) {
+        let Answers { results, notes } = match self.operations.get().and_then(Weak::upgrade) {
             Some(operations) => answer(self.parts, self.site, &operations, &std::mem::take(&mut self.drains)).await,
             None => Answers::default(),
         };
-        if !left_by_pollers.is_empty() {
-            let result = self.home_version().await.result_for_pollers();
-            results.extend(left_by_pollers.into_iter().map(|id| (id, result)));
-        }
         let query = Query::Instances {
             cursor: self.cursor(),
             is_complete: self.is_complete && self.site.home.lock().1 <= self.parts.now(),
@@ -240,6 +216,9 @@ impl Reader<'_> {
                 },
             ..
         } = self.remote.ask_one(&query).await?;
+        if !names_pollers {
+            return Err(too_old());
+        }
         self.restarts = match page.is_last {
             true => 0,
             false => self.restarts + usize::from(page.next.epoch != self.mirror.cursor.epoch),
@@ -253,7 +232,6 @@ impl Reader<'_> {
         let is_last = self.apply(page, now < held_until, now);
         self.site.state.lock().lacks_rights = !may_read;
         self.drains = drains;
-        self.home_names_pollers = names_pollers;
         self.site.state.lock().round_trip = self.remote.round_trip;
         if self.restarts > RESTARTS_MAX {
             sleep(RESTART_PAUSE).await;

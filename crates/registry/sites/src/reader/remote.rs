@@ -4,6 +4,7 @@ use crate::protocol::{Answer, FORMAT, Query, Request, Versioned};
 use crate::records::{self, SOURCES, Source};
 use crate::{Error, Parts, metrics};
 use futures_util::TryStreamExt;
+use muster_model::Release;
 use serde::de::DeserializeOwned;
 use std::time::{Duration, Instant};
 use tokio::time::timeout;
@@ -164,6 +165,14 @@ impl<'a> Remote<'a> {
             self.parts.auth.decrypt(SOURCES, encrypted).ok_or_else(lost)?
         )))
     }
+}
+
+/// The error for a home whose answer lacks a field that all supported releases send. The feed names no version.
+pub(super) fn too_old() -> Error {
+    let previous = Release::PREVIOUS;
+    Error::Denied(format!(
+        "it runs a release of muster before {previous}, which this site cannot read: upgrade that site"
+    ))
 }
 
 /// Returns the text of an error of the admin API, for the end of a sentence.
