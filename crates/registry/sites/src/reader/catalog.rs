@@ -1,6 +1,6 @@
 //! Reads which configurations a home has, and their contents.
 
-use super::remote::{Remote, too_old};
+use super::remote::Remote;
 use crate::Error;
 use crate::protocol::{Answer, Content, Head, Listing, Position, Query, Removal};
 use muster_config::ConfigPattern;
@@ -69,9 +69,6 @@ impl Remote<'_> {
                 return Err(Error::Failed(format!("more than {CONFIGS_MAX} configurations match")));
             }
             if is_last {
-                if since.is_none() && removals.is_none() {
-                    return Err(too_old());
-                }
                 catalog.removals.extend(removals.into_iter().flatten());
                 return Ok(catalog);
             }

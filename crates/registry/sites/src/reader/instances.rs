@@ -2,7 +2,7 @@
 //! While that member has no news, each of the others tries for itself.
 
 use super::confirmations::{Answers, answer};
-use super::remote::{Remote, too_old};
+use super::remote::Remote;
 use super::site::Site;
 use crate::peers::PeerRequest;
 use crate::protocol::{Answer, Drain, Instances, LIST_BYTES_MAX, Query, ServiceList};
@@ -205,20 +205,15 @@ impl Reader<'_> {
             drains: results,
             notes,
         };
+        // Any other home would hide the pollers that a confirmation names.
+        let is_supported = |body: &Instances| body.names_pollers;
         let Answer {
             site: id,
-            body:
-                Instances {
-                    page,
-                    drains,
-                    may_read,
-                    names_pollers,
-                },
+            body: Instances {
+                page, drains, may_read, ..
+            },
             ..
-        } = self.remote.ask_one(&query).await?;
-        if !names_pollers {
-            return Err(too_old());
-        }
+        } = self.remote.ask_supported(&query, is_supported).await?;
         self.restarts = match page.is_last {
             true => 0,
             false => self.restarts + usize::from(page.next.epoch != self.mirror.cursor.epoch),

@@ -58,8 +58,24 @@ impl<'a> Remote<'a> {
     }
 
     pub(crate) async fn ask_one<T: DeserializeOwned>(&mut self, query: &Query) -> Result<Answer<T>, Error> {
+        self.ask_supported(query, |_| true).await
+    }
+
+    /// As [`Self::ask_one`]. The feed names no version, so only a body can show that the release of a node is too old.
+    pub(crate) async fn ask_supported<T: DeserializeOwned>(
+        &mut self,
+        query: &Query,
+        is_supported: fn(&T) -> bool,
+    ) -> Result<Answer<T>, Error> {
         let (begun, servers) = (self.parts.now(), &self.source.servers);
-        let answer: Result<Answer<T>, _> = self.exchange(&servers[self.server], query).await;
+        let server = &servers[self.server];
+        let answer = match self.exchange(server, query).await {
+            Ok(answer) if !is_supported(&answer.body) => Err(Error::Failed(format!(
+                "{server} runs a release of muster before {}: upgrade that site",
+                Release::PREVIOUS
+            ))),
+            answer => answer,
+        };
         match &answer {
             Ok(answer) => {
                 self.failures = 0;
@@ -165,14 +181,6 @@ impl<'a> Remote<'a> {
             self.parts.auth.decrypt(SOURCES, encrypted).ok_or_else(lost)?
         )))
     }
-}
-
-/// The error for a home whose answer lacks a field that all supported releases send. The feed names no version.
-pub(super) fn too_old() -> Error {
-    let previous = Release::PREVIOUS;
-    Error::Denied(format!(
-        "it runs a release of muster before {previous}, which this site cannot read: upgrade that site"
-    ))
 }
 
 /// Returns the text of an error of the admin API, for the end of a sentence.

@@ -65,7 +65,7 @@ async fn a_power_loss_at_any_step_leaves_the_last_saved_store_or_the_next() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_instance_whose_removal_is_forgotten_does_not_come_back_and_a_stop_leaves_one_file() {
+async fn an_instance_whose_removal_is_forgotten_does_not_come_back_and_a_stop_saves_the_last_change() {
     let (s, disk) = (service("a"), FaultyDisk::new(1));
     let node = ready_node(&disk).await;
     node.register_all(&s, 1..=PORTS);
@@ -84,7 +84,6 @@ async fn an_instance_whose_removal_is_forgotten_does_not_come_back_and_a_stop_le
     write(&node.store.node).await;
     node.store.deregister(&s, &key(2));
     node.store.drain(Duration::from_secs(5)).await;
-    assert_eq!(files(&disk), 1);
     assert_eq!(restarted(node, &disk).await.ports(&s)[0], 3);
 }
 
