@@ -117,7 +117,7 @@ spec:
         prometheus.io/port: "8848"
         prometheus.io/path: /metrics
     spec:
-      # Otherwise Kubernetes sets variables such as MUSTER_PORT, with which versions before 0.6.0 refuse to start.
+      # Otherwise Kubernetes sets variables such as MUSTER_PORT, which look like settings.
       enableServiceLinks: false
       serviceAccountName: muster
       # Must be longer than the sum of the [shutdown] settings and 21 s, which a node needs at most to leave the cluster.

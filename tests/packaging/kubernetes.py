@@ -565,7 +565,7 @@ def check_upgrade_on_openshift() -> None:
         "metadata": {"name": "securitycontextconstraints.security.openshift.io"},
         "spec": {"group": "security.openshift.io", "scope": "Cluster", "names": names, "versions": [version]},
     }
-    # While the API is not that of OpenShift, the chart names the user 8848, as those before 0.5.0 always did.
+    # While the API is not that of OpenShift, the chart names the user 8848.
     for release in ["running", "refused"]:
         run("helm", "install", release, RELEASED_CHART)
     run("kubectl", "create", "-f", "-", text=json.dumps(definition))

@@ -6,7 +6,7 @@ use crate::backup_file::{read, read_file};
 use crate::sealed::SealKey;
 use anyhow::{Context, anyhow, bail};
 use clap::Subcommand;
-use muster_cli::{Connection, Format, Stdout, Usage, counted, past_time, refuse_old_server};
+use muster_cli::{Connection, Format, Stdout, Usage, counted, past_time};
 use muster_model::ErrorKind;
 use muster_persistent::{ConfigChange, Difference, SavedState, Summary};
 use muster_runtime::Clock;
@@ -153,12 +153,11 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
             let emergency_note = note.filter(|_| emergency);
             let mut saved = read_file(&file, key.as_deref())?;
             let client = connection.client()?;
-            refuse_old_server(&client, "replaces configurations unasked and keeps no history of them").await?;
             // Before the restore, which can end the login.
             let is_linked = client
                 .migration_status()
                 .await
-                .is_ok_and(|status| status.nacos.is_some());
+                .is_ok_and(|report| report.status.nacos.is_some());
             let restored = if only_missing {
                 let cluster = state_of(connection).await?;
                 let missing = saved.missing_in(&cluster);

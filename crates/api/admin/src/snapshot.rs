@@ -73,8 +73,9 @@ struct Restore {
     /// add only what the cluster lacks, without accounts and switches; this takes precedence over `overwrite`
     #[serde(default)]
     only_missing: bool,
-    /// false refuses to replace more configurations than their history can keep
-    exceed_history: Option<bool>,
+    /// also replace more configurations than their history can keep
+    #[serde(default)]
+    exceed_history: bool,
     /// also change protected configurations; needs a note
     #[serde(default)]
     emergency: bool,
@@ -202,8 +203,7 @@ async fn restore(
             WriteMode::Publish
         },
         note: restore.note,
-        // The commands before version 0.4.0 have no way to allow it.
-        exceeds_history: restore.exceed_history != Some(false),
+        exceeds_history: restore.exceed_history,
         ..WriteOptions::default()
     };
     let signature = admin

@@ -14,7 +14,7 @@ use crate::reply::{CONTENT_SECURITY, Reply, ReplyBody, outcome_of};
 use crate::routes::{BorrowingHandler, Handling, Target};
 use crate::sender::{Sender, identify, sent_token};
 use crate::stage::{Node, Stage};
-use crate::{login_cookies, proxied, unsupported, upload};
+use crate::{login_cookies, proxied, releases, unsupported, upload};
 use axum::middleware::Next;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -318,6 +318,7 @@ impl Guard {
         next: Option<Next>,
     ) -> Result<Reply, Failure> {
         let (stage, head, endpoint) = (&*self.stage, request.head, route.endpoint());
+        releases::check_sender(endpoint, &head.headers, &stage.config.version)?;
         let conduct = match &stage.node {
             Node::Serving { naming, .. } => naming.conduct(),
             Node::Starting(_) => Standing::Starting.conduct(),

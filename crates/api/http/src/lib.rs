@@ -41,6 +41,7 @@ pub mod openapi;
 pub mod origins;
 mod proxied;
 mod redirects;
+mod releases;
 pub mod reply;
 pub mod routes;
 pub mod schema;

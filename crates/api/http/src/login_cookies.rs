@@ -1,7 +1,8 @@
 //! Keeps the logins at several clusters on one host apart.
 //!
 //! Browsers share cookies between all ports of a host. So each cookie of a login is set twice: under a name that only its cluster uses,
-//! and under the shared name, which members up to version 0.4.0 read. The port cannot be a part of the name, because a proxy can hide it.
+//! and under the shared name, which a node reads while it does not know the cluster's id. The port cannot be a part of the name, because a
+//! proxy can hide it.
 
 use crate::origins::ORIGIN_COOKIE;
 use crate::sender::{SESSION_COOKIE, cookie};

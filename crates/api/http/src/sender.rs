@@ -275,7 +275,7 @@ pub fn session_token(headers: &HeaderMap) -> Option<&str> {
     cookie(headers, SESSION_COOKIE)
 }
 
-/// Of several with this name, the last one counts. Version 0.2.0 has set them for a longer path, and browsers send those first.
+/// Of several with this name, the last one counts. [`login_cookies`](crate::login_cookies) relies on that.
 pub fn cookie<'h>(headers: &'h HeaderMap, name: &str) -> Option<&'h str> {
     let cookies = headers.get_all(header::COOKIE).iter();
     // Other programs on the same host can set cookies that are not ASCII.

@@ -357,7 +357,7 @@ fn overruled_context(cluster: &Cluster<'_>) -> Option<String> {
     ))
 }
 
-/// The variable has lost against an option that names a cluster. Its user may expect it to count, as it did in version 0.4.0.
+/// The variable has lost against an option that names a cluster. Its user may expect it to count.
 fn overruled_variable(options: &Options, id: &str, source: Source) -> Option<String> {
     if !options.variables.namespace {
         return None;

@@ -1,19 +1,23 @@
 //! Formats times.
 
-const DAY_MS: u64 = 24 * 3600 * 1000;
+use time::{Duration, UtcDateTime};
+
+/// A time after the year 9999 becomes the end of that year.
+fn utc(wall_ms: u64) -> UtcDateTime {
+    UtcDateTime::UNIX_EPOCH.saturating_add(Duration::milliseconds(wall_ms.try_into().unwrap_or(i64::MAX)))
+}
 
 /// Formats milliseconds since the Unix epoch as `12:34:56.789Z`, in UTC like the logs of the servers.
 pub fn time_of_day(wall_ms: u64) -> String {
-    let (seconds, ms) = (wall_ms / 1000, wall_ms % 1000);
-    let (hours, minutes) = (seconds / 3600 % 24, seconds / 60 % 60);
-    format!("{hours:02}:{minutes:02}:{:02}.{ms:03}Z", seconds % 60)
+    let (hours, minutes, seconds, ms) = utc(wall_ms).as_hms_milli();
+    format!("{hours:02}:{minutes:02}:{seconds:02}.{ms:03}Z")
 }
 
 /// Formats a time in the past: `12:34:56.789Z` today, else with the number of days.
 pub fn past_time(wall_ms: u64, now_ms: u64) -> String {
     let time = time_of_day(wall_ms);
-    match (now_ms / DAY_MS).saturating_sub(wall_ms / DAY_MS) {
-        0 => time,
+    match (utc(now_ms).date() - utc(wall_ms).date()).whole_days() {
+        ..=0 => time,
         1 => format!("yesterday {time}"),
         days => format!("{days} days ago {time}"),
     }

@@ -218,26 +218,26 @@ impl Connection {
             client_certificate: self.identity.as_ref().map(|(certificate, _)| absolute(certificate)),
             client_key: self.identity.as_ref().map(|(_, key)| absolute(key)),
             namespace: (self.namespace != NamespaceId::public()).then(|| self.namespace.to_string()),
-            released_token: None,
+            old_token: None,
         }
     }
 
-    /// Binds the login of a release to the prefix of this command, if the servers there know its token.
-    pub(crate) async fn bind_released_login(&self, logins: &Logins) {
+    /// Binds a login in an old format to the prefix of this command, if the servers there know its token.
+    pub(crate) async fn bind_login_without_prefix(&self, logins: &Logins) {
         let endpoints = self.endpoints();
         let in_use = logins
             .find(None, &endpoints)
             .filter(|it| Some(&it.token) == self.token.as_ref());
-        let Some(released) = in_use.filter(|it| !it.is_prefix_known) else {
+        let Some(old) = in_use.filter(|it| !it.is_prefix_known) else {
             return;
         };
         if tokio::time::timeout(MEMBERS_WAIT, self.is_token_accepted()).await == Ok(Some(true)) {
-            // With a home folder that cannot be written, the login works as in its release.
-            let _ = Logins::update(|logins| logins.bind(released, &endpoints));
+            // With a home folder that cannot be written, the login stays without a prefix.
+            let _ = Logins::update(|logins| logins.bind(old, &endpoints));
         }
     }
 
-    /// `None` if no server answers, or one with a version before 0.4.0.
+    /// `None` if no server answers.
     pub(crate) async fn is_token_accepted(&self) -> Option<bool> {
         match self.client().ok()?.identity().await {
             Ok(identity) => Some(identity.principal != "anonymous"),

@@ -23,9 +23,9 @@ pub(crate) struct Context {
     pub(crate) client_certificate: Option<PathBuf>,
     pub(crate) client_key: Option<PathBuf>,
     pub(crate) namespace: Option<String>,
-    /// Only version 0.4.0 writes a login here. `tokens` reads it, and moves it to the other logins.
+    /// Release 0.4.0 has stored a login here. `tokens::old_formats` reads it, and moves it to the other logins.
     #[serde(rename = "token", skip_serializing_if = "Option::is_none")]
-    pub(crate) released_token: Option<String>,
+    pub(crate) old_token: Option<String>,
 }
 
 impl Context {

@@ -68,7 +68,7 @@ pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Co
         true => Contexts::load()?,
         false => Contexts::default(),
     };
-    let logins = Logins::load();
+    let logins = Logins::load_and_convert();
     let choice = choose_with_servers(options, &contexts, &logins).await?;
     // The namespace comes first, so that no question is followed by a refusal. A login uses none, but sends a password to its cluster.
     tell_doubt(choice.namespace_doubt, usage == Usage::Writes)?;
@@ -78,7 +78,7 @@ pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Co
         connection.find_responsive_server().await;
     }
     if usage != Usage::LogsIn {
-        connection.bind_released_login(&logins).await;
+        connection.bind_login_without_prefix(&logins).await;
         connection.extend_login(logins).await;
     }
     // An examination covers all namespaces, and must also begin if no node can look up a name.

@@ -20,7 +20,6 @@ mod members;
 mod missing;
 mod names;
 mod namespace_ids;
-mod old_server;
 mod options;
 mod output;
 mod password;
@@ -40,7 +39,6 @@ pub use commands::cluster::{explain_keys, explain_level, key_problems};
 pub use commands::config::ReadBackup;
 pub use connection::Connection;
 pub use frame::{Usage, run_with};
-pub use old_server::refuse_old_server;
 pub use options::{Options, move_options};
 pub use output::{Format, Stdout, counted};
 

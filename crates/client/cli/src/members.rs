@@ -1,7 +1,7 @@
 //! Asks each member for what only it knows.
 //!
 //! There are two ways to a member: its own address, and the node that the command reaches, which asks it. Each works where the other
-//! fails: the first for a member that is cut off from the others or runs a release before 0.4.0, the second through a proxy.
+//! fails: the first for a member that is cut off from the others, the second through a proxy.
 
 use crate::connection::Connection;
 use anyhow::anyhow;
@@ -40,7 +40,6 @@ pub(crate) async fn ask_members<T>(
         let reason = match relayed(&cluster, member.id).await {
             Ok(answer) => return Ok(answer),
             Err(error) if error.is_denied() => return Err(error.into()),
-            Err(error) if error.is_not_found() => "a node before version 0.4.0 cannot ask other members".to_owned(),
             Err(Error::Refused { message, .. }) => message,
             Err(error) => error.to_string(),
         };

@@ -115,7 +115,7 @@ async fn places(
                     id: id.to_owned(),
                     ..ConfigFilter::default()
                 };
-                let page = client.config_listing(namespace, &filter, 0).await?.configs.into_iter();
+                let page = client.config_page(namespace, &filter, 0).await?.configs.into_iter();
                 found.extend(page.map(|it| [namespace.to_string(), it.main.group, it.main.id]));
             }
         }

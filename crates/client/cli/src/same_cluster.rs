@@ -82,7 +82,7 @@ async fn ask(connection: &Connection) -> Side {
     let Ok((limits, status)) = tokio::time::timeout(MEMBERS_WAIT, asking).await else {
         return side;
     };
-    side.cluster_id = limits.ok().flatten().and_then(|limits| limits.cluster);
+    side.cluster_id = limits.ok().and_then(|limits| limits.cluster);
     match status {
         Ok(status) => side.members = status.members.into_iter().map(|it| it.client_address).collect(),
         Err(error) => side.has_wrong_prefix = error.is_not_found(),

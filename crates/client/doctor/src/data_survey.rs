@@ -136,7 +136,7 @@ impl Asker {
             format!("the LDAP directory of member {id}"),
         );
         let pods = async |client: &Client| client.pods_of(id).await.map(Some);
-        let ldap = async |client: &Client| client.check_ldap(id).await.map(Some);
+        let ldap = async |client: &Client| client.ldap_servers(id).await.map(Some);
         let told = survey.node(id).and_then(|node| node.report());
         // Each repetition of a wrong password would bring the directory closer to locking the account.
         let has_no_password = told.and_then(|told| told.setting("ldap.bind_password_file")) == Some("unset");

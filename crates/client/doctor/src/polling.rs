@@ -17,7 +17,7 @@ pub(crate) async fn example(client: &Client, oversize: Option<Oversize>) -> anyh
             .await?
         {
             let service = ServiceKey::parse(&row.namespace, &row.group, &row.name)?;
-            let states = client.subscriber_states(&service).await?;
+            let states = client.subscribers(&service).await?;
             let members = &states.members;
             if let Some(found) = members.iter().find_map(|member| polling_at(&states, member, oversize)) {
                 return Ok(Some(format!(

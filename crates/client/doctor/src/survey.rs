@@ -164,7 +164,7 @@ impl Given {
             return;
         }
         let reports = samples(time.end_of_early_reports(), async || {
-            self.client.quick_report(None).await
+            self.client.member_report(None).await
         })
         .await;
         let reports = reports.into_iter().map(NodeReport::from);
@@ -233,7 +233,7 @@ async fn ask_member(
 /// A proxy can pass the question to a node of another cluster, whose member with that id says nothing about ours.
 async fn relayed_report(entry: &Route, guide: &NodeReport, member: u64) -> Option<NodeReport> {
     for _ in guide.members() {
-        let report = entry.ask(async |client| client.quick_report(Some(member)).await).await;
+        let report = entry.ask(async |client| client.member_report(Some(member)).await).await;
         let told = NodeReport::from(report.ok()?);
         let ids = told.cluster_id().zip(guide.cluster_id());
         if ids.is_none_or(|(theirs, own)| theirs == own) {
@@ -246,7 +246,7 @@ async fn relayed_report(entry: &Route, guide: &NodeReport, member: u64) -> Optio
 /// A node that is too busy for a report in time can still tell its status.
 async fn own_report(client: &Client, end: Instant) -> Result<NodeReport, Error> {
     let told = glance(client).await?;
-    Ok(match timeout_at(end, client.quick_report(None)).await {
+    Ok(match timeout_at(end, client.member_report(None)).await {
         Ok(Ok(report)) => report.into(),
         Ok(Err(error)) => told.partial(error.to_string()),
         Err(_) => told.partial("it has not ended in time".to_owned()),

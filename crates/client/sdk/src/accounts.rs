@@ -1,9 +1,6 @@
 //! Logins, users, roles, permissions and events of access control.
 
-use crate::answers::{
-    AccessEvent, FirstAdmin, Identity, Imported, LdapServer, LdapServers, Login, Permission, RoleOfUser, User,
-    UserDetails,
-};
+use crate::answers::{AccessEvent, FirstAdmin, Identity, Imported, LdapServers, Login, Permission, RoleOfUser, User};
 use crate::client::Client;
 use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
@@ -53,15 +50,12 @@ impl Client {
     /// Says who the server takes this client for.
     ///
     /// # Errors
-    /// [`Error::Refused`] with status 403 if the token is not valid, and with 404 from a server before version 0.4.0.
+    /// [`Error::Refused`] with status 403 if the token is not valid.
     pub async fn identity(&self) -> Result<Identity, Error> {
         self.get(&format!("{ACCESS}/identity"), &[]).await?.json()
     }
 
     /// Ends the login with this token on all members.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] with status 404 from a server before version 0.4.0.
     pub async fn logout(&self, token: &str) -> Result<(), Error> {
         let path = format!("{ACCESS}/logout");
         self.post_secrets(&path, &[("token", token)]).await.map(drop)
@@ -99,9 +93,6 @@ impl Client {
 
     /// Sets a new password. The old one and its tokens stay valid until [`Client::end_old_logins`], and for `keep` at most. That is 7
     /// days if it is `None`, and can be up to 30 days.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] with status 404 from a server before version 0.6.0, and with 409 if another member has such a version.
     pub async fn rotate_password(&self, user: &str, password: &str, keep: Option<Duration>) -> Result<(), Error> {
         let seconds = keep.map(|time| time.as_secs().to_string());
         let mut secrets = vec![("username", user), ("password", password)];
@@ -117,9 +108,6 @@ impl Client {
     }
 
     /// Returns the running clients of a user. Without a user, returns those of all users whose logins are old or have ended.
-    ///
-    /// # Errors
-    /// [`Error::Refused`] with status 404 from a server before version 0.6.0.
     pub async fn logins(&self, user: Option<&str>) -> Result<Logins, Error> {
         let parameters = Vec::from_iter(user.map(|user| ("username", user.to_owned())));
         self.get(&format!("{ACCESS}/logins"), &parameters).await?.json()
@@ -130,29 +118,16 @@ impl Client {
         self.change(Method::DELETE, USER, &[("username", name)]).await
     }
 
-    /// Returns all users.
+    /// Returns all users, and says which ones are people of the LDAP directory.
     pub async fn users(&self) -> Result<Vec<User>, Error> {
         self.all("/v3/auth/user/list").await
     }
 
-    /// Returns all users, and says which ones are people of the LDAP directory.
-    pub async fn user_details(&self) -> Result<Vec<UserDetails>, Error> {
-        self.all("/v3/auth/user/list").await
-    }
-
-    /// Lets a member try each server of its LDAP directory. The list is empty if it has no directory.
+    /// Lets a member try each server of its LDAP directory, and check its rules for groups. The list is empty if it has no directory.
     ///
     /// # Errors
-    /// [`Error`]. A server before version 0.4.0 answers with status 404.
-    pub async fn ldap_servers(&self, member: u64) -> Result<Vec<LdapServer>, Error> {
-        Ok(self.check_ldap(member).await?.servers)
-    }
-
-    /// As [`Client::ldap_servers`]. The member also checks its rules for groups.
-    ///
-    /// # Errors
-    /// [`Error`]. A server before version 0.4.0 answers with status 404.
-    pub async fn check_ldap(&self, member: u64) -> Result<LdapServers, Error> {
+    /// [`Error`].
+    pub async fn ldap_servers(&self, member: u64) -> Result<LdapServers, Error> {
         let (path, parameters) = ("/v3/admin/muster/member/ldap", [("member", member.to_string())]);
         let answer = self.call_with_timeout(Method::GET, path, &parameters, Repeat::Harmless, PASSWORD_TIMEOUT);
         answer.await?.json()

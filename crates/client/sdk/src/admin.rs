@@ -2,14 +2,14 @@
 
 use crate::answers::{
     Changes, ClusterDetail, ClusterStatus, EditedInstances, Explanation, Found, InstanceDetail, MemberReport,
-    MemberSubscribers, ServiceDetail, ServicePage, ServiceSummary,
+    ServiceDetail, ServicePage, ServiceSummary,
 };
 use crate::client::Client;
 use crate::error::Error;
 use crate::naming::{content_parameters, grouped_name, key_parameters, metadata_json};
-use crate::servers::Repeat;
+use crate::servers::{Repeat, SERVER_STATE, ServerState};
 use hyper::Method;
-use muster_admin_model::envelopes::{Instances, NewLeader, NewLevel, Subscribers};
+use muster_admin_model::envelopes::{Instances, NewLeader, NewLevel};
 use muster_model::{
     GroupName, Instance, InstanceKey, Kind, Member, MemberId, Metadata, NamespaceId, ServiceKey, Weight,
 };
@@ -34,7 +34,6 @@ const ADDRESS: &str = "/v3/admin/muster/address";
 const SUBSCRIBERS: &str = "/v3/admin/muster/subscribers";
 const SWITCHES: &str = "/v1/ns/operator/switches";
 const SERVICE_CLUSTER: &str = "/v1/ns/cluster";
-const SERVER_STATE: &str = "/v1/console/server/state";
 const METRICS: &str = "/actuator/prometheus";
 const CHANGES: &str = "/v3/admin/muster/changes";
 
@@ -88,7 +87,7 @@ impl Client {
     /// Returns the registrations that the members have refused in the last hour.
     ///
     /// # Errors
-    /// [`Error`]. A server before version 0.6.0 answers with status 404.
+    /// [`Error`].
     pub async fn refused_registrations(&self) -> Result<crate::refusals::RefusedRegistrations, Error> {
         self.get("/v3/admin/muster/refusals", &[]).await?.json()
     }
@@ -96,7 +95,7 @@ impl Client {
     /// Returns the state of the watch of Kubernetes pods at the server that answers.
     ///
     /// # Errors
-    /// [`Error`]. A server before version 0.4.0 answers with status 404.
+    /// [`Error`].
     pub async fn pods(&self) -> Result<crate::pods::PodsStatus, Error> {
         self.get("/v3/admin/muster/pods", &[]).await?.json()
     }
@@ -104,7 +103,7 @@ impl Client {
     /// As [`Client::pods`], for any member. It needs the permission to read the admin API.
     ///
     /// # Errors
-    /// [`Error`]. A server before version 0.4.0 answers with status 404.
+    /// [`Error`].
     pub async fn pods_of(&self, member: u64) -> Result<crate::pods::PodsStatus, Error> {
         let parameters = [("member", member.to_string())];
         self.get("/v3/admin/muster/member/pods", &parameters).await?.json()
@@ -115,11 +114,7 @@ impl Client {
     /// # Errors
     /// [`Error`].
     pub async fn server_version(&self) -> Result<String, Error> {
-        #[derive(serde::Deserialize)]
-        struct State {
-            version: String,
-        }
-        Ok(self.get(SERVER_STATE, &[]).await?.json::<State>()?.version)
+        Ok(self.get(SERVER_STATE, &[]).await?.json::<ServerState>()?.version)
     }
 
     /// Returns the metrics of a server in Prometheus's text format.
@@ -199,7 +194,7 @@ impl Client {
     /// Gives up the acknowledged writes that no running member has, so that these members can elect a leader. Some of them restart.
     ///
     /// # Errors
-    /// [`Error::Refused`] with status 409 if no election waits for such writes, and with 404 from a server before version 0.7.0.
+    /// [`Error::Refused`] with status 409 if no election waits for such writes.
     pub async fn give_up_writes(&self) -> Result<(), Error> {
         let given_up = self.call(Method::POST, GIVE_UP_WRITES, &[], Repeat::IfNotDone);
         given_up.await.map(drop)
@@ -208,30 +203,19 @@ impl Client {
     /// Tests whether persistent writes work: the called node makes a write that changes no data.
     ///
     /// # Errors
-    /// The [`Error`] that a real write would get. A node before version 0.3.0 answers 404.
+    /// The [`Error`] that a real write would get.
     pub async fn try_write(&self) -> Result<(), Error> {
         self.call(Method::POST, TRY_WRITE, &[], Repeat::IfNotDone)
             .await
             .map(drop)
     }
 
-    /// Lets any member [try a write](Client::try_write), and returns its state and its metrics. The server that answers asks that member.
+    /// Lets a member [try a write](Client::try_write) for 1.5 s, and returns its state and its metrics. The server that answers asks that
+    /// member. Without `member`, the server reports about itself.
     ///
     /// # Errors
-    /// [`Error::Refused`] with status 409 if the member does not answer that server, and with 404 from a server before version 0.4.0.
-    pub async fn member_report(&self, member: u64) -> Result<MemberReport, Error> {
-        let parameters = [("member", member.to_string())];
-        self.call(Method::POST, MEMBER_REPORT, &parameters, Repeat::Harmless)
-            .await?
-            .json()
-    }
-
-    /// As [`Client::member_report`], but a member from version 0.7.0 on tries its write for 1.5 s only. Without `member`, the server
-    /// that answers reports about itself.
-    ///
-    /// # Errors
-    /// As [`Client::member_report`].
-    pub async fn quick_report(&self, member: Option<u64>) -> Result<MemberReport, Error> {
+    /// [`Error::Refused`] with status 409 if the member does not answer that server.
+    pub async fn member_report(&self, member: Option<u64>) -> Result<MemberReport, Error> {
         let mut parameters = vec![("quick", true.to_string())];
         parameters.extend(member.map(|id| ("member", id.to_string())));
         self.call(Method::POST, MEMBER_REPORT, &parameters, Repeat::Harmless)
@@ -390,53 +374,12 @@ impl Client {
         self.get(ADDRESS, &[("host", host.to_owned())]).await?.json()
     }
 
-    /// Returns the subscribers of a service on each member, and whether the member still shows one of the instances at
-    /// `addresses` to clients.
+    /// Returns the subscribers of a service on each member, and tells which UDP subscribers only poll because of the size of their list.
     ///
     /// # Errors
     /// [`Error`].
-    pub async fn subscribers(
-        &self,
-        service: &ServiceKey,
-        addresses: &[InstanceKey],
-    ) -> Result<Vec<MemberSubscribers>, Error> {
-        self.list_subscribers(service, addresses, None).await
-    }
-
-    /// As [`Client::subscribers`], but returns only the number of subscribers that have not acknowledged a recent list, in `waiting`.
-    /// `since_ms` maps each member id to a time in milliseconds. A list of that member is recent if it is from this time or later.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn waiting_subscribers(
-        &self,
-        service: &ServiceKey,
-        addresses: &[InstanceKey],
-        since_ms: &BTreeMap<u64, u64>,
-    ) -> Result<Vec<MemberSubscribers>, Error> {
-        let times: Vec<_> = since_ms.iter().map(|(member, ms)| format!("{member}:{ms}")).collect();
-        self.list_subscribers(service, addresses, Some(times.join(","))).await
-    }
-
-    /// As [`Client::subscribers`], and tells which UDP subscribers only poll because of the size of their list.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn subscriber_states(&self, service: &ServiceKey) -> Result<crate::pushes::SubscriberStates, Error> {
+    pub async fn subscribers(&self, service: &ServiceKey) -> Result<crate::pushes::SubscriberStates, Error> {
         self.get(SUBSCRIBERS, &of_service(service)).await?.json()
-    }
-
-    async fn list_subscribers(
-        &self,
-        service: &ServiceKey,
-        addresses: &[InstanceKey],
-        since: Option<String>,
-    ) -> Result<Vec<MemberSubscribers>, Error> {
-        let mut parameters = of_service(service);
-        parameters.extend(named(addresses));
-        parameters.extend(since.map(|since| ("waitingSince", since)));
-        let answer = self.get(SUBSCRIBERS, &parameters).await?;
-        Ok(answer.json::<Subscribers>()?.members)
     }
 
     /// Returns the latest changes of instances in a namespace, in all groups or in one, `count` at most.

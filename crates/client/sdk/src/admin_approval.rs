@@ -1,4 +1,4 @@
-//! Protections and proposals. Each method fails with the errors of [`Client`]. Servers before version 0.5.0 refuse with status 404.
+//! Protections and proposals. Each method fails with the errors of [`Client`].
 
 use crate::client::Client;
 use crate::error::Error;

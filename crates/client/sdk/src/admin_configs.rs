@@ -6,9 +6,8 @@ use crate::servers::{Answer, Call, Repeat};
 use hyper::Method;
 use muster_admin_model::approval::ProtectionVerdict;
 use muster_admin_model::configs::{
-    AnnotatedHistory, ConfigChanged, ConfigCounts, ConfigDelivery, ConfigHistory, ConfigItem, ConfigLimits,
-    ConfigListing, ConfigOutcome, ConfigPage, ConfigPublication, ConfigValue, ConfigVersion, GrayRelease, ImportPlan,
-    ImportPolicy, ImportReport, PromotionPlan, ServedConfig, VersionDelivery,
+    ConfigCounts, ConfigHistory, ConfigItem, ConfigLimits, ConfigListing, ConfigOutcome, ConfigPublication,
+    ConfigValue, ConfigVersion, GrayRelease, ImportPolicy, ImportReport, PromotionPlan, ServedConfig, VersionDelivery,
 };
 use muster_model::{ConfigKey, NamespaceId};
 use serde_json::json;
@@ -30,7 +29,6 @@ const ROLLOUT: &str = "/v3/admin/muster/config/rollout";
 const PROMOTE: &str = "/v3/admin/muster/config/gray/promote";
 const PROMOTION: &str = "/v3/admin/muster/config/gray/promotion";
 const GRAY: &str = "/v3/admin/muster/config/gray";
-const NACOS_CONFIG: &str = "/v3/admin/cs/config";
 
 /// Servers take up to 60 s for an import.
 const UPLOAD_TIMEOUT: Duration = Duration::from_secs(65);
@@ -49,8 +47,7 @@ pub struct ConfigFilter {
     pub with_contents: bool,
 }
 
-/// The options for the writes of a [`ConfigWriter`]. Servers before version 0.3.0 ignore them. [`Client::config_limits`] detects such
-/// servers.
+/// The options for the writes of a [`ConfigWriter`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct ConfigWriteOptions {
@@ -62,16 +59,15 @@ pub struct ConfigWriteOptions {
     pub plain_text: bool,
     /// Promotes a gray version as it is if it cannot be merged with the main content.
     pub force: bool,
-    /// Allows an import to replace more than the history keeps. Servers before version 0.4.0 always allow that.
+    /// Allows an import to replace more than the history keeps.
     pub exceed_history: bool,
     /// For an import in several requests: the sum of [`ImportReport::history_bytes`] of the earlier ones.
     pub history_bytes_used: u64,
-    /// Allows [`ConfigWriter::undo`] to delete a main content that the last change has created. Version 0.4.0 always allows that.
+    /// Allows [`ConfigWriter::undo`] to delete a main content that the last change has created.
     pub delete: bool,
-    /// Makes [`ConfigWriter::undo`] undo the last change of the main content. Servers before version 0.5.0 ignore it, so also pass the
-    /// number of the version before that change.
+    /// Makes [`ConfigWriter::undo`] undo the last change of the main content.
     pub keep_gray: bool,
-    /// Makes each write a proposal, and publishes nothing. The result has its id. Servers before version 0.5.0 refuse with status 404.
+    /// Makes each write a proposal, and publishes nothing. The result has its id.
     pub propose: bool,
     /// Writes in spite of protections. It needs an administrator and a note.
     pub emergency: bool,
@@ -96,20 +92,8 @@ fn named(key: &ConfigKey, more: impl IntoIterator<Item = (&'static str, String)>
 }
 
 impl Client {
-    /// Returns a page of the configurations of a namespace.
+    /// Returns a page of the configurations of a namespace, with their gray versions.
     pub async fn config_page(
-        &self,
-        namespace: &NamespaceId,
-        filter: &ConfigFilter,
-        offset: usize,
-    ) -> Result<ConfigPage, Error> {
-        let ConfigListing { total, configs, .. } = self.config_listing(namespace, filter, offset).await?;
-        let configs = configs.into_iter().map(|listed| listed.main).collect();
-        Ok(ConfigPage { total, configs })
-    }
-
-    /// As [`Client::config_page`], with the gray versions of each configuration.
-    pub async fn config_listing(
         &self,
         namespace: &NamespaceId,
         filter: &ConfigFilter,
@@ -133,12 +117,9 @@ impl Client {
         self.get(COUNTS, &[]).await?.json()
     }
 
-    /// Returns the limits of a server, or `None` if it is older than version 0.3.0. The next requests go to the same server.
-    pub async fn config_limits(&self) -> Result<Option<ConfigLimits>, Error> {
-        match self.get(LIMITS, &[]).await {
-            Err(Error::Refused { status: 404 | 501, .. }) => Ok(None),
-            answer => answer?.json().map(Some),
-        }
+    /// Returns the limits of a server. The next requests go to the same server.
+    pub async fn config_limits(&self) -> Result<ConfigLimits, Error> {
+        self.get(LIMITS, &[]).await?.json()
     }
 
     /// Returns the main content and the gray versions. If `is_strong` is true, the read sees every acknowledged write, and needs a leader.
@@ -152,11 +133,6 @@ impl Client {
         self.get(HISTORY, &named(key, [])).await?.json()
     }
 
-    /// As [`Client::config_history`], with notes, promotions and rollbacks.
-    pub async fn annotated_config_history(&self, key: &ConfigKey) -> Result<AnnotatedHistory, Error> {
-        self.get(HISTORY, &named(key, [])).await?.json()
-    }
-
     /// Returns one version of a configuration.
     pub async fn config_version(&self, key: &ConfigKey, version: u64) -> Result<ConfigVersion, Error> {
         self.get(VERSION, &named(key, [("version", version.to_string())]))
@@ -164,16 +140,9 @@ impl Client {
             .json()
     }
 
-    /// Counts the clients that have received the version of a configuration that is meant for them. Lists at most `count` clients.
-    pub async fn config_delivery(&self, key: &ConfigKey, count: usize) -> Result<ConfigDelivery, Error> {
-        self.get(CLIENTS, &named(key, [("count", count.to_string())]))
-            .await?
-            .json()
-    }
-
-    /// As [`Client::config_delivery`], and also reports which clients get the gray version named `gray`, or the main content if `gray` is
-    /// `None`.
-    pub async fn version_delivery(
+    /// Counts the clients that have received the version of a configuration that is meant for them, and lists at most `count` of them.
+    /// Also reports which clients get the gray version named `gray`, or the main content if `gray` is `None`.
+    pub async fn config_delivery(
         &self,
         key: &ConfigKey,
         gray: Option<&str>,
@@ -184,7 +153,7 @@ impl Client {
         self.get(CLIENTS, &parameters).await?.json()
     }
 
-    /// Returns what promoting a gray version would publish. Servers before version 0.5.0 refuse it with status 404.
+    /// Returns what promoting a gray version would publish.
     pub async fn promotion_plan(&self, key: &ConfigKey, name: &str) -> Result<PromotionPlan, Error> {
         self.get(PROMOTION, &named(key, [("grayName", name.to_owned())]))
             .await?
@@ -210,74 +179,11 @@ impl Client {
             history_bytes_used: (!options.exceed_history).then_some(options.history_bytes_used),
         }
     }
-
-    fn plain_writer(&self) -> ConfigWriter<'_> {
-        self.config_writer(&ConfigWriteOptions::default())
-    }
-
-    /// Publishes the main content, or the gray version `gray`. The write is a compare-and-set: it succeeds only if the version that it
-    /// replaces has `revision`. Pass 0 if that version must not exist yet.
-    pub async fn publish_config(
-        &self,
-        key: &ConfigKey,
-        value: &ConfigValue,
-        gray: Option<&GrayRelease>,
-        revision: u64,
-    ) -> Result<ConfigChanged, Error> {
-        self.plain_writer()
-            .publish(key, value, gray, revision)
-            .await
-            .map(changed)
-    }
-
-    /// Publishes the earlier `version` again, but only if the main content has `revision`. Pass 0 if there must be no main content. A gray
-    /// version comes back with its rule; servers before version 0.4.0 make it the main content.
-    pub async fn roll_back_config(&self, key: &ConfigKey, version: u64, revision: u64) -> Result<ConfigChanged, Error> {
-        self.plain_writer().roll_back(key, version, revision).await.map(changed)
-    }
-
-    /// Sets the percentage of clients that get the gray version of a rollout.
-    pub async fn set_rollout(&self, key: &ConfigKey, percent: u8) -> Result<ConfigChanged, Error> {
-        self.plain_writer().set_rollout(key, percent).await
-    }
-
-    /// Merges a gray version into the main content, and ends it.
-    pub async fn promote_gray(&self, key: &ConfigKey, name: &str) -> Result<ConfigChanged, Error> {
-        self.plain_writer().promote(key, name).await.map(changed)
-    }
-
-    /// Ends a gray version.
-    pub async fn end_gray(&self, key: &ConfigKey, name: &str) -> Result<ConfigChanged, Error> {
-        self.plain_writer().end_gray(key, name).await
-    }
-
-    /// Removes a configuration with its gray versions.
-    pub async fn remove_config(&self, key: &ConfigKey) -> Result<(), Error> {
-        self.plain_writer().remove(key).await
-    }
-
-    /// Imports up to 1,000 configurations. All are validated first. Nothing is written if one of them is refused, or if `dry_run` is true.
-    pub async fn import_configs(
-        &self,
-        items: &[ConfigItem],
-        policy: ImportPolicy,
-        dry_run: bool,
-    ) -> Result<ImportPlan, Error> {
-        let options = ConfigWriteOptions {
-            exceed_history: true,
-            ..ConfigWriteOptions::default()
-        };
-        let steps = self.config_writer(&options).import(items, policy, dry_run).await?.steps;
-        Ok(ImportPlan { steps })
-    }
-}
-
-fn changed(ConfigPublication { changed, .. }: ConfigPublication) -> ConfigChanged {
-    ConfigChanged { changed }
 }
 
 impl ConfigWriter<'_> {
-    /// As [`Client::publish_config`].
+    /// Publishes the main content, or the gray version `gray`. The write is a compare-and-set: it succeeds only if the version that it
+    /// replaces has `revision`. Pass 0 if that version must not exist yet.
     pub async fn publish(
         &self,
         key: &ConfigKey,
@@ -293,7 +199,8 @@ impl ConfigWriter<'_> {
         answer.await?.json()
     }
 
-    /// As [`Client::roll_back_config`].
+    /// Publishes the earlier `version` again, but only if the main content has `revision`. Pass 0 if there must be no main content. A gray
+    /// version comes back with its rule.
     pub async fn roll_back(&self, key: &ConfigKey, version: u64, revision: u64) -> Result<ConfigPublication, Error> {
         let parameters = named(
             key,
@@ -303,8 +210,7 @@ impl ConfigWriter<'_> {
     }
 
     /// Undoes the last change for the clients that got it, or publishes `version` again for the clients that had it. With `to_all`, that
-    /// version becomes the main content. The write succeeds only if `newest` is the highest number in the history. Servers before version
-    /// 0.4.0 refuse it with status 404.
+    /// version becomes the main content. The write succeeds only if `newest` is the highest number in the history.
     pub async fn undo(
         &self,
         key: &ConfigKey,
@@ -317,7 +223,7 @@ impl ConfigWriter<'_> {
         self.change(Method::POST, UNDO, parameters).await?.json()
     }
 
-    /// Whether a protection would refuse [`ConfigWriter::undo`]. Servers before version 0.5.0 refuse with status 404.
+    /// Whether a protection would refuse [`ConfigWriter::undo`].
     pub async fn undo_needs_proposal(
         &self,
         key: &ConfigKey,
@@ -329,7 +235,7 @@ impl ConfigWriter<'_> {
         self.needs_proposal(parameters).await
     }
 
-    /// Whether a protection would refuse [`ConfigWriter::promote`]. Servers before version 0.5.0 refuse with status 404.
+    /// Whether a protection would refuse [`ConfigWriter::promote`].
     pub async fn promotion_needs_proposal(&self, key: &ConfigKey, name: &str) -> Result<bool, Error> {
         self.needs_proposal(named(key, [("grayName", name.to_owned())])).await
     }
@@ -340,27 +246,15 @@ impl ConfigWriter<'_> {
         Ok(verdict.needs_proposal)
     }
 
-    /// As [`Client::set_rollout`].
-    pub async fn set_rollout(&self, key: &ConfigKey, percent: u8) -> Result<ConfigChanged, Error> {
-        let ConfigOutcome { changed, .. } = self.set_share(key, percent).await?;
-        Ok(ConfigChanged { changed })
-    }
-
-    /// As [`ConfigWriter::set_rollout`], with the id of a proposal in the result.
-    pub async fn set_share(&self, key: &ConfigKey, percent: u8) -> Result<ConfigOutcome, Error> {
+    /// Sets the percentage of clients that get the gray version of a rollout.
+    pub async fn set_rollout(&self, key: &ConfigKey, percent: u8) -> Result<ConfigOutcome, Error> {
         let parameters = named(key, [("percent", percent.to_string())]);
         self.change(Method::PUT, ROLLOUT, parameters).await?.json()
     }
 
-    /// As [`Client::promote_gray`]. A conflict with the main content is refused with status 409.
-    pub async fn promote(&self, key: &ConfigKey, name: &str) -> Result<ConfigPublication, Error> {
-        let parameters = named(key, [("grayName", name.to_owned())]);
-        self.change(Method::POST, PROMOTE, parameters).await?.json()
-    }
-
-    /// As [`ConfigWriter::promote`], if the gray version and the main content still have these revisions. Pass 0 if there must be no main
-    /// content. Servers before version 0.5.0 ignore the revisions.
-    pub async fn promote_if(
+    /// Merges a gray version into the main content and ends it, if both still have these revisions. Pass 0 if there must be no main
+    /// content. A conflict with the main content is refused with status 409.
+    pub async fn promote(
         &self,
         key: &ConfigKey,
         name: &str,
@@ -375,77 +269,28 @@ impl ConfigWriter<'_> {
         self.change(Method::POST, PROMOTE, named(key, parameters)).await?.json()
     }
 
-    /// As [`Client::end_gray`].
-    pub async fn end_gray(&self, key: &ConfigKey, name: &str) -> Result<ConfigChanged, Error> {
-        let ConfigOutcome { changed, .. } = self.delete_gray(key, name).await?;
-        Ok(ConfigChanged { changed })
-    }
-
-    /// As [`ConfigWriter::end_gray`], with the id of a proposal in the result.
-    pub async fn delete_gray(&self, key: &ConfigKey, name: &str) -> Result<ConfigOutcome, Error> {
+    /// Ends a gray version.
+    pub async fn end_gray(&self, key: &ConfigKey, name: &str) -> Result<ConfigOutcome, Error> {
         let parameters = named(key, [("grayName", name.to_owned())]);
         self.change(Method::DELETE, GRAY, parameters).await?.json()
     }
 
-    /// As [`Client::remove_config`].
-    pub async fn remove(&self, key: &ConfigKey) -> Result<(), Error> {
-        // Servers before version 0.3.0 have only the route of Nacos.
-        let path = if self.options.is_empty() && !self.proposes {
-            NACOS_CONFIG
-        } else {
-            CONFIG
-        };
-        self.change(Method::DELETE, path, named(key, [])).await.map(drop)
-    }
-
-    /// As [`ConfigWriter::remove`], with the id of a proposal in the result. It needs a server of version 0.3.0 or later.
-    pub async fn delete(&self, key: &ConfigKey) -> Result<ConfigOutcome, Error> {
+    /// Removes a configuration with its gray versions.
+    pub async fn remove(&self, key: &ConfigKey) -> Result<ConfigOutcome, Error> {
         self.change(Method::DELETE, CONFIG, named(key, [])).await?.json()
     }
 
-    /// As [`Client::import_configs`], but it refuses to replace more than the history keeps, unless the options allow that.
+    /// Imports up to 1,000 configurations. All are validated first. Nothing is written if one of them is refused, or if `dry_run` is true.
+    ///
+    /// `revisions` can have the [`ImportReport::revisions`] of a dry run. A configuration that has changed since then is a conflict.
     pub async fn import(
         &self,
         items: &[ConfigItem],
         policy: ImportPolicy,
         dry_run: bool,
-    ) -> Result<ImportReport, Error> {
-        self.import_if(items, policy, dry_run, &BTreeMap::new()).await
-    }
-
-    /// As [`ConfigWriter::import`], with the [`ImportReport::revisions`] of a dry run. A configuration that has changed since then is a
-    /// conflict.
-    pub async fn import_if(
-        &self,
-        items: &[ConfigItem],
-        policy: ImportPolicy,
-        dry_run: bool,
         revisions: &BTreeMap<String, u64>,
     ) -> Result<ImportReport, Error> {
-        self.send_import(items, "value", policy, dry_run, revisions).await
-    }
-
-    /// As [`ConfigWriter::import_if`] with the policy to overwrite. Servers before version 0.5.0 ignore revisions, and so they refuse
-    /// this request. Behind a proxy, such a server can get the write although a newer one has answered the dry run.
-    pub async fn replace_revisions(
-        &self,
-        items: &[ConfigItem],
-        revisions: &BTreeMap<String, u64>,
-    ) -> Result<ImportReport, Error> {
-        self.send_import(items, "replacement", ImportPolicy::Overwrite, false, revisions)
-            .await
-    }
-
-    async fn send_import(
-        &self,
-        items: &[ConfigItem],
-        value_field: &str,
-        policy: ImportPolicy,
-        dry_run: bool,
-        revisions: &BTreeMap<String, u64>,
-    ) -> Result<ImportReport, Error> {
-        let named = |it: &ConfigItem| json!({ "namespace": it.namespace, "group": it.group, "id": it.id, value_field: it.value });
-        let mut body: serde_json::Value = items.iter().map(named).collect();
+        let mut body = json!(items);
         for (place, item) in items.iter().enumerate() {
             // The server explains a key that is invalid.
             let key = ConfigKey::parse(&item.namespace, &item.group, &item.id).ok();
@@ -455,10 +300,10 @@ impl ConfigWriter<'_> {
         }
         let policy = json!(policy).as_str().unwrap_or_default().to_owned();
         let mut parameters = vec![("policy", policy), ("dryRun", dry_run.to_string())];
-        parameters.extend(
-            self.history_bytes_used
-                .map(|bytes| ("historyBytesUsed", bytes.to_string())),
-        );
+        parameters.push(match self.history_bytes_used {
+            Some(bytes) => ("historyBytesUsed", bytes.to_string()),
+            None => ("exceedHistory", true.to_string()),
+        });
         let answer = self.upload(Method::POST, IMPORT, parameters, body, Repeat::Harmless);
         answer.await?.json()
     }

@@ -6,43 +6,31 @@ use crate::servers::{Call, Repeat};
 use bytes::Bytes;
 use hyper::Method;
 use muster_admin_model::migration::{
-    Conflict, Difference, MigrationPlan, MigrationReport, MigrationStatus, MovedClients, NacosSource, Side, Undecided,
+    Conflict, Difference, MigrationPlan, MigrationReport, MovedClients, NacosSource, Side, Undecided,
 };
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 
 /// Servers take up to two minutes, because they wait for Nacos.
 const TIMEOUT: Duration = Duration::from_secs(125);
-const PLAIN_GRPC: (&str, &str) = ("plain_grpc", "true");
 
 impl Client {
     /// Reads a Nacos cluster, and returns what a link with it would copy or refuse. Changes nothing.
-    pub async fn migration_plan(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
-        self.with_source("/plan", source, &[]).await
+    ///
+    /// `plain_grpc` is for a Nacos that has HTTPS, and gRPC without TLS.
+    pub async fn migration_plan(&self, source: &NacosSource, plain_grpc: bool) -> Result<MigrationPlan, Error> {
+        self.with_source("/plan", source, plain_grpc).await
     }
 
     /// Links this cluster with Nacos, or changes the settings of the link. Returns what the link has found in Nacos.
-    pub async fn start_migration(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
-        self.with_source("", source, &[]).await
+    ///
+    /// `plain_grpc` is for a Nacos that has HTTPS, and gRPC without TLS. The link's token and copies then travel unencrypted.
+    pub async fn start_migration(&self, source: &NacosSource, plain_grpc: bool) -> Result<MigrationPlan, Error> {
+        self.with_source("", source, plain_grpc).await
     }
 
-    /// As [`Client::migration_plan`], for a Nacos that has HTTPS, and gRPC without TLS.
-    pub async fn migration_plan_with_plain_grpc(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
-        self.with_source("/plan", source, &[PLAIN_GRPC]).await
-    }
-
-    /// As [`Client::start_migration`], for a Nacos that has HTTPS, and gRPC without TLS. The link's token and copies travel unencrypted.
-    pub async fn start_migration_with_plain_grpc(&self, source: &NacosSource) -> Result<MigrationPlan, Error> {
-        self.with_source("", source, &[PLAIN_GRPC]).await
-    }
-
-    /// Returns the progress of the migration.
-    pub async fn migration_status(&self) -> Result<MigrationStatus, Error> {
-        self.migration(Method::GET, "", &[]).await
-    }
-
-    /// As [`Client::migration_status`], with the differences that wait for a decision.
-    pub async fn migration_report(&self) -> Result<MigrationReport, Error> {
+    /// Returns the progress of the migration, with the differences that wait for a decision.
+    pub async fn migration_status(&self) -> Result<MigrationReport, Error> {
         self.migration(Method::GET, "", &[]).await
     }
 
@@ -101,12 +89,7 @@ impl Client {
         done.map(drop)
     }
 
-    async fn with_source(
-        &self,
-        path: &str,
-        source: &NacosSource,
-        options: &[(&str, &str)],
-    ) -> Result<MigrationPlan, Error> {
+    async fn with_source(&self, path: &str, source: &NacosSource, plain_grpc: bool) -> Result<MigrationPlan, Error> {
         let keep = source.keep_minutes.map(|minutes| minutes.to_string());
         let given = [
             ("user", &source.user),
@@ -118,7 +101,7 @@ impl Client {
             .into_iter()
             .filter_map(|(name, value)| Some((name, value.as_deref()?)));
         let mut form: Vec<_> = given.chain([("from", &*source.from)]).collect();
-        form.extend_from_slice(options);
+        form.extend(plain_grpc.then_some(("plain_grpc", "true")));
         self.migration(Method::POST, path, &form).await
     }
 

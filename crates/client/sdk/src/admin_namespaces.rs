@@ -74,11 +74,7 @@ impl Client {
     /// [`Error`].
     pub async fn namespace_summaries(&self) -> Result<Vec<NamespaceSummary>, Error> {
         let listed: Namespaces = self.get(NAMESPACES, &[]).await?.json()?;
-        let mut counts = match self.config_counts().await {
-            // The server is of an older version, or stores no configurations.
-            Err(Error::Refused { status: 404 | 501, .. }) => Default::default(),
-            counts => counts?.namespaces,
-        };
+        let mut counts = self.config_counts().await?.namespaces;
         let summary = |json: NamespaceJson| NamespaceSummary {
             id: json.id(),
             configurations: counts.remove(&json.id()).unwrap_or(0),

@@ -45,15 +45,12 @@ impl Client {
     }
 
     /// Restores the entries of a snapshot that the cluster does not have, except accounts and switches.
-    ///
-    /// A node before version 0.3.0 treats this call as [`restore`](Self::restore) with `overwrite`. So pass a snapshot that contains only
-    /// the missing entries.
     pub async fn restore_missing(&self, snapshot: Bytes) -> Result<Restored, Error> {
-        let parameters = ["onlyMissing", "overwrite"].map(|name| (name, true.to_string()));
+        let parameters = [("onlyMissing", true.to_string())];
         self.restore_with(snapshot, &parameters).await
     }
 
-    /// As [`restore`](Self::restore) with `overwrite`. Unless `exceed_history` is true, a server from version 0.4.0 on refuses to
+    /// As [`restore`](Self::restore) with `overwrite`. Unless `exceed_history` is true, the server refuses to
     /// replace more configurations than their history can keep.
     pub async fn restore_overwriting(&self, snapshot: Bytes, exceed_history: bool) -> Result<Restored, Error> {
         let parameters =
@@ -80,7 +77,7 @@ impl Client {
         self.restore_with(snapshot, &parameters).await
     }
 
-    /// Lists the restores that run or were interrupted. Servers before version 0.4.0 refuse it with status 404.
+    /// Lists the restores that run or were interrupted.
     pub async fn unfinished_restores(&self) -> Result<Vec<UnfinishedRestore>, Error> {
         self.get(UNFINISHED_RESTORES, &[]).await?.json()
     }

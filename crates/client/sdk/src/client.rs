@@ -18,6 +18,9 @@ use std::time::Duration;
 /// - [`Client::watch`] reports changes of a service. It receives UDP pushes and also polls, in case pushes do not
 ///   arrive.
 ///
+/// Before its first call of an operator to a server, the client asks for the server's version. It fails with [`Error::ServerTooOld`] if
+/// that is older than the previous release.
+///
 /// The client starts no tasks. Both methods only work while the caller polls their futures.
 ///
 /// It uses Nacos's HTTP API v1 for naming, and muster's own API for operators. Types come from `muster_model` and

@@ -1,8 +1,7 @@
 //! The error of all requests.
 
-use crate::error_codes::{self, SentCode};
 use muster_admin_model::sentences;
-use muster_model::ErrorKind;
+use muster_model::{ErrorKind, Release};
 use std::path::PathBuf;
 
 /// Says what is wrong with an address, without a login that somebody has written into it.
@@ -22,9 +21,6 @@ pub enum Error {
     /// The configuration has no server, or one that is not `host:port`.
     #[error("{}", bad_server(.0))]
     BadServer(String),
-    /// Never returned: without certificates in the configuration, the certificate authorities of this machine are trusted.
-    #[error("{0} uses TLS, but there is no certificate authority to verify it")]
-    NoAuthority(String),
     /// The address of a collector of traces is wrong.
     #[error("the collector of traces: {0}")]
     BadCollector(String),
@@ -60,8 +56,22 @@ pub enum Error {
         server: String,
         /// The HTTP status, or the code of Nacos's gRPC protocol, which has the same meaning.
         status: u16,
+        /// The `error_code` of the admin API, such as `config_changed`. Nacos's calls have none.
+        code: Option<String>,
         /// The server's error message.
         message: String,
+    },
+    /// A server has a release that is too old for the calls of operators. The call was not sent.
+    #[error(
+        "{server} runs muster {version}, which is too old for this program: upgrade the cluster to {} or later, or use the \
+         command line or SDK of {version}",
+        Release::PREVIOUS
+    )]
+    ServerTooOld {
+        /// The server that answered.
+        server: String,
+        /// Its version.
+        version: String,
     },
     /// This library does not understand the answer of a server.
     #[error("unexpected answer of {server}: {reason}")]
@@ -88,13 +98,10 @@ impl Error {
     /// The kind of a refusal. Only for muster's own programs: each version adds variants to the enum.
     #[doc(hidden)]
     pub fn kind(&self) -> Option<ErrorKind> {
-        let Error::Refused { server, message, .. } = self else {
-            return None;
-        };
-        match error_codes::recall(server, message) {
-            Some(SentCode::Known(kind)) => Some(kind),
-            Some(SentCode::OfLaterVersion) => None,
-            None => sentences::kind_of(message),
+        match self {
+            Error::Refused { code: Some(code), .. } => ErrorKind::from_code(code),
+            Error::Refused { message, .. } => sentences::kind_of(message),
+            _ => None,
         }
     }
 

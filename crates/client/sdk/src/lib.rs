@@ -77,7 +77,6 @@ mod config_listener;
 mod connect;
 mod discovery;
 mod error;
-mod error_codes;
 mod gzip;
 mod hellos;
 #[cfg(feature = "reqwest")]
@@ -140,7 +139,7 @@ pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuild
 #[doc(hidden)]
 pub use muster_admin_model::sentences;
 pub use muster_admin_model::{
-    Confirmations, answers, approval, configs, details, drains, logins, migration, pods, pushes, refusals, sites,
+    answers, approval, configs, details, drains, logins, migration, pods, pushes, refusals, sites,
 };
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};
@@ -155,7 +154,7 @@ pub use client::Client;
 pub use config::Config;
 pub use connect::Tls;
 pub use naming::{Listed, ServiceRecord};
-pub use oauth_clients::{ChosenSecret, OAuthClientExtras, OAuthClientSettings};
+pub use oauth_clients::{ChosenSecret, OAuthClientSettings};
 pub use servers::AGENT;
 pub use watch::Watch;
 

@@ -1,6 +1,6 @@
 //! Requests that manage OAuth2 clients.
 
-use crate::answers::{OAuthClient, OAuthClientDetails, OAuthSecret};
+use crate::answers::{OAuthClient, OAuthSecret};
 use crate::client::Client;
 use crate::error::Error;
 use crate::servers::{Answer, Repeat};
@@ -34,6 +34,12 @@ pub struct OAuthClientSettings {
     pub rotates_refresh: Option<bool>,
     /// Its public keys, as a JSON Web Key Set. A new client with keys has no secret. An empty text removes the keys.
     pub keys: Option<String>,
+    /// Its only secret, in place of one that the server creates. It replaces all other secrets, and the client's tokens stay valid.
+    pub secret: Option<ChosenSecret>,
+    /// Authorities that are reported to other servers in addition to the client's roles. They grant no permission in the cluster.
+    pub authorities: Option<Vec<String>>,
+    /// Whether it may ask for any scope of other servers.
+    pub any_scope: Option<bool>,
 }
 
 impl OAuthClientSettings {
@@ -53,9 +59,16 @@ impl OAuthClientSettings {
             ),
             ("rotates_refresh", self.rotates_refresh.map(|flag| flag.to_string())),
             ("jwks", self.keys.clone()),
+            ("authorities", joined(&self.authorities, ",")),
+            ("any_scope", self.any_scope.map(|flag| flag.to_string())),
         ];
         let settings = settings.into_iter().filter_map(|(name, value)| Some((name, value?)));
-        [("client_id", id.to_owned())].into_iter().chain(settings).collect()
+        let secret = self.secret.as_ref().map(ChosenSecret::parameter);
+        [("client_id", id.to_owned())]
+            .into_iter()
+            .chain(settings)
+            .chain(secret)
+            .collect()
     }
 }
 
@@ -84,58 +97,17 @@ impl fmt::Debug for ChosenSecret {
     }
 }
 
-/// Further settings of an OAuth2 client, which servers support from version 0.2.0. A field that is `None` keeps its value.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct OAuthClientExtras {
-    /// Its only secret, in place of one that the server creates.
-    pub secret: Option<ChosenSecret>,
-    /// Authorities that are reported to other servers in addition to the client's roles. They grant no permission in the cluster.
-    pub authorities: Option<Vec<String>>,
-    /// Whether it may ask for any scope of other servers.
-    pub any_scope: Option<bool>,
-}
-
-impl OAuthClientExtras {
-    fn parameters(&self) -> Vec<(&'static str, String)> {
-        let extras = [
-            self.secret.as_ref().map(ChosenSecret::parameter),
-            self.authorities.as_ref().map(|names| ("authorities", names.join(","))),
-            self.any_scope.map(|flag| ("any_scope", flag.to_string())),
-        ];
-        extras.into_iter().flatten().collect()
-    }
-}
-
-/// Reads the answer to a request that can contain a secret. An older server ignores that, and creates one.
-fn new_secret(answer: &Answer, is_chosen: bool) -> Result<OAuthSecret, Error> {
-    let created: OAuthSecret = answer.json()?;
-    if is_chosen && created.client_secret.is_some() {
-        return Err(answer.bad("it is too old for chosen secrets, and has given the client another one"));
-    }
-    Ok(created)
-}
-
 impl Client {
-    /// Returns all OAuth2 clients.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn oauth_clients(&self) -> Result<Vec<OAuthClient>, Error> {
-        let details = self.oauth_client_details().await?;
-        Ok(details.into_iter().map(|details| details.client).collect())
-    }
-
     /// Returns all OAuth2 clients with all their settings.
     ///
     /// # Errors
     /// [`Error`].
-    pub async fn oauth_client_details(&self) -> Result<Vec<OAuthClientDetails>, Error> {
+    pub async fn oauth_clients(&self) -> Result<Vec<OAuthClient>, Error> {
         Ok(self.get(CLIENTS, &[]).await?.json::<OAuthClients>()?.clients)
     }
 
-    /// Registers an OAuth2 client, and returns its secret. The secret cannot be read again later. A `public` client and a client with keys
-    /// have no secret.
+    /// Registers an OAuth2 client, and returns its secret. The secret cannot be read again later. Returns no secret for a `public` client, and if
+    /// the settings have keys or a chosen secret.
     ///
     /// # Errors
     /// [`Error`].
@@ -145,25 +117,9 @@ impl Client {
         public: bool,
         settings: &OAuthClientSettings,
     ) -> Result<OAuthSecret, Error> {
-        let extras = OAuthClientExtras::default();
-        self.create_oauth_client_with(id, public, settings, &extras).await
-    }
-
-    /// As [`Client::create_oauth_client`], with further settings. Returns no secret if these settings contain a chosen one.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn create_oauth_client_with(
-        &self,
-        id: &str,
-        public: bool,
-        settings: &OAuthClientSettings,
-        extras: &OAuthClientExtras,
-    ) -> Result<OAuthSecret, Error> {
-        let public = vec![("public", public.to_string())];
-        let parameters = [settings.parameters(id), extras.parameters(), public].concat();
-        let created = self.send_form(Method::POST, CLIENTS, &parameters).await?;
-        new_secret(&created, extras.secret.is_some())
+        let mut parameters = settings.parameters(id);
+        parameters.push(("public", public.to_string()));
+        self.send_form(Method::POST, CLIENTS, &parameters).await?.json()
     }
 
     /// Changes the settings of an OAuth2 client.
@@ -172,25 +128,6 @@ impl Client {
     /// [`Error`].
     pub async fn update_oauth_client(&self, id: &str, settings: &OAuthClientSettings) -> Result<(), Error> {
         let parameters = settings.parameters(id);
-        let updated = self.call(Method::PUT, CLIENTS, &parameters, Repeat::Harmless);
-        updated.await.map(drop)
-    }
-
-    /// As [`Client::update_oauth_client`], with further settings. A chosen secret replaces all other secrets, and the client's tokens stay
-    /// valid.
-    ///
-    /// # Errors
-    /// [`Error`].
-    pub async fn update_oauth_client_with(
-        &self,
-        id: &str,
-        settings: &OAuthClientSettings,
-        extras: &OAuthClientExtras,
-    ) -> Result<(), Error> {
-        if *extras == OAuthClientExtras::default() {
-            return self.update_oauth_client(id, settings).await;
-        }
-        let parameters = [settings.parameters(id), extras.parameters()].concat();
         self.send_form(Method::PUT, CLIENTS, &parameters).await.map(drop)
     }
 
@@ -215,7 +152,7 @@ impl Client {
             ("ends_others", ends_others.to_string()),
             secret.parameter(),
         ];
-        new_secret(&self.send_form(Method::POST, SECRET, &parameters).await?, true).map(drop)
+        self.send_form(Method::POST, SECRET, &parameters).await.map(drop)
     }
 
     /// Sends all parameters in the body, because proxies log the query.

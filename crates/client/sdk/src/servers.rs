@@ -11,9 +11,11 @@ use hyper::http::uri::Authority;
 use hyper::{Method, Request, StatusCode};
 use hyper_util::client::legacy::Client as HyperClient;
 use hyper_util::rt::TokioExecutor;
-use muster_model::ErrorKind;
+use muster_model::{ErrorKind, Release};
 use muster_outbound::explain;
 use muster_wire::WAITED_FOR_LEADER;
+use muster_wire::releases::is_operator_call;
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
@@ -30,6 +32,9 @@ const ANSWER_BYTES_MAX: usize = 256 << 20;
 /// The answer at this path contains all data of a cluster, so it may be as large as a snapshot that a node restores.
 pub(crate) const SNAPSHOT: &str = "/v3/admin/muster/snapshot";
 const SNAPSHOT_BYTES_MAX: usize = u32::MAX as usize;
+
+/// Every release tells its version here, also without a login.
+pub(crate) const SERVER_STATE: &str = "/v1/console/server/state";
 
 /// The most that is read of an answer that only says why a request was refused.
 const REFUSAL_BYTES_MAX: usize = 64 * 1_024;
@@ -82,6 +87,12 @@ impl Answer {
     }
 }
 
+/// The answer at [`SERVER_STATE`].
+#[derive(serde::Deserialize)]
+pub(crate) struct ServerState {
+    pub(crate) version: String,
+}
+
 /// The result of sending a request to one server.
 enum Attempt {
     Answered(StatusCode, Bytes),
@@ -96,9 +107,13 @@ pub(crate) struct Servers {
     addresses: RwLock<Arc<[Address]>>,
     configured: usize,
     learned_at: Mutex<Option<Instant>>,
+    /// The servers whose release is not too old for operators.
+    checked: Mutex<BTreeSet<String>>,
     /// The index of the server that answered last.
     preferred: AtomicUsize,
     prefix: String,
+    /// The time for an answer that needs no work.
+    timeout: Duration,
     /// The header for access control.
     authorization: Option<HeaderValue>,
     http: HyperClient<Connector, Full<Bytes>>,
@@ -123,8 +138,10 @@ impl Servers {
             configured: addresses.len(),
             addresses: RwLock::new(addresses),
             learned_at: Mutex::new(None),
+            checked: Mutex::default(),
             preferred: AtomicUsize::new(0),
             prefix: config.prefix.trim_end_matches('/').to_owned(),
+            timeout: config.timeout,
             authorization,
             http: HyperClient::builder(TokioExecutor::new()).build(connector),
         })
@@ -149,7 +166,11 @@ impl Servers {
             let index = (first + offset) % addresses.len();
             let address = &addresses[index];
             let server = address.text.clone();
-            match self.try_address(address, &call, headers, &mut no_leader).await {
+            let attempt = match self.check_release(address, &call).await? {
+                Some(failed) => failed,
+                None => self.try_address(address, &call, headers, &mut no_leader).await,
+            };
+            match attempt {
                 Attempt::Answered(status, body) if status.is_success() => {
                     self.preferred.store(index, Ordering::Relaxed);
                     return Ok(Answer { server, body });
@@ -169,6 +190,42 @@ impl Servers {
             }
         }
         Err(last_refusal.unwrap_or(Error::Unreachable { tried }))
+    }
+
+    /// Asks a server for its version before the first call of an operator goes there. A node that is too old would ignore parameters,
+    /// and report a success. If the server does not answer, returns that failure, and `call` must not be sent to it.
+    async fn check_release(&self, server: &Address, call: &Call<'_>) -> Result<Option<Attempt>, Error> {
+        let checked = || self.checked.lock().unwrap_or_else(PoisonError::into_inner);
+        if !is_operator_call(call.path, call.method == Method::GET) || checked().contains(&server.text) {
+            return Ok(None);
+        }
+        let question = Call {
+            method: Method::GET,
+            path: SERVER_STATE,
+            parameters: &[],
+            secrets: &[],
+            content: Bytes::new(),
+            repeat: Repeat::Harmless,
+            timeout: call.timeout.min(self.timeout),
+        };
+        let body = match self.try_address(server, &question, &[], &mut None).await {
+            Attempt::NotSent(reason) | Attempt::NoAnswer(reason) => return Ok(Some(Attempt::NotSent(reason))),
+            failed @ Attempt::Answered(status, _)
+                if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS =>
+            {
+                return Ok(Some(failed));
+            }
+            Attempt::Answered(_, body) => body,
+        };
+        // Without a version, the server is not muster, or the prefix is wrong. The answer to the call itself shows that.
+        if let Ok(ServerState { version }) = serde_json::from_slice(&body)
+            && Release::of_version(&version).is_some_and(Release::is_too_old)
+        {
+            let server = server.text.clone();
+            return Err(Error::ServerTooOld { server, version });
+        }
+        checked().insert(server.text.clone());
+        Ok(None)
     }
 
     fn addresses(&self) -> Arc<[Address]> {
@@ -205,6 +262,13 @@ impl Servers {
         let mut tried = Vec::new();
         for address in self.addresses().iter() {
             let server = address.text.clone();
+            if let Some(failed) = self.check_release(address, &call).await? {
+                tried.push(match failed {
+                    Attempt::NotSent(reason) | Attempt::NoAnswer(reason) => format!("{server}: {reason}"),
+                    Attempt::Answered(..) => format!("{server}: not available"),
+                });
+                continue;
+            }
             let exchange = self.send_past_refusals(address, &call);
             match tokio::time::timeout(call.timeout, exchange).await {
                 Ok(Ok(response)) if response.status().is_success() => return Ok((server, response.into_body())),
@@ -370,12 +434,10 @@ fn refusal(server: String, status: StatusCode, body: &[u8]) -> Error {
         Some(message) => message.to_owned(),
         None => text.trim().chars().take(500).collect(),
     };
-    if let Some(code) = json["error_code"].as_str() {
-        crate::error_codes::remember(&server, &message, code);
-    }
     Error::Refused {
         server,
         status: status.as_u16(),
+        code: json["error_code"].as_str().map(str::to_owned),
         message,
     }
 }

@@ -27,7 +27,7 @@ pub(crate) struct ServiceInfo {
     pub(crate) udp: Option<Hello>,
 }
 
-/// The datagram that a subscriber sends to a node, so that its pushes pass NAT. Nacos, and muster before 0.7.0, name none.
+/// The datagram that a subscriber sends to a node, so that its pushes pass NAT. Nacos names none.
 #[derive(Deserialize, Debug)]
 pub(crate) struct Hello {
     pub(crate) host: String,
@@ -35,7 +35,7 @@ pub(crate) struct Hello {
     pub(crate) hello: String,
 }
 
-/// Why a subscriber gets no UDP pushes. Nacos, and muster before 0.6.0, do not say it.
+/// Why a subscriber gets no UDP pushes. Nacos does not say it.
 #[derive(Deserialize, Debug)]
 pub(crate) struct PollOnly {
     pub(crate) message: String,

@@ -25,7 +25,7 @@ const AWAITED_MAX: usize = 16;
 /// A subscription to a service. It only works while the caller waits for [`Watch::next`].
 ///
 /// Each poll renews the subscription at a server, which then pushes changes to this process. If pushes are lost, the
-/// next poll reports the change. From version 0.7.0 on, servers also reach a watch behind NAT, and announce a list that is too
+/// next poll reports the change. muster's servers also reach a watch behind NAT, and announce a list that is too
 /// large for a datagram, which the watch then fetches.
 pub struct Watch {
     client: Client,
@@ -104,7 +104,7 @@ impl Watch {
     }
 
     /// Calls `report` with the server's reason when this watch gets no pushes and only polls, and with `None` when pushes work
-    /// again. Servers before version 0.6.0 give no reason.
+    /// again. Nacos gives no reason.
     #[must_use]
     pub fn on_poll_only(mut self, report: impl Fn(Option<&str>) + Send + Sync + 'static) -> Self {
         self.report_poll_only = Box::new(report);

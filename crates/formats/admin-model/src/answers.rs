@@ -26,11 +26,7 @@ pub struct ClusterStatus {
     pub snapshot_index: u64,
     pub quorum_silent_ms: Option<u64>,
     pub fatal: Option<String>,
-    /// Absent from a node before version 0.2.0.
-    #[serde(default)]
     pub feature_level: Option<FeatureLevel>,
-    /// Absent from a node before version 0.3.0.
-    #[serde(default)]
     pub faults: Vec<Fault>,
     pub quorum: bool,
     pub epoch: u64,
@@ -39,7 +35,6 @@ pub struct ClusterStatus {
     pub ephemeral_instances: u64,
     pub persistent_instances: u64,
     pub responsible_instances: u64,
-    #[serde(default)]
     pub held_instances: u64,
     pub subscriptions: u64,
     pub members: Vec<MemberStatus>,
@@ -85,7 +80,6 @@ pub struct MemberStatus {
     pub skew_ms: Option<i64>,
     pub matched_index: Option<u64>,
     pub version: Option<String>,
-    #[serde(default)]
     pub reasons: Vec<String>,
     pub applied_index: Option<u64>,
     pub lag: Option<u64>,
@@ -93,7 +87,6 @@ pub struct MemberStatus {
     /// The fingerprint of the key of its data folder, or `none`. Null if the member does not tell.
     pub storage_key: Option<String>,
     /// What an operator has to do for the encryption of its data folder.
-    #[serde(default)]
     pub storage_warnings: Vec<String>,
     /// Its open gRPC connections. Null if the member does not tell.
     pub connections: Option<u64>,
@@ -214,7 +207,6 @@ pub struct InstanceDetail {
     pub enabled: bool,
     pub healthy: bool,
     pub metadata: BTreeMap<String, String>,
-    #[serde(default)]
     pub edited: Option<EditedDetail>,
 }
 
@@ -263,9 +255,7 @@ pub struct Explanation {
     pub reason: String,
     pub explanation: String,
     pub lease: Option<Lease>,
-    #[serde(default)]
     pub failed_check: Option<FailedCheck>,
-    #[serde(default)]
     pub members: Vec<AskedMember>,
 }
 
@@ -298,7 +288,6 @@ pub struct Found {
     /// Whether there are more.
     pub cut: bool,
     /// The other members. Instances that only a silent one knows are missing.
-    #[serde(default)]
     pub members: Vec<AskedMember>,
 }
 
@@ -325,9 +314,7 @@ pub struct MemberSubscribers {
     pub newest_ms: u64,
     pub shows: bool,
     pub cut: bool,
-    #[serde(default)]
     pub waiting: u64,
-    #[serde(default)]
     pub polled: bool,
     pub subscribers: Vec<Subscriber>,
 }
@@ -347,7 +334,6 @@ pub struct Subscriber {
     pub connected: bool,
     pub acked_ms: Option<u64>,
     pub failures: u32,
-    #[serde(default)]
     pub last_push: Option<LastPush>,
 }
 
@@ -406,7 +392,6 @@ pub struct Change {
     pub cause: String,
     pub by: Option<String>,
     pub source: Option<String>,
-    #[serde(default)]
     pub told: Option<Told>,
 }
 
@@ -479,15 +464,6 @@ pub struct User {
     pub username: String,
     /// The names of its roles.
     pub roles: Vec<String>,
-}
-
-/// A user, with what servers know from version 0.4.0.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[non_exhaustive]
-pub struct UserDetails {
-    /// What all versions know.
-    #[serde(flatten)]
-    pub user: User,
     /// Only for a person of the LDAP directory: the further roles from groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ldap_roles: Option<Vec<String>>,
@@ -552,7 +528,11 @@ pub struct Permission {
 
 /// An OAuth2 client.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "OAuthClientDetails")
+)]
 pub struct OAuthClient {
     /// Its id.
     pub client_id: String,
@@ -577,35 +557,13 @@ pub struct OAuthClient {
     /// Whether each refresh token can be used once.
     pub rotates_refresh: bool,
     /// Its public keys, as a JSON Web Key Set. Empty: it has none.
-    #[serde(default)]
     pub jwks: String,
-}
-
-/// An OAuth2 client, with the settings that servers have from version 0.2.0.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct OAuthClientDetails {
-    /// The settings that all versions have.
-    #[serde(flatten)]
-    pub client: OAuthClient,
     /// Names that other servers are told beside its roles. They allow nothing in the cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub authorities: Vec<String>,
     /// Whether it may ask for any scope of other servers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub any_scope: bool,
-}
-
-impl OAuthClientDetails {
-    /// Creates it from its fields.
-    pub fn new(client: OAuthClient, authorities: Vec<String>, any_scope: bool) -> Self {
-        Self {
-            client,
-            authorities,
-            any_scope,
-        }
-    }
 }
 
 /// A new secret of an OAuth2 client.
@@ -628,8 +586,6 @@ pub struct MemberReport {
     pub metrics: String,
     /// Why a persistent write that changes nothing has failed at this member.
     pub write_error: Option<String>,
-    /// Absent if the member, or the node that has asked it, has a version before 0.7.0.
-    #[serde(default)]
     pub details: Option<crate::details::NodeDetails>,
 }
 

@@ -41,8 +41,7 @@ pub struct ProtectionPlan {
     pub writers: Vec<RecentWriter>,
     /// The earlier protection with the same pattern.
     pub replaces: Option<ConfigProtection>,
-    /// A sentence for each way around it that stays open. Servers before version 0.6.0 leave it out.
-    #[serde(default)]
+    /// A sentence for each way around it that stays open.
     pub gaps: Vec<String>,
     /// Whether a Nacos is linked. Its changes arrive without a review.
     pub is_linked: bool,

@@ -82,14 +82,6 @@ pub struct ServedConfig {
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-pub struct ConfigPage {
-    pub total: u64,
-    /// Sorted by group and id.
-    pub configs: Vec<ConfigVersion>,
-}
-
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ConfigCounts {
     /// The number of configurations in each namespace that has any.
     pub namespaces: BTreeMap<String, u64>,
@@ -102,20 +94,23 @@ pub struct ConfigCounts {
 pub struct ConfigLimits {
     pub content_bytes_max: u64,
     pub history_bytes_max: u64,
-    /// The most that an import can replace now, so that the history keeps all of it. Servers before version 0.5.0 leave it out.
-    pub history_room: Option<u64>,
-    /// The id of the cluster, by which an export knows where it is from. Needs version 0.5.0 and feature level 5.
+    /// The most that an import can replace now, so that the history keeps all of it.
+    pub history_room: u64,
+    /// The id of the cluster, by which an export knows where it is from. A new cluster has one before its first write.
     pub cluster: Option<String>,
-    /// The setting `naming.relaxed_names`. Servers before version 0.6.0 leave it out.
-    #[serde(default)]
+    /// The setting `naming.relaxed_names`.
     pub relaxed_names: bool,
     /// Always true. The command line of the previous release reads it.
-    #[serde(default)]
     pub level_allows_relaxed_names: bool,
 }
 
+/// The writes of a configuration with their notes.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "AnnotatedHistory")
+)]
 pub struct ConfigHistory {
     /// Always true. The command line of the previous release reads it.
     pub is_kept: bool,
@@ -124,11 +119,24 @@ pub struct ConfigHistory {
 }
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[cfg_attr(
+    feature = "schema",
+    derive(schemars::JsonSchema),
+    schemars(rename = "AnnotatedWrite")
+)]
 pub struct ConfigWrite {
     pub operation: ConfigOperation,
     pub is_current: bool,
     pub written: ConfigVersion,
+    /// Empty if there is none.
+    pub note: String,
+    /// The name of the gray version that it has made the main content.
+    pub promoted: Option<String>,
+    /// The number of the version that it has published again.
+    pub rolled_back_to: Option<u64>,
+    /// For a current gray version, the number of the main content with which it began.
+    pub base: Option<u64>,
+    pub review: Option<ConfigReview>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
@@ -138,27 +146,6 @@ pub enum ConfigOperation {
     Created,
     Updated,
     Removed,
-}
-
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-pub struct ConfigChanged {
-    /// False if everything was as requested already.
-    pub changed: bool,
-}
-
-/// Which clients have the version that they should get.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-pub struct ConfigDelivery {
-    /// The number of clients that listen.
-    pub total: u64,
-    /// The number of those that have their version.
-    pub current: u64,
-    /// The outdated ones first.
-    pub clients: Vec<ConfigClient>,
-    /// The ids of the members whose clients are unknown, each with the reason.
-    pub unreachable: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -186,13 +173,6 @@ pub enum ImportPolicy {
 
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-pub struct ImportPlan {
-    /// One for each configuration, in the order of the request. Nothing is written if one is a conflict or invalid.
-    pub steps: Vec<ImportStep>,
-}
-
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ImportStep {
     /// NAMESPACE/GROUP/ID.
     pub key: String,
@@ -213,7 +193,7 @@ pub enum ImportEffect {
     Invalid,
 }
 
-/// The result of a publication. Servers before version 0.3.0 send only `changed`.
+/// The result of a publication.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[non_exhaustive]
@@ -221,13 +201,10 @@ pub struct ConfigPublication {
     /// False if everything was as requested already.
     pub changed: bool,
     /// That of the published content.
-    #[serde(default)]
     pub md5: String,
     /// Whether a promotion has kept changes of the main content.
-    #[serde(default)]
     pub merged: bool,
     /// The gray versions whose clients do not get it.
-    #[serde(default)]
     pub overridden_by: Vec<GrayRelease>,
     /// The id of the proposal, if the change was proposed and would change anything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -277,7 +254,6 @@ pub struct ListedConfig {
     #[serde(flatten)]
     pub main: ConfigVersion,
     /// Its gray versions, in the order in which their rules are tried.
-    #[serde(default)]
     pub grays: Vec<GrayRelease>,
 }
 
@@ -287,82 +263,28 @@ impl ListedConfig {
     }
 }
 
-/// The writes of a configuration with their notes.
+/// Which clients have one version of a configuration, and why others do not get it.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct AnnotatedHistory {
-    /// Always true. The command line of the previous release reads it.
-    pub is_kept: bool,
-    /// The newest first, without contents.
-    pub writes: Vec<AnnotatedWrite>,
-}
-
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
-pub struct AnnotatedWrite {
-    #[serde(flatten)]
-    pub write: ConfigWrite,
-    /// Empty if there is none.
-    #[serde(default)]
-    pub note: String,
-    /// The name of the gray version that it has made the main content.
-    pub promoted: Option<String>,
-    /// The number of the version that it has published again.
-    pub rolled_back_to: Option<u64>,
-    /// For a current gray version, the number of the main content with which it began.
-    pub base: Option<u64>,
-    pub review: Option<ConfigReview>,
-}
-
-impl From<ConfigWrite> for AnnotatedWrite {
-    fn from(write: ConfigWrite) -> Self {
-        Self {
-            write,
-            note: String::new(),
-            promoted: None,
-            rolled_back_to: None,
-            base: None,
-            review: None,
-        }
-    }
-}
-
-/// Which clients have one version of a configuration, and why others do not get it.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-#[non_exhaustive]
 pub struct VersionDelivery {
-    #[serde(flatten)]
-    pub delivery: ConfigDelivery,
-    /// That of the version, or empty if it does not exist. Servers before version 0.3.0 leave it out.
-    pub md5: Option<String>,
+    /// The number of clients that listen.
+    pub total: u64,
+    /// The number of those that have the version that they should get.
+    pub current: u64,
+    /// The outdated ones first.
+    pub clients: Vec<ConfigClient>,
+    /// The ids of the members whose clients are unknown, each with the reason.
+    pub unreachable: BTreeMap<String, String>,
+    /// That of the version, or empty if it does not exist.
+    pub md5: String,
     /// The number of clients that have its content.
-    #[serde(default)]
     pub having: u64,
     /// The gray versions with another content whose rules are tried first.
-    #[serde(default)]
     pub overrides: Vec<GrayOverride>,
     /// The other sites that may follow it. Their clients are not counted.
-    #[serde(default)]
     pub sites: Vec<String>,
     /// Whether a Nacos is linked. Its clients are not counted.
-    #[serde(default)]
     pub has_linked_nacos: bool,
-}
-
-impl From<ConfigDelivery> for VersionDelivery {
-    fn from(delivery: ConfigDelivery) -> Self {
-        Self {
-            delivery,
-            md5: None,
-            having: 0,
-            has_linked_nacos: false,
-            sites: Vec::new(),
-            overrides: Vec::new(),
-        }
-    }
 }
 
 /// A gray version that keeps clients from another version.
@@ -391,13 +313,10 @@ pub struct ImportReport {
     /// One for each configuration, in the order of the request. Nothing is written if one is a conflict or invalid.
     pub steps: Vec<ImportStep>,
     /// For each key, the gray versions that it has before the import. Their clients get the import only if they are ended.
-    #[serde(default)]
     pub grays: BTreeMap<String, Vec<GrayRelease>>,
     /// The room in the history that the replaced versions need.
-    #[serde(default)]
     pub history_bytes: u64,
-    /// For each key, the revision with which the plan has compared; 0 if there is none. Servers before version 0.5.0 leave it out.
-    #[serde(default)]
+    /// For each key, the revision with which the plan has compared; 0 if there is none.
     pub revisions: BTreeMap<String, u64>,
     /// The id of the proposal, if the change was proposed and would change anything.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,6 +1,6 @@
 //! Answers that only wrap a list or a number. The client library returns their content.
 
-use crate::answers::{AccessEvent, InstanceDetail, MemberSubscribers, OAuthClientDetails};
+use crate::answers::{AccessEvent, InstanceDetail, MemberSubscribers, OAuthClient};
 use serde::{Deserialize, Serialize};
 
 /// The change is made.
@@ -59,5 +59,5 @@ pub struct AccessEvents {
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct OAuthClients {
     /// All of them.
-    pub clients: Vec<OAuthClientDetails>,
+    pub clients: Vec<OAuthClient>,
 }

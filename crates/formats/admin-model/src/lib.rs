@@ -7,7 +7,6 @@
 pub mod answers;
 pub mod approval;
 pub mod configs;
-mod confirmations;
 pub mod details;
 pub mod drains;
 pub mod envelopes;
@@ -20,5 +19,3 @@ pub mod refusals;
 pub mod sentences;
 pub mod sites;
 mod spread;
-
-pub use confirmations::Confirmations;

@@ -116,34 +116,24 @@ pub struct MigrationReport {
     #[serde(flatten)]
     pub status: MigrationStatus,
     /// The differences that the link leaves alone until a person says which side is right.
-    #[serde(default)]
     pub undecided: Vec<Undecided>,
     /// Why the clients of some Nacos servers are unknown. Each text names a server.
-    #[serde(default)]
     pub unknown_servers: Vec<String>,
     /// Whether a server of Nacos answers, or is silent instead of refusing connections.
-    #[serde(default)]
     pub may_run: bool,
     /// The number of people who log in to Nacos through LDAP, and cannot log in to muster because `ldap.url` is not set. The plan names them.
-    #[serde(default)]
     pub ldap_users: usize,
     /// A sentence for each kind of data that muster cannot take over. Its clients need Nacos also when it is safe for all others.
-    #[serde(default)]
     pub left_behind: Vec<String>,
     /// The conflicts that nobody has resolved yet. They are no reason to keep Nacos.
-    #[serde(default)]
     pub conflicts: Vec<Conflict>,
     /// The age of the last comparison of all data.
-    #[serde(default)]
     pub compared_ms_ago: Option<u64>,
     /// How many of the servers with unknown clients are also down for the other servers of Nacos.
-    #[serde(default)]
     pub dead_servers: usize,
     /// Whether Nacos has the key of `access.unsafe_token_secret_file`, and so refuses the tokens that muster issues.
-    #[serde(default)]
     pub has_unsafe_key: bool,
     /// A sentence for each thing that the link cannot see, so that a person has to check it.
-    #[serde(default)]
     pub notes: Vec<String>,
 }
 

@@ -1,27 +1,20 @@
 //! The adapter for errors that arrive as a sentence without a code. They come from:
 //!
-//! - servers before version 0.5.0, and Nacos's calls at any server;
-//! - the status of members, sites and the link, whose released formats have only sentences.
+//! - Nacos's calls;
+//! - the status of members, sites and the link, whose formats have only sentences.
 //!
 //! A new refusal of the admin API needs no row here. A new sentence of a status does.
 
 use muster_model::ErrorKind;
 
-/// Parts of the sentences of the releases. A sentence can quote another one, so the more specific parts come first.
+/// Parts of sentences. A sentence can quote another one, so the more specific parts come first.
 const PARTS: &[(&str, ErrorKind)] = &[
-    ("--exceed-history", ErrorKind::HistoryExceeded),
     ("no memory for more long requests", ErrorKind::NoRequestMemory),
     ("must not be . or ..", ErrorKind::DotsAsName),
     ("the content is blank", ErrorKind::Empty),
     ("bytes, more than", ErrorKind::TooLarge),
     ("the encrypted data key", ErrorKind::InvalidDataKey),
     ("has reached its limit of", ErrorKind::LimitReached),
-    ("have conflicting changes", ErrorKind::MergeConflict),
-    ("what the gray version began with", ErrorKind::MergeBaseUnknown),
-    ("cipher texts cannot be merged", ErrorKind::MergeEncrypted),
-    ("too many lines to be merged", ErrorKind::MergeTooLong),
-    ("gives no valid content", ErrorKind::MergeInvalid),
-    ("nothing is promoted", ErrorKind::MergeConflict),
     ("would replace it by plain text", ErrorKind::ConfigEncrypted),
     ("is a copy: its client uses", ErrorKind::InstanceIsCopy),
     ("change it at its home", ErrorKind::ConfigReadOnly),
@@ -134,7 +127,7 @@ pub fn mentions_unusable_member(sentence: &str, id: u64) -> bool {
     sentence.contains(&format!("cannot use member {id} "))
 }
 
-/// Whether a connection has failed because of TLS. The released `Unreachable` of the SDK has only a sentence for each server.
+/// Whether a connection has failed because of TLS. `Unreachable` of the SDK has only a sentence for each server.
 pub fn mentions_tls(sentence: &str) -> bool {
     sentence.contains("TLS") || sentence.contains("certificate")
 }

@@ -8,7 +8,7 @@ use muster_runtime::files::{self, Existing, Readers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-/// Hidden, so that older releases do not take it for a configuration.
+/// Hidden, so that an import does not take it for a configuration.
 pub const BASELINE_FILE: &str = ".baseline";
 const FOLDER_ID_BYTES_MAX: usize = 32;
 const HEADER: &str = "# Written by `muster config export`. Commit it with the other files.\nformat 1\n";

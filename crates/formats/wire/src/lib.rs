@@ -31,6 +31,7 @@ pub mod naming_errors;
 mod parameter;
 mod protection;
 mod refusal;
+pub mod releases;
 #[cfg(feature = "schema")]
 pub mod schema;
 mod selector;

@@ -200,6 +200,7 @@ mod tests {
         let refused = |status| Error::Refused {
             server: "127.0.0.1:8848".to_owned(),
             status,
+            code: None,
             message: String::new(),
         };
         assert!(NodeState::of(1, Process::Running, Err(refused(403))).ready);

@@ -1,6 +1,6 @@
 //! Exports of configurations that are edited, imported and replaced while the cluster changes.
 
-use crate::configs::{expect, run, without_route};
+use crate::configs::{expect, run};
 use crate::process::{Process, muster};
 use std::fs;
 
@@ -144,38 +144,6 @@ fn an_unedited_file_undoes_neither_a_rollback_nor_the_import_of_another_folder()
 }
 
 #[test]
-fn an_export_through_an_older_node_leaves_no_outdated_baseline() {
-    let mut node = exported();
-    set(&node, "pay", "changed");
-    let upgraded = node.http.clone();
-    node.http = without_route(&node, "configs/limits");
-    run(&node, "config export git", true);
-    node.http = upgraded;
-    edit(&node, "pay", "edited");
-    expect(
-        &node,
-        &[
-            (IMPORT, true, "an export of an older server"),
-            ("config get pay", true, "edited"),
-        ],
-    );
-}
-
-#[test]
-fn an_older_node_holds_files_back_only_if_it_has_an_exported_version() {
-    let (own, other) = (exported(), Process::start(&[]));
-    let import = format!(
-        "config import {} --policy overwrite",
-        own.data_dir().join("git").display()
-    );
-    for (node, succeeds, part) in &mut [(own, false, "1 to skip"), (other, true, "1 created, 1 updated")] {
-        set(node, "pay", "changed");
-        node.http = without_route(node, "configs/limits");
-        expect(node, &[(&import, *succeeds, part)]);
-    }
-}
-
-#[test]
 fn the_namespace_of_a_context_moves_only_files_that_name_none() {
     const UNCLEAR: &str = "the files are from the namespace public";
     let node = exported();
@@ -226,7 +194,7 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
 fn an_unedited_export_is_replaced_although_the_history_has_dropped_its_contents() {
     let node = exported();
     run(&node, "config export nightly.zip", true);
-    // Earlier releases wrote no baseline and no comment.
+    // Without a baseline or a stamp, nothing shows that an export is unedited and from this cluster.
     run(&node, "config export old", true);
     fs::remove_file(node.data_dir().join("old/.baseline")).unwrap();
     let zip = fs::read(node.data_dir().join("nightly.zip")).unwrap();
@@ -252,16 +220,11 @@ fn an_unedited_export_is_replaced_although_the_history_has_dropped_its_contents(
             ("config get pay --version 1", false, "the history has dropped it"),
             ("config export edited.zip", false, "--overwrite"),
             ("config export nightly.zip", true, "exported 2"),
-            ("config export old.zip", true, "exported 2"),
+            ("config export old.zip", false, "--overwrite"),
+            ("config export old", false, "--overwrite"),
             ("config export git", true, "exported 2"),
         ],
     );
-    let printed = run(&node, "config export old", true);
-    let kept = printed
-        .split_whitespace()
-        .find(|word| word.contains(".replaced-"))
-        .unwrap();
-    assert_eq!(fs::read_to_string(node.data_dir().join(kept)).unwrap(), "exported");
 }
 
 #[test]

@@ -468,50 +468,6 @@ fn neither_a_restore_nor_muster_import_replaces_more_than_the_history_keeps_unas
     );
 }
 
-/// Forwards connections to `node`, which then lacks a route as older releases do. Returns its address.
-pub(crate) fn without_route(node: &Process, route: &'static str) -> String {
-    use std::io::{Read, Write};
-    use std::net::{TcpListener, TcpStream};
-    let (listener, target) = (TcpListener::bind("127.0.0.1:0").unwrap(), node.http.clone());
-    let address = listener.local_addr().unwrap().to_string();
-    std::thread::spawn(move || {
-        for mut client in listener.incoming().map_while(Result::ok) {
-            let mut server = TcpStream::connect(&target).unwrap();
-            let (mut answers, mut back) = (server.try_clone().unwrap(), client.try_clone().unwrap());
-            std::thread::spawn(move || std::io::copy(&mut answers, &mut back));
-            std::thread::spawn(move || {
-                let mut bytes = [0; 8_192];
-                while let Ok(length @ 1..) = client.read(&mut bytes) {
-                    let request = String::from_utf8_lossy(&bytes[..length]).replace(route, "config/none");
-                    server.write_all(request.as_bytes()).unwrap();
-                }
-            });
-        }
-    });
-    address
-}
-
-#[test]
-fn a_rollback_at_a_server_without_its_route_writes_the_same_steps() {
-    let mut node = Process::start(&[]);
-    node.http = without_route(&node, "config/undo");
-    expect(
-        &node,
-        &[
-            ("config set a --content one", true, "published"),
-            ("config set a --content bad --percent 10", true, "published"),
-            ("config rollback a", true, "rollout (10 %) ends"),
-            ("config end a", false, "no gray version"),
-            ("config rollback a 2", true, "all other clients keep version 1"),
-            ("config promote a", true, "+bad"),
-            ("config rollback a", true, "gets each step as a change of its own"),
-            ("config get a", true, "one"),
-            ("config status a", true, "10 %"),
-            ("config promote a", true, "+bad"),
-        ],
-    );
-}
-
 #[test]
 fn a_rollback_ends_no_gray_version_that_it_is_to_keep_and_deletes_only_on_request() {
     expect(

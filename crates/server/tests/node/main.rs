@@ -24,6 +24,7 @@ mod names;
 mod open_files;
 mod papers;
 mod process;
+mod releases;
 mod reload;
 mod settings;
 mod sidecars;

@@ -4,7 +4,7 @@
 {{- $settings := .settings }}
 {{- $https := .https }}
 {{- $choosesListen := eq (get $settings "MUSTER_LISTEN" | toString) "0.0.0.0:8848" }}
-# Otherwise Kubernetes sets variables such as MUSTER_PORT, with which versions before 0.6.0 refuse to start.
+# Otherwise Kubernetes sets variables such as MUSTER_PORT, which look like settings.
 enableServiceLinks: false
 {{- if or .Values.scaling (include "muster.podsMode" .) }}
 serviceAccountName: {{ $name }}

@@ -3,7 +3,7 @@
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
-use muster_admin_model::answers::{self, OAuthClientDetails, OAuthSecret};
+use muster_admin_model::answers::{self, OAuthSecret};
 use muster_admin_model::envelopes::{DONE, Done, OAuthClients};
 use muster_auth::{ChosenSecret, OAuthClient, OAuthClientEdit};
 use muster_http::extract::{Caller, Params, RawParams};
@@ -91,8 +91,8 @@ pub(super) async fn list(State(admin): State<Arc<Admin>>, caller: Caller) -> Res
     Ok(Json(OAuthClients { clients }))
 }
 
-fn row(client: OAuthClient) -> OAuthClientDetails {
-    let shown = answers::OAuthClient {
+fn row(client: OAuthClient) -> answers::OAuthClient {
+    answers::OAuthClient {
         client_id: client.id,
         roles: client.roles,
         scope: client.scopes.join(" "),
@@ -105,8 +105,9 @@ fn row(client: OAuthClient) -> OAuthClientDetails {
         refresh_seconds: client.refresh_ttl.as_secs(),
         rotates_refresh: client.rotates_refresh,
         jwks: client.keys,
-    };
-    OAuthClientDetails::new(shown, client.authorities, client.any_scope)
+        authorities: client.authorities,
+        any_scope: client.any_scope,
+    }
 }
 
 fn edit(settings: Settings, secret: Option<ChosenSecret>, form: &Form<'_>) -> OAuthClientEdit {

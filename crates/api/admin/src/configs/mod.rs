@@ -155,7 +155,7 @@ fn direct_routes() -> Routes<Admin> {
         )
 }
 
-/// These are routes of their own, because an older node would ignore a parameter, and publish.
+/// These are routes of their own, because a proposal needs only the permission to read.
 fn proposing_routes() -> Routes<Admin> {
     Routes::new()
         .route(

@@ -6,9 +6,8 @@ use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use muster_admin_model::configs::{
-    AnnotatedHistory, AnnotatedWrite, BATCH_MAX, ConfigClient, ConfigCounts, ConfigDelivery, ConfigLimits,
-    ConfigListing, ConfigOperation, ConfigValue, ConfigVersion, ConfigWrite, GrayOverride, GrayRelease, ListedConfig,
-    ServedConfig, VersionDelivery,
+    BATCH_MAX, ConfigClient, ConfigCounts, ConfigHistory, ConfigLimits, ConfigListing, ConfigOperation, ConfigValue,
+    ConfigVersion, ConfigWrite, GrayOverride, GrayRelease, ListedConfig, ServedConfig, VersionDelivery,
 };
 use muster_config::{Cause, Client, Entry, Gray, Operation, Search, Store, Version};
 use muster_http::extract::{Caller, Params, RawParams};
@@ -103,7 +102,7 @@ pub(crate) async fn limits(State(admin): State<Arc<Admin>>) -> Result<Json<Confi
     let (own, mut limits) = (admin.configs.limits(), ConfigLimits::default());
     limits.content_bytes_max = own.content_bytes_max as u64;
     limits.history_bytes_max = own.history_bytes_max as u64;
-    limits.history_room = Some(admin.configs.history_room());
+    limits.history_room = admin.configs.history_room();
     limits.relaxed_names = own.relaxed_names;
     limits.level_allows_relaxed_names = true;
     limits.cluster = admin.configs.cluster_id();
@@ -128,34 +127,36 @@ pub(crate) async fn history(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Key(key): Key,
-) -> Result<Json<AnnotatedHistory>, Failure> {
-    let store = &admin.configs;
-    let write = |version: &Version| ConfigWrite {
-        operation: match version.operation {
-            Operation::Created => ConfigOperation::Created,
-            Operation::Updated => ConfigOperation::Updated,
-            Operation::Removed => ConfigOperation::Removed,
-        },
-        is_current: version.is_current,
-        written: version_of(&key, &version.entry, false),
+) -> Result<Json<ConfigHistory>, Failure> {
+    let versions = admin.configs.history(&caller, &key)?;
+    let write = |version: &Version| {
+        let (promoted, rolled_back_to) = match &version.entry.cause {
+            Cause::Published => (None, None),
+            Cause::Promoted(name) => (Some(name.clone()), None),
+            Cause::RolledBack(number) => (None, Some(*number)),
+        };
+        let base = version
+            .is_current
+            .then(|| Store::base_version(&versions, &version.entry));
+        ConfigWrite {
+            operation: match version.operation {
+                Operation::Created => ConfigOperation::Created,
+                Operation::Updated => ConfigOperation::Updated,
+                Operation::Removed => ConfigOperation::Removed,
+            },
+            is_current: version.is_current,
+            written: version_of(&key, &version.entry, false),
+            note: version.entry.note.clone(),
+            promoted,
+            rolled_back_to,
+            base: base.flatten(),
+            review: version.entry.review.as_ref().map(review_of),
+        }
     };
-    let (versions, mut history) = (store.history(&caller, &key)?, AnnotatedHistory::default());
-    history.is_kept = true;
-    for version in &versions {
-        let mut write = AnnotatedWrite::from(write(version));
-        write.note.clone_from(&version.entry.note);
-        write.review = version.entry.review.as_ref().map(review_of);
-        match &version.entry.cause {
-            Cause::Published => {}
-            Cause::Promoted(name) => write.promoted = Some(name.clone()),
-            Cause::RolledBack(number) => write.rolled_back_to = Some(*number),
-        }
-        if version.is_current {
-            write.base = Store::base_version(&versions, &version.entry);
-        }
-        history.writes.push(write);
-    }
-    Ok(Json(history))
+    Ok(Json(ConfigHistory {
+        is_kept: true,
+        writes: versions.iter().map(write).collect(),
+    }))
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -218,19 +219,20 @@ pub(crate) async fn clients(
         gray: listening.gray,
     });
     let unreachable = found.unreachable.into_iter();
-    let mut delivery = VersionDelivery::from(ConfigDelivery {
+    Ok(Json(VersionDelivery {
         total,
         current,
         clients: clients.collect(),
         unreachable: unreachable.map(|(id, reason)| (id.to_string(), reason)).collect(),
-    });
-    delivery.md5 = Some(version.map(|version| version.md5.clone()).unwrap_or_default());
-    (delivery.having, delivery.overrides) = (having as u64, overrides);
-    delivery.has_linked_nacos = admin.naming.is_linked();
-    if gray_name.is_none() {
-        delivery.sites = admin.sites.readers_of(&key);
-    }
-    Ok(Json(delivery))
+        md5: version.map(|version| version.md5.clone()).unwrap_or_default(),
+        having: having as u64,
+        overrides,
+        sites: match gray_name {
+            None => admin.sites.readers_of(&key),
+            Some(_) => Vec::new(),
+        },
+        has_linked_nacos: admin.naming.is_linked(),
+    }))
 }
 
 fn override_of((gray, clients): (Gray, Vec<&Client>)) -> GrayOverride {

@@ -17,8 +17,9 @@ use muster_config::{
 };
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
-use muster_model::{ConfigKey, Resource};
-use muster_wire::{Library, Refusal};
+use muster_model::{ConfigKey, Release, Resource};
+use muster_wire::Refusal;
+use muster_wire::releases::release_of_sdk;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
@@ -232,7 +233,6 @@ impl Undo {
             return Err(Refusal::Text("keepGray and toAll exclude each other".to_owned()));
         }
         if self.keep_gray {
-            // The command also sends a `version`, for servers that do not know `keepGray`.
             return Ok(RollbackTarget::PreviousMain);
         }
         match (self.version, self.to_all) {
@@ -285,14 +285,10 @@ pub(crate) async fn undo<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
     mut caller: Caller,
     Key(key): Key,
-    Params(mut undo): Params<Undo>,
+    Params(undo): Params<Undo>,
     Params(note): Params<Note>,
     Params(consent): Params<Consent>,
-    headers: HeaderMap,
 ) -> PublishResponse {
-    // Such a caller has already told its user that the configuration is deleted.
-    let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok());
-    undo.delete |= Library::of(agent.unwrap_or_default()).expects_undo_to_delete;
     let store = note.store::<PROPOSES>(&admin, &mut caller, consent).await?;
     store.check_write(&caller, &key)?;
     let target = undo.target()?;
@@ -398,8 +394,19 @@ pub(crate) struct Import {
     policy: ImportPolicy,
     /// only return the plan; an item of the real import can name its revision from the plan in the field revision
     dry_run: bool,
-    /// refuse to replace more than the history keeps; the value is the sum of history_bytes of the earlier requests of this import
+    /// also replace more than the history keeps
+    exceed_history: bool,
+    /// the sum of history_bytes of the earlier requests of this import
     history_bytes_used: Option<u64>,
+}
+
+impl Import {
+    /// The command line of the previous release sends `--exceed-history` by leaving out `historyBytesUsed`.
+    fn may_exceed_history(&self, headers: &HeaderMap) -> bool {
+        let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok());
+        let is_previous_release = agent.and_then(release_of_sdk) == Some(Release::PREVIOUS);
+        self.exceed_history || is_previous_release && self.history_bytes_used.is_none()
+    }
 }
 
 /// A `ConfigItem` with its condition.
@@ -409,7 +416,7 @@ struct ImportItem {
     namespace: String,
     group: String,
     id: String,
-    /// Servers that ignore `revision` do not know the second name. So a caller who relies on the revision can make them refuse.
+    /// The command line of the previous release sends the second name for `--policy add-keys`.
     #[serde(alias = "replacement")]
     value: ConfigValue,
     /// From the `revisions` of a dry run.
@@ -422,6 +429,7 @@ pub(crate) async fn import<const PROPOSES: bool>(
     Params(import): Params<Import>,
     Params(note): Params<Note>,
     Params(consent): Params<Consent>,
+    headers: HeaderMap,
     body: Bytes,
 ) -> Result<Json<ImportReport>, Failure> {
     check_before_parsing::<PROPOSES>(&admin, &caller, Resource::AnyConfig(None))?;
@@ -439,8 +447,7 @@ pub(crate) async fn import<const PROPOSES: bool>(
         ImportPolicy::Overwrite => Policy::Overwrite,
     };
     let options = WriteOptions {
-        // The command of version 0.3.0 checks the history itself, and does not say whether its user has allowed to exceed it.
-        exceeds_history: import.history_bytes_used.is_none(),
+        exceeds_history: import.may_exceed_history(&headers),
         history_bytes_used: import.history_bytes_used.unwrap_or(0),
         ..consent.into()
     };

@@ -27,8 +27,6 @@ pub(super) async fn set_password(call: &Call<'_>) -> Result<&'static str, Failur
     let (name, password) = (USERNAME.value(&call.form)?, NEW_PASSWORD.value(&call.form)?);
     let old_logins = match END_LOGINS.truth(&call.form)? {
         Some(true) => OldLogins::End,
-        // Such a caller tells its user that all tokens are revoked.
-        _ if call.library().expects_logins_to_end => OldLogins::End,
         Some(false) | None => OldLogins::EndIfChanged,
     };
     call.auth

@@ -101,7 +101,7 @@ pub(super) struct ClientConfig<'a> {
 pub(super) fn v3_client_get(call: &Call<'_>) -> Result<Reply, Failure> {
     let key = V3.key(call)?;
     let Some(entry) = call.api.configs.query_as(&call.context, &key, &client(call))? else {
-        // Only here, because the data of an older release can have such names.
+        // Only here, because stored data can have such names.
         muster_config::check_key(&key)?;
         let code = Code::ResourceNotFound;
         return Ok(Reply::json(

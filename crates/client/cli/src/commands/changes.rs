@@ -114,7 +114,7 @@ async fn follow_forever(query: &ChangesQuery<'_>, output: &mut Output) -> anyhow
             },
         };
         // A refused request fails again. Other errors may go away.
-        if let Error::Refused { status: 400..=499, .. } = error {
+        if let Error::Refused { status: 400..=499, .. } | Error::ServerTooOld { .. } = error {
             return Err(error.into());
         }
         note(format_args!("{error}; trying again"));

@@ -120,7 +120,7 @@ pub(crate) fn run(command: ContextCommand, output: &mut Output) -> anyhow::Resul
 
 /// Changes a context. If that leads it to another cluster, it gets the last login there in place of its own.
 fn change(name: &str, edit: impl FnOnce(&mut Contexts) -> anyhow::Result<String>) -> anyhow::Result<String> {
-    // Moves a token of version 0.4.0 out of the context, while that still tells its cluster.
+    // Moves a token in the old format out of the context, while that still tells its cluster.
     Logins::update(|_| {})?;
     let (before, done, after) = Contexts::update(|contexts| {
         let before = contexts.all.get(name).cloned();

@@ -6,8 +6,8 @@ use crate::password;
 use anyhow::ensure;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
-use muster_sdk::answers::{OAuthClientDetails, OAuthSecret};
-use muster_sdk::{ChosenSecret, Client, OAuthClientExtras, OAuthClientSettings};
+use muster_sdk::answers::{OAuthClient, OAuthSecret};
+use muster_sdk::{ChosenSecret, Client, OAuthClientSettings};
 use std::path::{Path, PathBuf};
 
 #[derive(Clone, Debug, Subcommand)]
@@ -106,17 +106,17 @@ fn lower_case(text: &str) -> Result<String, String> {
 pub(crate) async fn run(command: ClientCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     match command {
         ClientCommand::Create { id, public, settings } => {
-            let (extras, settings) = (to_extras(&settings)?, to_settings(settings)?);
-            let created = client.create_oauth_client_with(&id, public, &settings, &extras).await?;
+            let settings = to_settings(settings)?;
+            let created = client.create_oauth_client(&id, public, &settings).await?;
             report(&format!("registered client {id}"), &created, output)
         }
         ClientCommand::Update { id, settings } => {
-            let (extras, settings) = (to_extras(&settings)?, to_settings(settings)?);
+            let settings = to_settings(settings)?;
             ensure!(
-                settings != OAuthClientSettings::default() || extras != OAuthClientExtras::default(),
+                settings != OAuthClientSettings::default(),
                 "nothing to change: name a setting, such as --role"
             );
-            client.update_oauth_client_with(&id, &settings, &extras).await?;
+            client.update_oauth_client(&id, &settings).await?;
             output.done(&format!("changed client {id}"))
         }
         ClientCommand::Secret {
@@ -153,7 +153,7 @@ pub(crate) async fn run(command: ClientCommand, client: &Client, output: &mut Ou
                 "TOKENS LAST",
                 "AUTHORITIES",
             ];
-            list(&header, &client.oauth_client_details().await?, row, output)
+            list(&header, &client.oauth_clients().await?, row, output)
         }
     }
 }
@@ -171,15 +171,10 @@ fn to_settings(settings: ClientSettingsArgs) -> anyhow::Result<OAuthClientSettin
         refresh_seconds: settings.refresh_seconds,
         rotates_refresh: settings.rotate_refresh,
         keys: settings.keys.as_ref().map(muster_text::read_lines).transpose()?,
+        secret: settings.secret_file.as_deref().map(read_secret).transpose()?,
+        authorities: given(settings.authorities),
+        any_scope: settings.any_scope,
     })
-}
-
-fn to_extras(settings: &ClientSettingsArgs) -> anyhow::Result<OAuthClientExtras> {
-    let mut extras = OAuthClientExtras::default();
-    extras.secret = settings.secret_file.as_deref().map(read_secret).transpose()?;
-    extras.authorities = Some(settings.authorities.clone()).filter(|names| !names.is_empty());
-    extras.any_scope = settings.any_scope;
-    Ok(extras)
 }
 
 fn read_secret(file: &Path) -> anyhow::Result<ChosenSecret> {
@@ -196,8 +191,7 @@ fn report(done: &str, secret: &OAuthSecret, output: &mut Output) -> anyhow::Resu
     }
 }
 
-fn row(details: &OAuthClientDetails) -> Vec<String> {
-    let held = &details.client;
+fn row(held: &OAuthClient) -> Vec<String> {
     vec![
         held.client_id.clone(),
         held.roles.join(","),
@@ -205,6 +199,6 @@ fn row(details: &OAuthClientDetails) -> Vec<String> {
         held.audience.clone(),
         held.grant_types.join(" "),
         format!("{} s", held.token_seconds),
-        details.authorities.join(","),
+        held.authorities.join(","),
     ]
 }

@@ -73,7 +73,7 @@ pub(crate) async fn run(
         }
         ServiceCommand::Subscribers { service } => {
             let service = named(&service).await?;
-            let states = client.subscriber_states(&service).await?;
+            let states = client.subscribers(&service).await?;
             output.show(states.members.as_slice(), |_, output| subscribers(&states, output))?;
             if states.members.iter().all(|member| member.subscribers.is_empty()) {
                 note_if_elsewhere(&service, connection, client).await;

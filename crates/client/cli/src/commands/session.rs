@@ -10,6 +10,7 @@ use crate::tokens::{self, Claims, Login, Logins};
 use anyhow::{Context as _, ensure};
 use muster_runtime::Clock;
 use muster_sdk::Client;
+use muster_sdk::answers::Identity;
 use serde_json::json;
 use std::io::{self, IsTerminal};
 
@@ -163,7 +164,7 @@ async fn check_issuer(connection: &Connection, token: &str, copies: &[Login]) ->
         return Ok(());
     }
 
-    // Earlier releases stored no prefix, and one address can lead to several clusters. An expired token is refused by all of them.
+    // A login in an old format has no prefix, and one address can lead to several clusters. An expired token is refused by all of them.
     let may_be_other_cluster = for_this_address.iter().any(|it| !it.is_prefix_known);
     let is_unexpired = Claims::of(token).is_some_and(|it| it.ends_ms() > Clock::system().wall_ms());
     if may_be_other_cluster && is_unexpired {
@@ -196,50 +197,39 @@ pub(crate) async fn logout(connection: &Connection, client: &Client, output: &mu
     if !others.is_empty() {
         note(format!("these contexts have had the same login: {}", others.join(", ")));
     }
-    const STAYS: &str = "the token is no longer stored, but it stays valid until it expires";
     match ended {
         Ok(()) => {}
         // It has ended already.
         Err(error) if error.is_denied() => {}
-        Err(error) if error.is_not_found() => note(format!("{STAYS}, because the server has a version before 0.4.0")),
-        Err(error) => return Err(error).context(STAYS),
+        Err(error) => return Err(error).context("the token is no longer stored, but it stays valid until it expires"),
     }
     output.done(&format!("logged out of {servers}"))
 }
 
 pub(crate) async fn whoami(connection: &Connection, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let claims = connection.token().as_deref().and_then(Claims::of);
-    let (principal, is_admin, mode) = match client.identity().await {
-        Ok(it) => (it.principal, Some(it.is_admin), Some(it.access_mode)),
-        // A server before version 0.4.0 only shows whether it lets the token in.
-        Err(error) if error.is_not_found() => {
-            client.metrics().await?;
-            let principal = claims
-                .as_ref()
-                .map_or("anonymous".to_owned(), |it| format!("user:{}", it.sub));
-            (principal, None, None)
-        }
-        Err(error) => return Err(error.into()),
-    };
+    let Identity {
+        principal,
+        is_admin,
+        access_mode,
+        ..
+    } = client.identity().await?;
     let (ends_ms, context) = (claims.as_ref().map(Claims::ends_ms), connection.context());
     let sources = connection.sources;
     let login_source = sources.login.map(|source| source.name);
     let result = json!({
-        "principal": principal, "is_admin": is_admin, "login_ends_ms": ends_ms, "access_mode": mode, "context": context,
+        "principal": principal, "is_admin": is_admin, "login_ends_ms": ends_ms, "access_mode": access_mode, "context": context,
         "servers": connection.server, "namespace": connection.namespace.as_str(), "prefix": connection.prefix,
         "sources": {"cluster": sources.cluster.name, "login": login_source, "namespace": sources.namespace.name},
     });
     let minutes = ends_ms.map(|ms| ms.saturating_sub(Clock::system().wall_ms()) / 60_000);
     let rows = [
-        (
-            "who",
-            principal + if is_admin == Some(true) { " (administrator)" } else { "" },
-        ),
+        ("who", principal + if is_admin { " (administrator)" } else { "" }),
         (
             "login ends",
             or_dash(minutes.map(|minutes| format!("in {}", counted(minutes, "minute")))),
         ),
-        ("access mode", or_dash(mode)),
+        ("access mode", access_mode),
         ("context", or_dash(context)),
         ("servers", connection.cluster()),
         ("namespace", connection.namespace.to_string()),

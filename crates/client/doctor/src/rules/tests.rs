@@ -45,7 +45,7 @@ fn node(id: u64, change: impl FnOnce(&mut NodeReport)) -> Node {
         "leader": 1, "initialized": true, "last_log_index": 1, "committed_index": 1, "applied_index": 1,
         "snapshot_index": 1, "quorum_silent_ms": null, "fatal": null, "quorum": true, "epoch": 1, "digest": "0",
         "services": 1, "ephemeral_instances": 1, "persistent_instances": 1, "responsible_instances": 1,
-        "held_instances": 0, "subscriptions": 1, "members": [],
+        "held_instances": 0, "faults": [], "subscriptions": 1, "members": [],
     });
     let mut told = NodeReport {
         status: serde_json::from_value(status).unwrap(),
@@ -205,6 +205,7 @@ fn without_a_majority_that_has_data_the_only_copy_and_the_way_out_are_named() {
     let member = |id: u64| {
         let member = json!({
             "id": id, "client_address": "a:1", "peer_address": "a:2", "role": "unknown", "voter": true, "alive": false, "ready": false,
+            "reasons": [], "storage_warnings": [],
         });
         serde_json::from_value(member).unwrap()
     };
@@ -406,7 +407,7 @@ fn members_that_do_not_answer_are_named_before_the_missing_leader() {
 }
 
 fn members(ids: std::ops::RangeInclusive<u64>) -> Vec<MemberStatus> {
-    let member = |id: u64| json!({ "id": id, "client_address": "a:1", "peer_address": "a:2", "role": "unknown", "voter": true, "alive": true, "ready": true });
+    let member = |id: u64| json!({ "id": id, "client_address": "a:1", "peer_address": "a:2", "role": "unknown", "voter": true, "alive": true, "ready": true, "reasons": [], "storage_warnings": [] });
     ids.map(|id| serde_json::from_value(member(id)).unwrap()).collect()
 }
 

@@ -119,7 +119,7 @@ fn patience(own: Option<Duration>, blockers: &[Blocker], elapsed: Duration) -> D
     blockers.iter().map(needed).max().unwrap_or(WAIT)
 }
 
-async fn confirmed_within(mut drain: Drain, own: Option<Duration>) -> Drained {
+async fn confirmed_within(drain: Drain, own: Option<Duration>) -> Drained {
     let (begun, mut wait) = (Instant::now(), patience(own, &[], Duration::ZERO));
     let mut missing = Vec::new();
     // The first request does not wait, so that even a short `drain_wait` tells what is missing.

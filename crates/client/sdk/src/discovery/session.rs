@@ -63,6 +63,7 @@ impl Failure {
             server,
             // Codes of Nacos that are no HTTP status are below 65,536 or negative.
             status: code.unsigned_abs().try_into().unwrap_or(500),
+            code: None,
             message,
         }
     }

@@ -7,7 +7,9 @@ mod moves;
 #[cfg(test)]
 mod tests;
 
+use crate::releases::release_of_sdk;
 pub use moves::Moves;
+use muster_model::Release;
 
 /// The largest UDP payload over IPv4: 65,535 bytes without the IP and UDP headers.
 pub const DATAGRAM_BYTES_MAX: usize = 65_507;
@@ -97,12 +99,6 @@ pub struct Library {
     /// Chooses the server for deltas apart from the server for renewals.
     pub fetches_deltas_apart: bool,
 
-    // The admin API
-    /// Expects an undo to delete a configuration that the last change has created again, and has no parameter to say so.
-    pub expects_undo_to_delete: bool,
-    /// Expects all logins of a user to end when it sets the same password again, and has no parameter to say so.
-    pub expects_logins_to_end: bool,
-
     // All HTTP APIs
     /// Has 3 s for all attempts of a write together, so it tries another node only after a quick refusal.
     pub needs_quick_refusal: bool,
@@ -151,8 +147,6 @@ const UNKNOWN: Library = Library {
     needs_nacos_2_lists: false,
     retries_renewals: false,
     fetches_deltas_apart: false,
-    expects_undo_to_delete: false,
-    expects_logins_to_end: false,
     needs_quick_refusal: false,
     after_misdirected: AfterMisdirected::Unknown,
 };
@@ -246,17 +240,8 @@ const HYPERF: Library = Library {
     ..NACOS
 };
 
-const MUSTER_BEFORE_0_6: [&str; 5] = [
-    "muster-sdk:v0.1.",
-    "muster-sdk:v0.2.",
-    "muster-sdk:v0.3.",
-    "muster-sdk:v0.4.",
-    "muster-sdk:v0.5.",
-];
-
 const MUSTER: Library = Library {
-    expects_logins_to_end: true,
-    after_misdirected: AfterMisdirected::GivesUp,
+    after_misdirected: AfterMisdirected::Repeats,
     renews_on_time: true,
     needs_grouped_names: true,
     needs_exact_timeout: true,
@@ -318,16 +303,12 @@ impl Library {
             },
             _ if begins("Nacos-Java-Client") && is_version_1_or_later(agent) => &JAVA,
             _ if begins("Nacos-Java-Client") => &JAVA_BEFORE_1,
-            _ if begins("muster-sdk:v0.4.") => &Self {
-                expects_undo_to_delete: true,
+            // With 421, the login of such an application would fail for good.
+            _ if release_of_sdk(agent).is_some_and(|it| Some(it) < Release::of_version("0.6.0")) => &Self {
+                after_misdirected: AfterMisdirected::GivesUp,
                 ..MUSTER
             },
-            _ if MUSTER_BEFORE_0_6.into_iter().any(begins) => &MUSTER,
-            _ if begins("muster-sdk") => &Self {
-                expects_logins_to_end: false,
-                after_misdirected: AfterMisdirected::Repeats,
-                ..MUSTER
-            },
+            _ if begins("muster-sdk") => &MUSTER,
             _ if begins("Nacos-Go-Client") => &GO,
             // Version 1.0.0 has this spelling. It is not known to hide failures.
             _ if begins("Nacos-go-Client") => &Self {

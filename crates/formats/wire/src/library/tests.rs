@@ -73,7 +73,7 @@ const AGENTS: &[(&[&str], &str)] = &[
     (
         &["muster-sdk:v0.1.0", "muster-sdk:v0.5.0"],
         "needs_grouped_names needs_exact_timeout names_namespaces_literally announces_subscriptions \
-         renews_on_time reads_answer_first answers_probes moves=WhenAsked expects_logins_to_end after_misdirected=GivesUp",
+         renews_on_time reads_answer_first answers_probes moves=WhenAsked after_misdirected=GivesUp",
     ),
     (
         &["Java/17.0.15"],
@@ -157,25 +157,6 @@ fn a_client_of_eureka_may_cache_lists_unless_its_agent_rules_java_out() {
     ] {
         assert_eq!(Library::of_eureka_fetch(agent).may_cache_lists, may_cache, "{agent}");
     }
-}
-
-#[test]
-fn only_version_0_4_of_the_sdk_expects_an_undo_to_delete() {
-    let expects = |version| Library::of(&format!("muster-sdk:v{version}")).expects_undo_to_delete;
-    assert_eq!(
-        ["0.3.0", "0.4.0", "0.5.0", "0.40.0"].map(expects),
-        [false, true, false, false]
-    );
-}
-
-#[test]
-fn only_the_sdk_before_version_0_6_expects_the_same_password_to_end_logins() {
-    let expects = |version| Library::of(&format!("muster-sdk:v{version}")).expects_logins_to_end;
-    assert_eq!(
-        ["0.1.0", "0.4.0", "0.5.0", "0.6.0", "0.50.0"].map(expects),
-        [true, true, true, false, false]
-    );
-    assert!(!Library::of("curl/8.5.0").expects_logins_to_end);
 }
 
 #[test]

@@ -23,7 +23,7 @@ const EVENTS_MAX: usize = 10_000;
 pub enum AccessCommand {
     /// List the requests that `access.mode = "observe"` allows and `"enforced"` will refuse
     Report,
-    /// Import users, roles and permissions of Nacos, and the OAuth2 clients of Spring's table `oauth_client_details`: SQL dumps, or CSV
+    /// Import users, roles and permissions of Nacos, and the OAuth2 clients of Spring's table `oauth_clients`: SQL dumps, or CSV
     /// files with a header. Lists each row as taken, skipped or failed. Users that exist already keep their passwords
     Import {
         /// The dumps or CSV files, or - for standard input

@@ -35,12 +35,9 @@ pub struct PasswordArgs {
 
 pub(super) async fn set_password(wanted: &PasswordArgs, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let name = &wanted.name;
-    // Before the change, which can end the login of this command. An older server does not know the clients.
+    // Before the change, which can end the login of this command.
     let logins = match client.logins(Some(name)).await {
         Ok(logins) => Some(logins),
-        Err(muster_sdk::Error::Refused { status: 404 | 501, .. }) if wanted.keep_logins => {
-            bail!("nothing is changed, because --keep-logins needs servers of version 0.6.0 or later")
-        }
         Err(error) if wanted.keep_logins => return Err(error.into()),
         Err(_) => None,
     };

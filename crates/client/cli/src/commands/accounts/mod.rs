@@ -15,7 +15,7 @@ use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use muster_model::NACOS_LDAP_PREFIX;
 use muster_sdk::Client;
-use muster_sdk::answers::{Permission, UserDetails};
+use muster_sdk::answers::{Permission, User};
 use people::{Change, END_GROUP_ROLE, has_from_group};
 use serde::Serialize;
 use serde_json::json;
@@ -151,31 +151,22 @@ pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Out
         UserCommand::Logins { name } => logins::list(name.as_deref(), client, output).await,
         UserCommand::EndOldLogins { name, yes } => logins::end_old(&name, yes, client, output).await,
         UserCommand::Delete { name } => {
-            let users = client.user_details().await?;
-            ensure!(
-                users.iter().any(|it| it.user.username == name),
-                "there is no user {name}"
-            );
+            let users = client.users().await?;
+            ensure!(users.iter().any(|it| it.username == name), "there is no user {name}");
             client.delete_user(&name).await?;
             explain(Change::Delete(&name), &users);
             output.done(&format!("deleted user {name}"))
         }
         UserCommand::List => {
-            let users = client.user_details().await?;
+            let users = client.users().await?;
             let has_people = users.iter().any(|user| user.ldap_roles.is_some());
             let header = &["USER", "ROLES", "LOGIN", "ROLES FROM GROUPS"][..if has_people { 4 } else { 2 }];
-            let row = |it: &UserDetails| {
+            let row = |it: &User| {
                 let (login, of_groups) = match &it.ldap_roles {
                     Some(roles) => ("ldap", roles.join(",")),
                     None => ("local", String::new()),
                 };
-                [
-                    it.user.username.clone(),
-                    it.user.roles.join(","),
-                    login.to_owned(),
-                    of_groups,
-                ][..header.len()]
-                    .to_vec()
+                [it.username.clone(), it.roles.join(","), login.to_owned(), of_groups][..header.len()].to_vec()
             };
             list(header, &users, row, output)
         }
@@ -183,14 +174,14 @@ pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Out
 }
 
 /// Says what a change does to people of the LDAP directory. `users` are those before the change.
-fn explain(change: Change<'_>, users: &[UserDetails]) {
+fn explain(change: Change<'_>, users: &[User]) {
     people::effects(change, users).into_iter().for_each(note);
 }
 
 /// Explains a change before its password is asked for, so that the operator can still stop.
 async fn warn(change: Change<'_>, client: &Client) {
     // Only administrators may list the users. Whether the change itself is possible, its own request says.
-    if let Ok(users) = client.user_details().await {
+    if let Ok(users) = client.users().await {
         explain(change, &users);
     }
 }
@@ -210,7 +201,7 @@ pub(crate) async fn role(command: RoleCommand, client: &Client, output: &mut Out
     match command {
         RoleCommand::Add { role, user } => {
             let users = match user.starts_with(NACOS_LDAP_PREFIX) {
-                true => client.user_details().await?,
+                true => client.users().await?,
                 false => Vec::new(),
             };
             client.add_role(&role, &user).await?;
@@ -233,9 +224,9 @@ pub(crate) async fn role(command: RoleCommand, client: &Client, output: &mut Out
 }
 
 async fn remove_role(role: &str, user: &str, client: &Client) -> anyhow::Result<()> {
-    let users = client.user_details().await?;
-    match users.iter().find(|it| it.user.username == user) {
-        Some(found) if found.user.roles.iter().any(|held| held == role) => {}
+    let users = client.users().await?;
+    match users.iter().find(|it| it.username == user) {
+        Some(found) if found.roles.iter().any(|held| held == role) => {}
         Some(found) if has_from_group(found, role) => {
             bail!("user {user} has the role {role} from an LDAP group: {END_GROUP_ROLE}")
         }
@@ -247,7 +238,7 @@ async fn remove_role(role: &str, user: &str, client: &Client) -> anyhow::Result<
 }
 
 async fn delete_role(role: &str, client: &Client) -> anyhow::Result<()> {
-    let users = client.user_details().await?;
+    let users = client.users().await?;
     let is_held = client.roles().await?.iter().any(|held| held.role == role);
     let has_permissions = client.permissions().await?.iter().any(|of| of.role == role);
     if !is_held && !has_permissions {

@@ -1,7 +1,7 @@
 //! What a change of users or roles does to the logins of people of the LDAP directory.
 
 use muster_model::NACOS_LDAP_PREFIX;
-use muster_sdk::answers::UserDetails;
+use muster_sdk::answers::User;
 
 /// How to end a role that a group gives.
 pub(super) const END_GROUP_ROLE: &str = "change the group in the directory, or the rule in ldap.roles";
@@ -19,7 +19,7 @@ pub(super) enum Change<'a> {
 /// What the name of a user has to do with the directory.
 enum Name<'a> {
     /// The user of a person.
-    Person(&'a UserDetails),
+    Person(&'a User),
     /// `LDAP_<name>`, with a password of its own.
     TakenOver,
     /// `LDAP_<name>`, which does not exist.
@@ -29,9 +29,9 @@ enum Name<'a> {
     Unrelated,
 }
 
-fn classify<'a>(name: &str, users: &'a [UserDetails]) -> Name<'a> {
+fn classify<'a>(name: &str, users: &'a [User]) -> Name<'a> {
     if name.starts_with(NACOS_LDAP_PREFIX) {
-        return match users.iter().find(|it| it.user.username == name) {
+        return match users.iter().find(|it| it.username == name) {
             Some(found) if found.ldap_roles.is_some() => Name::Person(found),
             Some(_) => Name::TakenOver,
             None => Name::Unused,
@@ -40,22 +40,22 @@ fn classify<'a>(name: &str, users: &'a [UserDetails]) -> Name<'a> {
     // Directories usually ignore the case.
     let folded = format!("{NACOS_LDAP_PREFIX}{name}").to_lowercase();
     let mut people = users.iter().filter(|it| it.ldap_roles.is_some());
-    match people.find(|it| it.user.username.to_lowercase() == folded) {
-        Some(person) => Name::TypedBy(&person.user.username),
+    match people.find(|it| it.username.to_lowercase() == folded) {
+        Some(person) => Name::TypedBy(&person.username),
         None => Name::Unrelated,
     }
 }
 
-fn group_roles(person: &UserDetails) -> &[String] {
+fn group_roles(person: &User) -> &[String] {
     person.ldap_roles.as_deref().unwrap_or_default()
 }
 
-pub(super) fn has_from_group(person: &UserDetails, role: &str) -> bool {
+pub(super) fn has_from_group(person: &User, role: &str) -> bool {
     group_roles(person).iter().any(|given| given == role)
 }
 
 /// Returns a sentence for each person whom the change concerns. `users` are those before the change.
-pub(super) fn effects(change: Change<'_>, users: &[UserDetails]) -> Vec<String> {
+pub(super) fn effects(change: Change<'_>, users: &[User]) -> Vec<String> {
     match change {
         Change::DeleteRole(role) => {
             let people = users.iter().filter(|it| it.ldap_roles.is_some());
@@ -89,7 +89,7 @@ fn effect(change: Change<'_>, user: &str, kind: Name<'_>) -> Option<String> {
         (Change::AddRole { .. }, Name::Unused) => Some(format!(
             "{user} is a new user: whoever is called {name} in the LDAP directory can now log in; the name was not checked"
         )),
-        (Change::AddRole { .. }, Name::Person(person)) if person.user.roles.is_empty() => {
+        (Change::AddRole { .. }, Name::Person(person)) if person.roles.is_empty() => {
             Some(format!("{name} no longer needs a group to log in through LDAP"))
         }
         (Change::RemoveRole { role, .. }, Name::Person(person)) => without_role(person, role),
@@ -97,14 +97,14 @@ fn effect(change: Change<'_>, user: &str, kind: Name<'_>) -> Option<String> {
     }
 }
 
-fn without_role(person: &UserDetails, role: &str) -> Option<String> {
-    let user = &person.user.username;
+fn without_role(person: &User, role: &str) -> Option<String> {
+    let user = &person.username;
     if has_from_group(person, role) {
         return Some(format!(
             "{user} still has the role {role} from an LDAP group: {END_GROUP_ROLE}"
         ));
     }
-    let was_last = person.user.roles == [role] && group_roles(person).is_empty();
+    let was_last = person.roles == [role] && group_roles(person).is_empty();
     was_last.then(|| format!("{user} has no role left, and cannot log in unless a group gives one"))
 }
 
@@ -122,7 +122,7 @@ mod tests {
             {"username": "LDAP_dee", "roles": ["ops"]},
             {"username": "bob", "roles": ["ops"]},
         ]);
-        let users: Vec<UserDetails> = serde_json::from_value(users).unwrap();
+        let users: Vec<User> = serde_json::from_value(users).unwrap();
         let remove = |role, user| Change::RemoveRole { role, user };
         for (change, expected) in [
             (Change::Create("ann"), Some("hides LDAP_Ann")),

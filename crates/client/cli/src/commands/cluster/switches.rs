@@ -61,7 +61,7 @@ pub(crate) async fn list(client: &Client, output: &mut Output) -> anyhow::Result
     let values = client.switches().await?;
     let (mut table, mut rows) = (Table::new(&["SWITCH", "VALUE", "EFFECT"]), Vec::new());
     for (entry, effect) in SWITCHES {
-        // An older server does not have all of them.
+        // A node of the previous release can lack a new switch.
         let Some(value) = values.get(shown_as(entry)) else {
             continue;
         };

@@ -7,7 +7,7 @@ use crate::Format;
 use crate::output::{Output, Table, note, or_dash, yes_or_no};
 use anyhow::{bail, ensure};
 use muster_model::ConfigKey;
-use muster_sdk::configs::{BATCH_MAX, ConfigDelivery, ConfigPublication, GrayOverride, GrayRelease, VersionDelivery};
+use muster_sdk::configs::{BATCH_MAX, ConfigPublication, GrayRelease, VersionDelivery};
 use serde::Serialize;
 use serde_json::json;
 use std::time::Duration;
@@ -77,7 +77,7 @@ impl Remainder {
     fn has_all_listeners(&self, found: &VersionDelivery) -> bool {
         let own = found.overrides.iter().filter(|it| self.grays.contains(&it.gray));
         let keeping: u64 = own.map(|it| it.total).sum();
-        keeping > 0 && keeping == found.delivery.total
+        keeping > 0 && keeping == found.total
     }
 }
 
@@ -121,11 +121,9 @@ impl Outcome {
         outcome.overridden_by(publication.overridden_by)
     }
 
-    /// Adds gray versions that the command knows of. A server before version 0.3.0 names none.
+    /// Names the gray versions whose clients do not get the write.
     pub(super) fn overridden_by(mut self, grays: Vec<GrayRelease>) -> Self {
-        if self.overridden_by.is_empty() {
-            self.overridden_by = grays;
-        }
+        self.overridden_by = grays;
         self
     }
 
@@ -172,18 +170,16 @@ pub(super) async fn finish(
     let mut found = wait(target, gray, waiting).await?;
     if version.is_none() && outcome.remainder.is_none() {
         found.overrides.clear();
-    } else if found.md5.is_none() && !outcome.overridden_by.is_empty() {
-        count_overrides(target, &outcome.overridden_by, &mut found).await?;
     }
     outcome.delivery = Some(found.clone());
-    let (delivery, kept) = (&found.delivery, found.overrides.iter().map(|it| it.total).sum::<u64>());
+    let kept: u64 = found.overrides.iter().map(|it| it.total).sum();
     let published = version.as_ref().map(|it| &it.md5).filter(|md5| !md5.is_empty());
-    let is_replaced = published.zip(found.md5.as_ref()).is_some_and(|(own, now)| own != now);
+    let is_replaced = published.is_some_and(|own| *own != found.md5);
     let sentence = match gray {
         _ if is_replaced => "somebody else has changed it meanwhile".to_owned(),
-        _ if kept > 0 => format!("{} of {} clients have it", found.having, delivery.total),
-        Some(name) if delivery.total > 0 => format!("{}, {} the content of {name}", summary(delivery), found.having),
-        _ => summary(delivery),
+        _ if kept > 0 => format!("{} of {} clients have it", found.having, found.total),
+        Some(name) if found.total > 0 => format!("{}, {} the content of {name}", summary(&found), found.having),
+        _ => summary(&found),
     };
     output.show(&outcome, |_, output| Ok(output.line(&sentence)?))?;
     if outcome.remainder.is_none() {
@@ -195,13 +191,13 @@ pub(super) async fn finish(
             "the clients of the site {site} are not counted; if it follows {key}, check `muster config get` and `status` there"
         ));
     }
-    for client in delivery.clients.iter().filter(|it| !it.is_current) {
+    for client in found.clients.iter().filter(|it| !it.is_current) {
         note(format!(
             "outdated: {} {} ({}) on member {}",
             client.address, client.app, client.agent, client.member
         ));
     }
-    note_unreachable(delivery);
+    note_unreachable(&found);
     if let Some(remainder) = &outcome.remainder {
         remainder.check(Some(&found))?;
     }
@@ -210,14 +206,14 @@ pub(super) async fn finish(
         "it is written, but replaced before all clients have confirmed it"
     );
     ensure!(
-        is_complete(delivery),
+        is_complete(&found),
         "it is written, but not confirmed by all clients after {} s",
         waiting.timeout
     );
     ensure!(
         kept == 0 || waiting.keep_gray,
         "it is written, but {kept} of {} clients keep a gray version (--end-gray ends it, --keep-gray accepts that)",
-        delivery.total
+        found.total
     );
     Ok(())
 }
@@ -227,30 +223,12 @@ async fn wait(target: &Target<'_>, gray: Option<&str>, waiting: WaitArgs) -> any
     let give_up = Instant::now() + Duration::from_secs(waiting.timeout.into());
     loop {
         let is_last = Instant::now() >= give_up;
-        match target.client.version_delivery(&target.key, gray, NAMED_MAX).await {
-            Ok(found) if is_last || is_complete(&found.delivery) => return Ok(found),
+        match target.client.config_delivery(&target.key, gray, NAMED_MAX).await {
+            Ok(found) if is_last || is_complete(&found) => return Ok(found),
             Err(error) if is_last || error.is_denied() => bail!("it is written, but its clients are unknown: {error}"),
             _ => sleep(ASK_EVERY).await,
         }
     }
-}
-
-/// A server before version 0.3.0 says only which gray version each client gets.
-async fn count_overrides(
-    target: &Target<'_>,
-    grays: &[GrayRelease],
-    found: &mut VersionDelivery,
-) -> anyhow::Result<()> {
-    let clients = target.client.config_delivery(&target.key, BATCH_MAX).await?.clients;
-    found.having = clients.iter().filter(|it| it.is_current && it.gray.is_none()).count() as u64;
-    for gray in grays {
-        let own = clients.iter().filter(|it| it.gray.as_ref() == Some(&gray.name));
-        let names = own.clone().take(NAMED_MAX).map(|it| it.address.clone()).collect();
-        found
-            .overrides
-            .push(GrayOverride::new(gray.clone(), own.count() as u64, names));
-    }
-    Ok(())
 }
 
 /// Says which clients do not get a publication because of `grays`.
@@ -258,9 +236,9 @@ async fn note_overrides(target: &Target<'_>, gray: Option<&str>, grays: &[GrayRe
     if grays.is_empty() {
         return;
     }
-    match target.client.version_delivery(&target.key, gray, 0).await {
-        Ok(found) if found.md5.is_some() => note_kept(&target.key, gray, &found),
-        _ => note_grays(&target.key, grays),
+    match target.client.config_delivery(&target.key, gray, 0).await {
+        Ok(found) => note_kept(&target.key, gray, &found),
+        Err(_) => note_grays(&target.key, grays),
     }
 }
 
@@ -274,7 +252,7 @@ fn note_kept(key: &ConfigKey, gray: Option<&str>, found: &VersionDelivery) {
         };
         let clients = match it.total {
             0 => "no client listens to it now".to_owned(),
-            total => format!("{total} of {}: {}{more}", found.delivery.total, it.clients.join(", ")),
+            total => format!("{total} of {}: {}{more}", found.total, it.clients.join(", ")),
         };
         note(format!(
             "the clients of the gray version {} do not get it ({clients}); `{}` ends it",
@@ -300,11 +278,11 @@ pub(super) fn note_grays_at(key: &ConfigKey, grays: &[GrayRelease], context_opti
     }
 }
 
-fn is_complete(delivery: &ConfigDelivery) -> bool {
+fn is_complete(delivery: &VersionDelivery) -> bool {
     delivery.current == delivery.total && delivery.unreachable.is_empty()
 }
 
-fn summary(delivery: &ConfigDelivery) -> String {
+fn summary(delivery: &VersionDelivery) -> String {
     match delivery.total {
         0 => "no client listens to it".to_owned(),
         total => format!("{} of {total} clients have their version", delivery.current),
@@ -319,7 +297,7 @@ fn note_linked_nacos(found: &VersionDelivery) {
     }
 }
 
-fn note_unreachable(delivery: &ConfigDelivery) {
+fn note_unreachable(delivery: &VersionDelivery) {
     for (member, reason) in &delivery.unreachable {
         note(format!("the clients of member {member} are unknown: {reason}"));
     }
@@ -327,9 +305,8 @@ fn note_unreachable(delivery: &ConfigDelivery) {
 
 pub(super) async fn status(target: &Target<'_>, output: &mut Output) -> anyhow::Result<()> {
     let served = target.client.config(&target.key, false).await?;
-    let found = target.client.version_delivery(&target.key, None, BATCH_MAX).await?;
-    note_linked_nacos(&found);
-    let delivery = found.delivery;
+    let delivery = target.client.config_delivery(&target.key, None, BATCH_MAX).await?;
+    note_linked_nacos(&delivery);
     let mut versions: Vec<_> = served.grays.into_iter().chain(served.main).collect();
     ensure!(!versions.is_empty() || delivery.total > 0, target.missing());
     versions.iter_mut().for_each(|version| version.value.content.clear());
@@ -363,6 +340,7 @@ pub(super) async fn status(target: &Target<'_>, output: &mut Output) -> anyhow::
 #[cfg(test)]
 mod tests {
     use super::*;
+    use muster_sdk::configs::GrayOverride;
 
     #[test]
     fn a_wait_for_the_undo_of_a_promotion_fails_only_if_no_client_gets_it() {
@@ -374,11 +352,12 @@ mod tests {
             (10, 10, false, false),
             (0, 0, true, false),
         ] {
-            let delivery = json!({ "total": listening, "current": listening, "clients": [], "unreachable": {} });
-            let mut found: VersionDelivery = serde_json::from_value(delivery).unwrap();
-            found
-                .overrides
-                .push(GrayOverride::new(gray.clone(), keeping, Vec::new()));
+            let found = VersionDelivery {
+                total: listening,
+                current: listening,
+                overrides: vec![GrayOverride::new(gray.clone(), keeping, Vec::new())],
+                ..VersionDelivery::default()
+            };
             let mut remainder = Remainder {
                 grays: vec![gray.clone()],
                 reaches_nobody,

@@ -3,13 +3,12 @@
 use super::command::Selection;
 use super::exported_folder::cluster_id;
 use super::lists::{all_of, namespaces, scope_of};
-use super::rollback_goal::row_of;
 use crate::connection::Connection;
 use crate::output::{Output, counted, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{
-    Baseline, Bundle, Fingerprint, Item, Limits, METADATA_FILE, ReplacedFile, ZipFormat, has_dropped_versions,
-    has_stamp, md5_of, read_folder, read_zip, replaced_files, stamped, write_folder, write_zip,
+    Baseline, Bundle, Fingerprint, Item, Limits, METADATA_FILE, ReplacedFile, ZipFormat, has_stamp, md5_of,
+    read_folder, read_zip, replaced_files, stamped, write_folder, write_zip,
 };
 use muster_model::{ConfigKey, NamespaceId};
 use muster_runtime::files::{self, Existing, Readers};
@@ -77,7 +76,7 @@ struct Export<'a> {
     revisions: Vec<u64>,
     /// That of the files whose path has none.
     namespace: &'a NamespaceId,
-    /// `None` at an older server.
+    /// `None` if the cluster has no id yet.
     cluster: Option<String>,
     overwrite: bool,
     client: &'a Client,
@@ -118,16 +117,12 @@ impl Export<'_> {
         let Some(earlier) = read_zip(&file, Limits::LOCAL).ok().filter(|it| it.skipped.is_empty()) else {
             return Ok(false);
         };
-        // Releases before 0.5.0 wrote no stamp. Their bytes show that nobody has edited the zip, but not from which cluster it is.
-        let is_unedited = write_zip(&earlier.items, ZipFormat::New).is_ok_and(|again| again == file);
         for item in &earlier.items {
-            match self
-                .search_history(&item.key(self.namespace), item.draft.content.as_bytes())
-                .await?
-            {
-                InHistory::Found => {}
-                InHistory::MaybeDropped if is_unedited => {}
-                InHistory::MaybeDropped | InHistory::Absent => return Ok(false),
+            let is_kept = self
+                .is_in_history(&item.key(self.namespace), item.draft.content.as_bytes())
+                .await?;
+            if !is_kept {
+                return Ok(false);
             }
         }
         Ok(true)
@@ -138,13 +133,12 @@ impl Export<'_> {
         // Without a readable baseline, the history decides for each file.
         let earlier = Baseline::read(self.target).ok().flatten();
         if !self.overwrite {
-            let Losses { lost, doubtful } = self.losses(&replaced, earlier.as_ref()).await?;
+            let lost = self.losses(&replaced, earlier.as_ref()).await?;
             ensure!(
                 lost.is_empty(),
                 "nothing is exported, because the cluster does not have the contents of these files: {}; --overwrite replaces or removes them",
                 lost.join(", ")
             );
-            doubtful.into_iter().try_for_each(|file| self.keep_aside(file))?;
         }
         write_folder(self.target, &self.bundle)?;
         // Last, because an old file beside a new baseline would count as an edit.
@@ -156,23 +150,10 @@ impl Export<'_> {
         Ok(())
     }
 
-    /// Copies a file to a hidden name, which imports ignore.
-    fn keep_aside(&self, file: &ReplacedFile) -> anyhow::Result<()> {
-        let path = self.target.join(format!(".replaced-{}", md5_of(&file.content)));
-        files::write(&path, &file.content, Existing::Replace, Readers::Owner)
-            .with_context(|| path.display().to_string())?;
-        note(format!(
-            "the history is too short to tell whether {} was edited; its old content is in {}",
-            file.name,
-            path.display()
-        ));
-        Ok(())
-    }
-
     fn write_baseline(&self, earlier: Option<Baseline>) -> anyhow::Result<()> {
         if self.cluster.is_none() {
             note(
-                "an import of this folder can revert newer changes; the check for that needs a server of version 0.5.0 and feature level 5",
+                "an import of this folder can revert newer changes; the check for that needs the id of the cluster, which this node does not know yet",
             );
         }
         let random_id = || format!("{:012x}", RandomState::new().hash_one(self.target) >> 16);
@@ -190,35 +171,30 @@ impl Export<'_> {
         &self,
         replaced: &'f [ReplacedFile],
         baseline: Option<&Baseline>,
-    ) -> anyhow::Result<Losses<'f>> {
-        // An older server tells no id, so its baseline can be from any cluster.
-        let baseline = baseline.filter(|it| it.cluster.is_some() && self.cluster.is_some());
-        let is_older_export = baseline.is_none() && self.target.join(METADATA_FILE).is_file();
-        let own_baseline = baseline.filter(|it| it.cluster == self.cluster);
+    ) -> anyhow::Result<Vec<&'f str>> {
+        // A baseline without an id can be from any cluster.
+        let own_baseline = baseline.filter(|it| it.cluster.is_some() && it.cluster == self.cluster);
         let (unedited, edited) = self.earlier_export(own_baseline);
 
-        let (mut lost, mut doubtful) = (Vec::new(), Vec::new());
+        let mut lost = Vec::new();
         for file in replaced {
-            match self.search_file(file, &unedited).await? {
-                InHistory::Found => {}
-                // Without a baseline, an edit looks like a version that the history has dropped.
-                InHistory::MaybeDropped if is_older_export => doubtful.push(file),
-                InHistory::MaybeDropped | InHistory::Absent => lost.push(&*file.name),
+            if !self.has_content_of(file, &unedited).await? {
+                lost.push(&*file.name);
             }
         }
         if self.has_unknown_details(edited).await? {
             lost.push(METADATA_FILE);
         }
-        Ok(Losses { lost, doubtful })
+        Ok(lost)
     }
 
-    /// Searches the cluster for the content of a file. An unedited file has come from the cluster, and counts as found.
-    async fn search_file(&self, file: &ReplacedFile, unedited: &BTreeSet<ConfigKey>) -> anyhow::Result<InHistory> {
+    /// Whether the cluster has had the content of a file. An unedited file has come from the cluster.
+    async fn has_content_of(&self, file: &ReplacedFile, unedited: &BTreeSet<ConfigKey>) -> anyhow::Result<bool> {
         let in_namespace = || ConfigKey::from_name(&format!("{}/{}", self.namespace, file.name));
         match ConfigKey::from_name(&file.name).or_else(in_namespace) {
-            Some(key) if unedited.contains(&key) => Ok(InHistory::Found),
-            Some(key) => self.search_history(&key, &file.content).await,
-            None => Ok(InHistory::Absent),
+            Some(key) if unedited.contains(&key) => Ok(true),
+            Some(key) => self.is_in_history(&key, &file.content).await,
+            None => Ok(false),
         }
     }
 
@@ -260,29 +236,9 @@ impl Export<'_> {
         Ok(false)
     }
 
-    async fn search_history(&self, key: &ConfigKey, content: &[u8]) -> anyhow::Result<InHistory> {
+    async fn is_in_history(&self, key: &ConfigKey, content: &[u8]) -> anyhow::Result<bool> {
         let writes = self.client.config_history(key).await?.writes;
         let md5 = md5_of(content);
-        Ok(if writes.iter().any(|write| write.written.md5 == md5) {
-            InHistory::Found
-        } else if has_dropped_versions(&Vec::from_iter(writes.iter().map(row_of))) {
-            InHistory::MaybeDropped
-        } else {
-            InHistory::Absent
-        })
+        Ok(writes.iter().any(|write| write.written.md5 == md5))
     }
-}
-
-/// The files whose contents nobody could get back after an export.
-struct Losses<'f> {
-    /// The names of those that are edited, or from another cluster.
-    lost: Vec<&'f str>,
-    /// Those of which neither a baseline nor the history tells whether they are edited.
-    doubtful: Vec<&'f ReplacedFile>,
-}
-
-enum InHistory {
-    Found,
-    MaybeDropped,
-    Absent,
 }

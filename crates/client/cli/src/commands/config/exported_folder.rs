@@ -13,13 +13,10 @@ use crate::tokens::Claims;
 use anyhow::bail;
 use muster_config_files::{BASELINE_FILE, Baseline, Fingerprint, Item, Limits, METADATA_FILE, md5_of, read_folder};
 use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
-use muster_sdk::configs::{AnnotatedWrite, ConfigOperation, ConfigVersion};
+use muster_sdk::configs::{ConfigOperation, ConfigVersion, ConfigWrite};
 use muster_sdk::{Client, ConfigFilter, Error};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-
-/// The most histories in which an older server is searched for an exported version.
-const HISTORIES_MAX: usize = 100;
 
 pub(super) struct ExportedFolder {
     /// The folder with the baseline.
@@ -37,7 +34,7 @@ pub(super) struct ExportedFolder {
 }
 
 pub(super) async fn cluster_id(client: &Client) -> anyhow::Result<Option<String>> {
-    Ok(client.config_limits().await?.and_then(|limits| limits.cluster))
+    Ok(client.config_limits().await?.cluster)
 }
 
 fn fingerprint_of(stored: &ConfigVersion) -> Fingerprint {
@@ -60,15 +57,15 @@ fn has_details_of(version: &ConfigVersion, file: &ConfigDraft) -> bool {
 }
 
 /// Returns the versions of the main content, newest first.
-pub(super) async fn main_versions(key: &ConfigKey, client: &Client) -> Result<Vec<AnnotatedWrite>, Error> {
-    let mut writes = client.annotated_config_history(key).await?.writes;
-    writes.retain(|it| it.write.written.gray.is_none());
+pub(super) async fn main_versions(key: &ConfigKey, client: &Client) -> Result<Vec<ConfigWrite>, Error> {
+    let mut writes = client.config_history(key).await?.writes;
+    writes.retain(|it| it.written.gray.is_none());
     Ok(writes)
 }
 
 /// Returns the [`Version::number`] of the exported version, or of the version before it if the history has dropped it.
-fn number_of_export(revision: u64, fingerprint: Fingerprint, history: &[AnnotatedWrite]) -> u64 {
-    let mut oldest_first = history.iter().rev().map(|it| &it.write);
+fn number_of_export(revision: u64, fingerprint: Fingerprint, history: &[ConfigWrite]) -> u64 {
+    let mut oldest_first = history.iter().rev();
     // A replaced version no longer has its own revision, but that of the write which has replaced it.
     let replaced_before = oldest_first
         .clone()
@@ -84,20 +81,17 @@ fn number_of_export(revision: u64, fingerprint: Fingerprint, history: &[Annotate
 async fn kept_change(
     item: &Item,
     base: Option<&Version>,
-    history: &[AnnotatedWrite],
+    history: &[ConfigWrite],
     client: &Client,
 ) -> Result<KeptChange, Error> {
-    let Some(stored) = history.first().map(|it| &it.write).filter(|it| it.is_current) else {
+    let Some(stored) = history.first().filter(|it| it.is_current) else {
         return Ok(KeptChange::Missing);
     };
     if !has_details_of(&stored.written, &item.draft) {
         return Ok(KeptChange::Missing);
     }
     let fingerprint = base.and_then(|it| it.fingerprint);
-    let mut published = history
-        .iter()
-        .map(|it| &it.write)
-        .filter(|it| it.operation != ConfigOperation::Removed);
+    let mut published = history.iter().filter(|it| it.operation != ConfigOperation::Removed);
     let in_history = published.find(|it| Some(fingerprint_of(&it.written)) == fingerprint);
     let Some(base) = in_history.filter(|it| !it.is_current) else {
         return Ok(KeptChange::Rewritten);
@@ -190,23 +184,6 @@ fn confirm_move_by_context(exported: &NamespaceId, connection: &Connection) -> a
     ))
 }
 
-/// Recognizes the cluster of an export at a node that does not tell its id, as during an upgrade.
-async fn has_exported_version(baseline: &Baseline, client: &Client) -> anyhow::Result<bool> {
-    for key in baseline.keys().take(HISTORIES_MAX) {
-        let writes = match client.config_history(key).await {
-            Err(Error::Refused { status: 403 | 404, .. }) => continue,
-            history => history?.writes,
-        };
-        let mut versions = writes
-            .iter()
-            .map(|it| (it.written.revision, fingerprint_of(&it.written)));
-        if versions.any(|version| Some(version) == baseline.version_of(key)) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
 impl ExportedFolder {
     /// Returns `None` for any other source.
     pub(super) async fn open(
@@ -238,16 +215,12 @@ impl ExportedFolder {
         };
         let Some(exported_from) = &baseline.cluster else {
             note(format!(
-                "{} is an export of an older server, so all its files count as edited",
+                "{} does not say from which cluster it is, so all its files count as edited",
                 path.display()
             ));
             return Ok(None);
         };
-        let is_same_cluster = match cluster_id(client).await? {
-            Some(id) => id == *exported_from,
-            None => has_exported_version(&baseline, client).await?,
-        };
-        if !is_same_cluster {
+        if cluster_id(client).await?.as_ref() != Some(exported_from) {
             note(format!(
                 "{} is an export of another cluster, so all its files count as edited",
                 path.display()
@@ -304,17 +277,17 @@ impl ExportedFolder {
         let last = history
             .iter()
             .find(|it| matches!(self.mark.read(&it.note), (Writer::Import { .. }, _)));
-        last.is_some_and(|it| it.write.written.md5 == md5_of(&file.content))
+        last.is_some_and(|it| it.written.md5 == md5_of(&file.content))
     }
 
     /// Whether the last write of the item is an import of this folder, and is newer than `revision`.
     pub(super) async fn has_imported_after(&self, revision: u64, item: &Item, client: &Client) -> bool {
-        let history = client.annotated_config_history(&item.key(&NamespaceId::public())).await;
+        let history = client.config_history(&item.key(&NamespaceId::public())).await;
         // An import needs only the permission to write.
         let last = history.ok().and_then(|it| it.writes.into_iter().next());
         last.is_some_and(|it| {
             let is_import = matches!(self.mark.read(&it.note), (Writer::Import { .. }, _));
-            is_import && it.write.written.revision > revision
+            is_import && it.written.revision > revision
         })
     }
 
@@ -339,7 +312,7 @@ impl ExportedFolder {
     pub(super) async fn changed_side(
         &self,
         item: &Item,
-        history: &[AnnotatedWrite],
+        history: &[ConfigWrite],
         client: &Client,
     ) -> anyhow::Result<ChangedSide> {
         let (key, file) = (item.key(&NamespaceId::public()), &item.draft);
@@ -350,7 +323,7 @@ impl ExportedFolder {
             ..Version::default()
         });
         // Git need not be asked about a configuration that nobody has written since the export.
-        let newest = history.first().map(|it| &it.write.written);
+        let newest = history.first().map(|it| &it.written);
         if newest.map(|it| (it.revision, fingerprint_of(it))) == self.baseline.version_of(&key) {
             return Ok(ChangedSide::NotCluster);
         }
@@ -363,7 +336,7 @@ impl ExportedFolder {
         let last_commit = log.iter().flatten().next();
         let head_has_file = self.commit.is_some() || last_commit.is_some_and(|it| it.md5 == md5);
         let is_newer = |file: &Path| modified_ms(file) > newest.map(|it| u128::from(it.modified_ms));
-        let oldest_first = history.iter().rev().map(|it| &it.write.written);
+        let oldest_first = history.iter().rev().map(|it| &it.written);
         let checkout = Checkout {
             ancestry,
             commit: ancestry.filter(|_| head_has_file).map(|it| it.head),
@@ -383,14 +356,14 @@ impl ExportedFolder {
     /// Describes the first of `writes`. The earlier ones follow it.
     fn version_of(
         &self,
-        writes: &[AnnotatedWrite],
+        writes: &[ConfigWrite],
         file: &ConfigDraft,
         file_md5: &str,
         log: Option<&[FileCommit]>,
     ) -> Version {
         let it = &writes[0];
-        let written = &it.write.written;
-        let exists = it.write.operation != ConfigOperation::Removed;
+        let written = &it.written;
+        let exists = it.operation != ConfigOperation::Removed;
         let has_same_details = exists && has_details_of(written, file);
         let (writer, commit) = match it.rolled_back_to {
             Some(_) => (Writer::Rollback, None),
@@ -398,7 +371,7 @@ impl ExportedFolder {
         };
         // The log has only contents, so it cannot vouch for a colleague's change of the details.
         let log = log.filter(|_| has_same_details);
-        let replaced = writes.get(1).map(|it| it.write.written.md5.as_str());
+        let replaced = writes.get(1).map(|it| it.written.md5.as_str());
         Version {
             number: writes.len() as u64,
             time_s: written.modified_ms / 1_000,

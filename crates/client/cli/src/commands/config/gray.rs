@@ -3,14 +3,13 @@
 use super::command::{MaskArgs, NoteArgs, PromoteArgs, WaitArgs};
 use super::delivery::{Outcome, finish};
 use super::protect::note_verdict;
-use super::target::{Target, check_options, content_of, name_of, show_diff};
+use super::target::{Target, content_of, name_of, show_diff};
 use crate::Format;
-use crate::old_server::refuse_old_server;
 use crate::output::Output;
 use anyhow::{bail, ensure};
 use muster_model::ErrorKind;
 use muster_sdk::Error;
-use muster_sdk::configs::{ConfigOperation, ConfigVersion};
+use muster_sdk::configs::ConfigVersion;
 use serde_json::json;
 
 const FORCE_ADVICE: &str = "--force replaces the main content by the gray version as it is";
@@ -22,9 +21,8 @@ pub(super) async fn rollout(
     waiting: WaitArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    check_options(target.client, &note.options()).await?;
     let writer = target.client.config_writer(&note.options());
-    let written = writer.set_share(&target.key, percent).await?;
+    let written = writer.set_rollout(&target.key, percent).await?;
     if note.options().propose {
         return Outcome::proposed(target, written.proposal, String::new())
             .await
@@ -60,18 +58,10 @@ pub(super) async fn promote(
         return finish(target, outcome, waiting, output).await;
     }
     options.force = arguments.force;
-    if !options.force && may_have_changed(target, name, main.as_ref()).await? {
-        refuse_old_server(
-            client,
-            "drops what has changed in the main content (--force accepts that)",
-        )
-        .await?;
-    }
-    check_options(client, &options).await?;
     let main_revision = main.as_ref().map_or(0, |main| main.revision);
     let promoted = match client
         .config_writer(&options)
-        .promote_if(key, name, gray.revision, main_revision)
+        .promote(key, name, gray.revision, main_revision)
         .await
     {
         Err(ref error @ Error::Refused { ref message, .. })
@@ -104,12 +94,7 @@ async fn preview(
     arguments: &PromoteArgs,
     output: &mut Output,
 ) -> anyhow::Result<Outcome> {
-    let plan = match target.client.promotion_plan(&target.key, name_of(gray)).await {
-        Err(error @ Error::Refused { status: 404 | 501, .. }) => {
-            bail!("{error}; --dry-run needs a server of version 0.5.0 or later")
-        }
-        plan => plan?,
-    };
+    let plan = target.client.promotion_plan(&target.key, name_of(gray)).await?;
     let is_current = plan.gray_revision == gray.revision && plan.main_revision == main.map_or(0, |main| main.revision);
     ensure!(is_current, "somebody else has just changed {}", target.key);
     if let Some(obstacle) = plan.obstacle.filter(|_| !arguments.force) {
@@ -124,13 +109,6 @@ async fn preview(
     Ok(Outcome::new(false, sentence, diff).with_gray_version(gray.version))
 }
 
-/// Whether the main content may have changed since the gray version began.
-async fn may_have_changed(target: &Target<'_>, name: &str, main: Option<&ConfigVersion>) -> anyhow::Result<bool> {
-    let mut writes = target.client.config_history(&target.key).await?.writes.into_iter();
-    let start = writes.find(|it| it.operation == ConfigOperation::Created && name_of(&it.written) == name);
-    Ok(main.is_some_and(|main| start.is_none_or(|start| start.written.version < main.version)))
-}
-
 /// Shows what each side has changed, if the history has their base, and what `--force` would do.
 async fn show_conflict(
     target: &Target<'_>,
@@ -139,8 +117,8 @@ async fn show_conflict(
     masking: MaskArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let writes = target.client.annotated_config_history(&target.key).await?.writes;
-    let write = writes.iter().find(|it| it.write.written.version == gray.version);
+    let writes = target.client.config_history(&target.key).await?.writes;
+    let write = writes.iter().find(|it| it.written.version == gray.version);
     let base = match write.and_then(|it| it.base) {
         Some(number) => Some(target.version(Some(number)).await?),
         None => None,
@@ -178,9 +156,8 @@ pub(super) async fn end(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let (gray, _) = choose(target, name).await?;
-    check_options(target.client, &note.options()).await?;
     let (name, writer) = (name_of(&gray), target.client.config_writer(&note.options()));
-    let written = writer.delete_gray(&target.key, name).await?;
+    let written = writer.end_gray(&target.key, name).await?;
     if note.options().propose {
         return Outcome::proposed(target, written.proposal, String::new())
             .await

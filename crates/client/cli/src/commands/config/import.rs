@@ -4,7 +4,7 @@ use super::command::{ImportArgs, Policy};
 use super::delivery::note_grays_at;
 use super::import_plan::{Plan, Preview, Safeguards, is_refused};
 use super::proposal::proposed_sentence;
-use super::target::{check_options, content_of, show_diff};
+use super::target::{content_of, show_diff};
 use crate::Format;
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
@@ -49,7 +49,7 @@ pub(super) async fn run(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     if bundle.has_relaxed_names() {
-        let limits = client.config_limits().await?.unwrap_or_default();
+        let limits = client.config_limits().await?;
         bundle.skip_refused_names(NamePolicy {
             is_relaxed: limits.relaxed_names,
         });
@@ -84,7 +84,6 @@ pub(super) async fn run(
     let mut writing = options.writing.options();
     let namespaces = namespaces_to_create(bundle.namespaces, writing.propose, client).await?;
     writing.exceed_history = options.exceed_history;
-    check_options(client, &writing).await?;
     let folder = safeguards.folder.as_ref();
     if let Some(folder) = folder.filter(|it| items.iter().any(|item| it.covers(&item.key(&NamespaceId::public())))) {
         writing.note = folder.marked(&writing.note);
@@ -266,11 +265,7 @@ fn replaced_outside(named: &NamespaceId, items: &[Item], plan: &ImportReport, en
 /// Checks the plan of a whole import. The store checks each request, and would refuse only the one that exceeds the history.
 pub(crate) async fn check_history(bytes: u64, may_exceed: bool, client: &Client) -> anyhow::Result<()> {
     ensure!(
-        may_exceed
-            || client
-                .config_limits()
-                .await?
-                .is_none_or(|limits| bytes <= limits.history_room.unwrap_or(limits.history_bytes_max)),
+        may_exceed || bytes <= client.config_limits().await?.history_room,
         ErrorKind::HistoryExceeded.with(format!(
             "this would replace {bytes} bytes, more than the history keeps (config_store.history_bytes_max); \
          export them first, and add --exceed-history"

@@ -61,8 +61,6 @@ impl Masks {
 pub(super) struct Plan<'a> {
     items: &'a [Item],
     policy: ImportPolicy,
-    /// Whether a server that ignores revisions must not write.
-    needs_revisions: bool,
     /// The steps that the command has decided, by the place of their item. These items are not sent.
     held_back: BTreeMap<usize, ImportStep>,
     /// The revision of the newest change in the cluster for which a file is skipped.
@@ -82,7 +80,6 @@ impl<'a> Plan<'a> {
         let mut plan = Self {
             items,
             policy,
-            needs_revisions: safeguards.preview.is_some(),
             held_back: BTreeMap::new(),
             skipped_revision: None,
             report: ImportReport::default(),
@@ -140,12 +137,8 @@ impl<'a> Plan<'a> {
     /// Checks all targets before the first batch is written. Each write then expects the same revision.
     fn check_revisions(&self, preview: &Preview) -> anyhow::Result<()> {
         for step in self.report.steps.iter().filter(|step| !is_refused(step)) {
-            let present = self.report.revisions.get(&step.key).context(
-                "nothing is written, because a server before version 0.5.0 has answered, which could replace somebody else's edit; \
-                 name an upgraded node",
-            )?;
             ensure!(
-                preview.revisions.get(&step.key) == Some(present),
+                preview.revisions.get(&step.key) == self.report.revisions.get(&step.key),
                 "nothing is written; somebody else has changed {} since the preview",
                 step.key
             );
@@ -164,9 +157,7 @@ impl<'a> Plan<'a> {
 
     /// A server would close the connection in the middle of a request that is too long.
     async fn hold_back_long_contents(&mut self, client: &Client) -> anyhow::Result<()> {
-        let Some(limits) = client.config_limits().await? else {
-            return Ok(());
-        };
+        let limits = client.config_limits().await?;
         for (place, item) in self.items.iter().enumerate() {
             let (bytes, max) = (item.draft.content.len() as u64, limits.content_bytes_max);
             if bytes > max {
@@ -205,7 +196,7 @@ impl<'a> Plan<'a> {
                 }
                 history => history.context("cannot read what has changed since the export")?,
             };
-            let stored = history.first().map(|it| &it.write).filter(|it| it.is_current);
+            let stored = history.first().filter(|it| it.is_current);
             let planned = self.report.revisions.get(&step.key);
             ensure!(
                 planned.is_none_or(|planned| *planned == stored.map_or(0, |it| it.written.revision)),
@@ -229,7 +220,7 @@ impl<'a> Plan<'a> {
             };
             if effect == ImportEffect::Skip {
                 // If the history has dropped the change, no import is known to be newer.
-                let revision = history.first().map_or(u64::MAX, |it| it.write.written.revision);
+                let revision = history.first().map_or(u64::MAX, |it| it.written.revision);
                 self.skipped_revision = self.skipped_revision.max(Some(revision));
             }
             self.hold_back(
@@ -322,11 +313,7 @@ impl<'a> Plan<'a> {
         dry_run: bool,
         writer: &ConfigWriter<'_>,
     ) -> anyhow::Result<ImportReport> {
-        let revisions = &self.report.revisions;
-        let answer = match self.needs_revisions && !dry_run {
-            true => writer.replace_revisions(batch, revisions).await,
-            false => writer.import_if(batch, self.policy, dry_run, revisions).await,
-        };
+        let answer = writer.import(batch, self.policy, dry_run, &self.report.revisions).await;
         let answer = answer.with_context(|| format!("at {}/{}", batch[0].group, batch[0].id))?;
         ensure!(
             answer.steps.len() == batch.len(),

@@ -33,7 +33,7 @@ pub(crate) use import::{check_history, note_imported_grays};
 pub(crate) use import_plan::BATCH_BYTES;
 pub(crate) use lists::{all_of, item_of};
 pub use source::ReadBackup;
-pub(crate) use target::{check_options, show_diff};
+pub(crate) use target::show_diff;
 
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};

@@ -17,7 +17,7 @@ pub(super) async fn listed(
     loop {
         // A page begins with the last configuration of the one before. That shows whether the offsets have moved.
         let last = all.pop();
-        let page = client.config_listing(namespace, filter, all.len()).await?;
+        let page = client.config_page(namespace, filter, all.len()).await?;
         let name = |it: &ListedConfig| (it.main.group.clone(), it.main.id.clone());
         if last.is_some() && last.as_ref().map(name) != page.configs.first().map(name) {
             ensure!(

@@ -4,7 +4,6 @@ use super::command::{DecisionArgs, MaskArgs, ProposalCommand};
 use super::target::{described, show_diff};
 use crate::Format;
 use crate::clock_face::past_time;
-use crate::old_server::needs_approvals;
 use crate::output::{Output, Table, agrees, counted};
 use anyhow::{bail, ensure};
 use muster_runtime::Clock;
@@ -34,7 +33,6 @@ pub(super) async fn proposed_sentence(client: &Client, id: Option<&str>, context
 }
 
 pub(super) async fn run(command: ProposalCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    needs_approvals(client).await?;
     match command {
         ProposalCommand::List { all } => list(all, client, output).await,
         ProposalCommand::Show { id, content, masking } => {

@@ -5,7 +5,6 @@ use crate::Format;
 use crate::clock_face::past_time;
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
-use crate::old_server::needs_approvals;
 use crate::output::{Output, Table, agrees, counted, note, or_dash};
 use anyhow::{anyhow, ensure};
 use muster_model::{ConfigKey, ErrorKind, NamespaceId};
@@ -44,8 +43,7 @@ pub(super) fn note_verdict(key: &ConfigKey, options: &ConfigWriteOptions, needs_
                 "publishing would fail: {key} is protected, so this needs --propose"
             ));
         }
-        // A server before version 0.5.0 has no protections.
-        Ok(_) | Err(Error::Refused { status: 404 | 501, .. }) => {}
+        Ok(_) => {}
         Err(error) => note(format!("publishing would fail: {error}")),
     }
 }
@@ -58,7 +56,6 @@ pub(super) async fn protect(
 ) -> anyhow::Result<()> {
     let ProtectArgs { reviewers, exempt, .. } = arguments;
     let pattern = pattern_of(&arguments.pattern);
-    needs_approvals(client).await?;
     // A pattern with the name of a namespace in place of its id would protect nothing.
     if let Some((namespace, _)) = pattern.split_once(':')
         && let Ok(namespace) = NamespaceId::parse(namespace)
@@ -123,13 +120,11 @@ fn show_plan(pattern: &str, plan: &ProtectionPlan, output: &mut Output) -> anyho
 
 pub(super) async fn unprotect(pattern: &str, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let pattern = pattern_of(pattern);
-    needs_approvals(client).await?;
     client.unprotect(&pattern).await.map_err(explained)?;
     output.done(&format!("removed the protection of {pattern}"))
 }
 
 pub(super) async fn list(client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    needs_approvals(client).await?;
     let list = client.protections().await?;
     if list.is_linked && !list.protections.is_empty() {
         note(LINKED);

@@ -3,12 +3,13 @@
 use super::checkout::import_mark::ImportMark;
 use super::command::{NoteArgs, PublishArgs};
 use super::delivery::{Outcome, finish, note_grays};
-use super::target::{Target, check_options, content_of, described, name_of, read_content, show_diff};
+use super::target::{Target, content_of, described, name_of, read_content, show_diff};
 use crate::output::{Output, agrees, note};
 use anyhow::{Context, bail, ensure};
 use muster_config_files::{check_masks, check_syntax, format_of};
 use muster_runtime::system;
 use muster_sdk::configs::{ConfigItem, ConfigValue, ConfigVersion, GrayRelease, ImportPolicy};
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
@@ -49,10 +50,6 @@ struct Change<'a> {
 impl<'a> Change<'a> {
     async fn begin(target: &'a Target<'a>, options: &'a PublishArgs) -> anyhow::Result<Self> {
         let served = target.client.config(&target.key, true).await?;
-        if !options.dry_run {
-            target.check_server(&served, &options.writing.options()).await?;
-        }
-
         let gray = gray_of(options);
         let replaced = match &gray {
             Some(gray) => served.grays.iter().find(|it| name_of(it) == gray.name),
@@ -131,7 +128,11 @@ impl<'a> Change<'a> {
         } else {
             ImportPolicy::Overwrite
         };
-        match client.config_writer(&writing).import(&items, policy, true).await {
+        match client
+            .config_writer(&writing)
+            .import(&items, policy, true, &BTreeMap::new())
+            .await
+        {
             Ok(mut plan) => plan.steps.pop()?.reason,
             Err(error) => Some(error.to_string()),
         }
@@ -160,7 +161,6 @@ impl<'a> Change<'a> {
             writing.end_gray = agrees(&format!(
                 "The clients of these gray versions do not get it: {names}. End them?"
             ));
-            check_options(target.client, &writing).await?;
         }
         self.check_base().await?;
         let value = ConfigValue {
@@ -338,12 +338,11 @@ fn run_editor(editor: &OsStr, file: &Path) -> anyhow::Result<()> {
 pub(super) async fn delete(target: &Target<'_>, note: &NoteArgs, output: &mut Output) -> anyhow::Result<()> {
     let served = target.client.config(&target.key, true).await?;
     ensure!(served.main.is_some() || !served.grays.is_empty(), target.missing());
-    check_options(target.client, &note.options()).await?;
-    let writer = target.client.config_writer(&note.options());
+    let removed = target.client.config_writer(&note.options()).remove(&target.key).await?;
     if note.options().propose {
-        let proposal = writer.delete(&target.key).await?.proposal;
-        return Outcome::proposed(target, proposal, String::new()).await.show(output);
+        return Outcome::proposed(target, removed.proposal, String::new())
+            .await
+            .show(output);
     }
-    writer.remove(&target.key).await?;
     output.done(&format!("deleted {}", target.key))
 }

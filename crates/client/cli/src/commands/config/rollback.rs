@@ -8,13 +8,12 @@ use super::rollback_goal::{
     undoes_only_main,
 };
 use super::rollback_plan::{Plan, Step};
-use super::target::{Target, check_options, described, end_command};
+use super::target::{Target, described, end_command};
 use crate::connection::{Connection, Rank};
 use crate::names::shell_word;
 use crate::output::{Output, ask_or_warn, note};
 use anyhow::{anyhow, ensure};
 use muster_config_files::RollbackTarget;
-use muster_sdk::Error;
 use muster_sdk::configs::ConfigHistory;
 
 /// In an incident, a second rollback is more often meant to finish the first than to undo it.
@@ -167,7 +166,6 @@ pub(super) async fn run(
         return finish(target, outcome.with_plan(sentences), waiting, output).await;
     }
     if options.propose {
-        check_options(client, &options).await?;
         let proposed = writer.undo(key, number, arguments.to_all, plan.newest).await;
         let proposal = proposed.map_err(|error| target.refused(error))?.proposal;
         return Outcome::proposed(target, proposal, diff)
@@ -175,15 +173,8 @@ pub(super) async fn run(
             .with_plan(sentences)
             .show(output);
     }
-    let written = match writer.undo(key, number, arguments.to_all, plan.newest).await {
-        Err(Error::Refused { status: 404 | 501, .. }) => {
-            // The plan has the ends of the gray versions.
-            options.end_gray = false;
-            plan.write_steps(target, &options).await?
-        }
-        written => written.map_err(|error| target.refused(error))?,
-    };
-    plan.warn_of_new_bases(target).await?;
+    let written = writer.undo(key, number, arguments.to_all, plan.newest).await;
+    let written = written.map_err(|error| target.refused(error))?;
     let published = plan.steps.iter().find(|step| step.to.is_some());
     let sentence = match (published.and_then(|step| step.to.as_ref()), written.changed) {
         _ if keeps_main && had_grays => format!("ended the gray releases of {key}"),

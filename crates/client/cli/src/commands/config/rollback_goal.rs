@@ -17,8 +17,7 @@ pub(super) fn row_of(write: &ConfigWrite) -> HistoryRow<'_> {
     }
 }
 
-/// Whether a rollback without a number leaves out what the last change has done to gray versions. A server before version 0.6.0 has to be
-/// told so: it would start a promoted gray version again in spite of `--end-gray`.
+/// Whether a rollback without a number leaves out what the last change has done to gray versions.
 pub(super) fn undoes_only_main(arguments: &RollbackArgs, history: &ConfigHistory) -> bool {
     let rows: Vec<_> = history.writes.iter().map(row_of).collect();
     let with_ends = |goal| plan_rollback(&rows, goal, true);
@@ -103,13 +102,13 @@ pub(super) fn goal_of(arguments: &RollbackArgs, history: &ConfigHistory) -> Resu
 }
 
 pub(super) async fn is_last_change_rollback(target: &Target<'_>) -> anyhow::Result<bool> {
-    let history = target.client.annotated_config_history(&target.key).await?;
-    let Some(newest) = history.writes.first().map(|it| row_of(&it.write)) else {
+    let history = target.client.config_history(&target.key).await?;
+    let Some(newest) = history.writes.first().map(row_of) else {
         return Ok(false);
     };
     let mut last_change = history
         .writes
         .iter()
-        .take_while(|it| row_of(&it.write).is_written_with(&newest));
+        .take_while(|it| row_of(it).is_written_with(&newest));
     Ok(last_change.any(|it| it.rolled_back_to.is_some()))
 }

@@ -6,14 +6,10 @@ use super::rollback_goal::row_of;
 use super::target::{Target, content_of, described, end_command, name_of, show_diff};
 use crate::Format;
 use crate::names::shell_word;
-use crate::old_server::refuse_old_server;
 use crate::output::{Output, note};
-use anyhow::{anyhow, ensure};
+use anyhow::anyhow;
 use muster_config_files::{Retraction, RollbackStep, RollbackTarget, plan_rollback};
-use muster_sdk::configs::{
-    ConfigHistory, ConfigOperation, ConfigPublication, ConfigVersion, ConfigWrite, GrayRelease, ServedConfig,
-};
-use muster_sdk::{ConfigWriteOptions, Error};
+use muster_sdk::configs::{ConfigHistory, ConfigVersion, GrayRelease, ServedConfig};
 
 /// A change of the main content or of one gray version.
 pub(super) struct Step {
@@ -50,13 +46,6 @@ impl Step {
 
 fn share_of(gray: &GrayRelease) -> Option<u8> {
     gray.expression.parse().ok().filter(|_| gray.rule == "share")
-}
-
-/// The number with which the release of `gray` began, or its own if the history has dropped that write. `writes` are newest first.
-fn start_of<'w>(gray: &ConfigVersion, writes: impl Iterator<Item = &'w ConfigWrite>) -> u64 {
-    let mut earlier = writes.filter(|it| name_of(&it.written) == name_of(gray) && it.written.version <= gray.version);
-    let creation = earlier.find(|it| it.operation == ConfigOperation::Created);
-    creation.map_or(gray.version, |it| it.written.version)
 }
 
 pub(super) struct Plan {
@@ -269,97 +258,10 @@ impl Plan {
             .iter()
             .any(|step| step.gray.as_deref() == Some(name_of(gray)))
     }
-
-    /// Below feature level 4, and at a server before version 0.4.0, a gray version that starts again forgets which main content it was
-    /// made from.
-    pub(super) async fn warn_of_new_bases(&self, target: &Target<'_>) -> anyhow::Result<()> {
-        for restarted in self.steps.iter().filter_map(Step::restarted_gray) {
-            let writes = target.client.annotated_config_history(&target.key).await?.writes;
-            let start = start_of(restarted, writes.iter().map(|it| &it.write));
-            let has_main_changed = self.main().is_some_and(|main| main.version > start);
-
-            // The rollback is written, so this is the base that a promotion would merge with.
-            let running = writes
-                .iter()
-                .find(|it| it.write.is_current && name_of(&it.write.written) == name_of(restarted));
-            let base = running.and_then(|it| it.base);
-            let has_forgotten_base = base.is_some_and(|base| base > start);
-
-            if has_main_changed && has_forgotten_base {
-                note(format!(
-                    "the main content has changed since version {start}, and a promotion would drop that change: add it to the gray version"
-                ));
-            }
-        }
-        Ok(())
-    }
-
-    /// A server before version 0.4.0 gets one request for each step.
-    pub(super) async fn write_steps(
-        &self,
-        target: &Target<'_>,
-        options: &ConfigWriteOptions,
-    ) -> anyhow::Result<ConfigPublication> {
-        let Target { key, client } = target;
-        let newest = client
-            .config_history(key)
-            .await?
-            .writes
-            .first()
-            .map(|it| it.written.version);
-        ensure!(
-            newest == Some(self.newest),
-            "nothing is published; somebody else has changed {key}"
-        );
-        if !options.note.is_empty() && client.config_limits().await?.is_none() {
-            note("a server before version 0.3.0 keeps no note");
-        }
-        if self.steps.len() > 1 {
-            note(
-                "a server before version 0.4.0 gets each step as a change of its own, so another rollback undoes only the last step",
-            );
-        }
-        let is_encrypted = |it: &ConfigVersion| it.value.data_key.as_ref().is_some_and(|key| !key.is_empty());
-        let decrypts = |step: &Step| matches!(self.sides(step), [Some(now), Some(then)] if is_encrypted(now) && !is_encrypted(then));
-        if !options.plain_text && self.steps.iter().any(|step| step.to.is_some() && decrypts(step)) {
-            refuse_old_server(client, "replaces a cipher text unasked").await?;
-        }
-        let (writer, mut result) = (client.config_writer(options), ConfigPublication::default());
-        let mut is_removed = false;
-        for Step { gray, from, to } in &self.steps {
-            let revision = from.as_ref().filter(|_| !is_removed).map_or(0, |it| it.revision);
-            let was_changed = result.changed;
-            let done = async {
-                match (gray, to) {
-                    (None, Some(to)) => result = writer.roll_back(key, to.version, revision).await?,
-                    (Some(_), Some(to)) => result = writer.publish(key, &to.value, to.gray.as_ref(), revision).await?,
-                    (Some(name), None) => result.changed = writer.end_gray(key, name).await?.changed,
-                    (None, None) => {
-                        client.remove_config(key).await?;
-                        (result.changed, is_removed) = (true, true);
-                    }
-                }
-                Ok::<_, Error>(())
-            };
-            match done.await {
-                Err(error) if was_changed => return Err(anyhow!(error).context("only the first steps are written")),
-                done => done.map_err(|error| target.refused(error))?,
-            }
-            result.changed |= was_changed;
-        }
-        Ok(result)
-    }
 }
 
 /// Names the gray version whose promotion has made the main content.
 async fn promoted_gray(target: &Target<'_>) -> anyhow::Result<Option<String>> {
-    let mut writes = target
-        .client
-        .annotated_config_history(&target.key)
-        .await?
-        .writes
-        .into_iter();
-    Ok(writes
-        .find(|it| it.write.written.gray.is_none())
-        .and_then(|it| it.promoted))
+    let mut writes = target.client.config_history(&target.key).await?.writes.into_iter();
+    Ok(writes.find(|it| it.written.gray.is_none()).and_then(|it| it.promoted))
 }

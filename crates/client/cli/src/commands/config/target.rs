@@ -6,13 +6,12 @@ use crate::connection::Connection;
 use crate::missing::Missing;
 use crate::names::{Parts, shell_word};
 use crate::namespace_ids::{self, Intent};
-use crate::old_server::{needs_approvals, refuse_old_server};
 use crate::output::Output;
 use anyhow::{Context, anyhow};
 use muster_config_files::unified_diff;
 use muster_model::{ConfigKey, ErrorKind, GroupName};
-use muster_sdk::configs::{ConfigVersion, GrayRelease, ServedConfig};
-use muster_sdk::{Client, ConfigWriteOptions, Error};
+use muster_sdk::configs::{ConfigVersion, GrayRelease};
+use muster_sdk::{Client, Error};
 use muster_text::Source;
 use std::path::Path;
 
@@ -50,15 +49,6 @@ impl<'a> Target<'a> {
         }
     }
 
-    /// Refuses a publication that an old server would carry out without its safeguards.
-    pub(super) async fn check_server(&self, served: &ServedConfig, options: &ConfigWriteOptions) -> anyhow::Result<()> {
-        let data_key = served.main.as_ref().and_then(|main| main.value.data_key.as_deref());
-        if data_key.is_some_and(|key| !key.is_empty()) && !options.plain_text {
-            refuse_old_server(self.client, "replaces a cipher text unasked").await?;
-        }
-        check_options(self.client, options).await
-    }
-
     pub(super) fn missing(&self) -> Missing {
         Missing::Config(self.key.clone())
     }
@@ -79,17 +69,6 @@ pub(super) fn key_of(text: &str, connection: &Connection) -> anyhow::Result<Conf
     let default_group = GroupName::default_group();
     let [namespace, group, id] = Parts::of(text).or_options(connection, default_group.as_str());
     Ok(ConfigKey::parse(namespace, group, id)?)
-}
-
-/// Refuses options that the server would ignore.
-pub(crate) async fn check_options(client: &Client, options: &ConfigWriteOptions) -> anyhow::Result<()> {
-    if options.propose {
-        return needs_approvals(client).await;
-    }
-    if !options.note.is_empty() || options.end_gray {
-        refuse_old_server(client, "ignores --note and --end-gray").await?;
-    }
-    Ok(())
 }
 
 pub(super) fn read_content(file: &Path) -> anyhow::Result<String> {

@@ -13,7 +13,7 @@ use anyhow::ensure;
 use muster_config_files::{RollbackTarget, has_dropped_versions};
 use muster_runtime::Clock;
 use muster_sdk::Error;
-use muster_sdk::configs::{AnnotatedWrite, ConfigHistory, ConfigOperation};
+use muster_sdk::configs::{ConfigHistory, ConfigOperation, ConfigWrite};
 use serde_json::json;
 use std::time::Duration;
 
@@ -27,26 +27,26 @@ pub(super) async fn get(target: &Target<'_>, number: Option<u64>, output: &mut O
 }
 
 pub(super) async fn history(target: &Target<'_>, output: &mut Output) -> anyhow::Result<()> {
-    let history = target.client.annotated_config_history(&target.key).await?;
+    let history = target.client.config_history(&target.key).await?;
     ensure!(!history.writes.is_empty(), target.missing());
-    let rows: Vec<_> = history.writes.iter().map(|it| row_of(&it.write)).collect();
+    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
     if has_dropped_versions(&rows) {
         note("the history has dropped older versions to make room (config_store.history_bytes_max)");
     }
     output.show(&history, |history, output| {
         let mut table = Table::new(&["VERSION", "TIME", "CHANGE", "GRAY", "AUTHOR", "TYPE", "BYTES", "NOTE"]);
-        for annotated in &history.writes {
-            let (write, it) = (&annotated.write, &annotated.write.written);
+        for write in &history.writes {
+            let it = &write.written;
             let current = if write.is_current { " (current)" } else { "" };
             table.row(vec![
                 format!("{}{current}", it.version),
                 past_time(it.modified_ms, Clock::system().wall_ms()),
-                change_of(annotated),
+                change_of(write),
                 or_dash(it.gray.as_ref().map(|gray| &gray.name)),
-                author_of(annotated),
+                author_of(write),
                 or_dash(it.value.format.as_ref()),
                 it.bytes.to_string(),
-                annotated.note.clone(),
+                write.note.clone(),
             ]);
         }
         output.table(&table)
@@ -54,8 +54,8 @@ pub(super) async fn history(target: &Target<'_>, output: &mut Output) -> anyhow:
 }
 
 /// The author, and why the write was allowed in spite of a protection.
-fn author_of(it: &AnnotatedWrite) -> String {
-    let author = or_dash(Some(&it.write.written.author).filter(|author| !author.is_empty()));
+fn author_of(it: &ConfigWrite) -> String {
+    let author = or_dash(Some(&it.written.author).filter(|author| !author.is_empty()));
     let Some(review) = &it.review else {
         return author;
     };
@@ -73,11 +73,11 @@ fn author_of(it: &AnnotatedWrite) -> String {
     format!("{author} ({mark})")
 }
 
-fn change_of(it: &AnnotatedWrite) -> String {
+fn change_of(it: &ConfigWrite) -> String {
     match (&it.promoted, it.rolled_back_to) {
         (Some(name), _) => format!("promoted {name}"),
         (_, Some(number)) => format!("rolled back to {number}"),
-        _ => format!("{:?}", it.write.operation).to_lowercase(),
+        _ => format!("{:?}", it.operation).to_lowercase(),
     }
 }
 

@@ -1,7 +1,7 @@
 //! `muster instance drain`: hides instances from clients, and waits until the servers say that they are safe to stop.
 //!
 //! Only the servers judge. The command disables the instances itself, and not by `PUT drain`: that call cannot select a host or a whole
-//! service, does not say how many instances still serve, and is missing up to version 0.3.0.
+//! service, and does not say how many instances still serve.
 
 use super::edit::{set_enabled, unfinished};
 use super::selection::{ServiceSelection, Targets, select};
@@ -41,7 +41,7 @@ pub(crate) async fn run(
     if let Some(cache) = caller_cache {
         drains = drains.into_iter().map(|it| it.with_caller_cache(cache)).collect();
     }
-    let verdict = wait(&mut drains, overrides, client, Instant::now() + patience).await?;
+    let verdict = wait(&drains, overrides, client, Instant::now() + patience).await?;
     let addresses: BTreeSet<_> = selected
         .iter()
         .flat_map(|it| &it.addresses)
@@ -87,12 +87,7 @@ async fn disable(
 }
 
 /// Returns the verdict as soon as it is "safe", or else at `give_up`.
-async fn wait(
-    drains: &mut [Drain],
-    overrides: Overrides,
-    client: &Client,
-    give_up: Instant,
-) -> anyhow::Result<Verdict> {
+async fn wait(drains: &[Drain], overrides: Overrides, client: &Client, give_up: Instant) -> anyhow::Result<Verdict> {
     let mut shown = Vec::new();
     let mut repeat_at = 0;
     for round in 0.. {
@@ -118,7 +113,7 @@ async fn wait(
 }
 
 /// Only the first service that is not safe is waited for, so that the waits of many services do not add up.
-async fn verdict_of_all(drains: &mut [Drain], overrides: Overrides, may_wait: bool) -> anyhow::Result<Verdict> {
+async fn verdict_of_all(drains: &[Drain], overrides: Overrides, may_wait: bool) -> anyhow::Result<Verdict> {
     let mut verdicts: Vec<Verdict> = Vec::new();
     for drain in drains {
         let waits = may_wait && verdicts.iter().all(|it| it.safe_to_stop);

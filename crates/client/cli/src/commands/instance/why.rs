@@ -53,7 +53,7 @@ pub(crate) async fn run(
     Ok(())
 }
 
-/// `None` also if the server cannot tell, as before version 0.6.0.
+/// `None` also if the server cannot tell.
 async fn last_refusal(service: &ServiceKey, address: &InstanceKey, client: &Client) -> Option<RefusedRegistration> {
     let is_meant = |it: &RefusedRegistration| {
         address.is_at(&it.address) && ServiceKey::parse(&it.namespace, &it.group, &it.name).as_ref() == Ok(service)

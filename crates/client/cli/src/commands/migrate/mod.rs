@@ -17,7 +17,7 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
         MigrateCommand::Plan(source) => start::plan(source, client, output).await,
         MigrateCommand::Start { source, keep_minutes } => start::start(source, keep_minutes, client, output).await,
         MigrateCommand::Status { all, check } => {
-            let report = client.migration_report().await?;
+            let report = client.migration_status().await?;
             output.show(&report, |report, output| print::status(report, all, output))?;
             anyhow::ensure!(!check || print::is_safe(&report), "it is not safe to switch Nacos off");
             Ok(())
@@ -39,7 +39,7 @@ pub(crate) async fn run(command: MigrateCommand, client: &Client, output: &mut O
         MigrateCommand::Back { clients, force } => moves::run(Side::Nacos, &clients, force, client, output).await,
         MigrateCommand::Finish { force } => {
             // Nothing names these any more after the end of the link.
-            let report = client.migration_report().await.unwrap_or_default();
+            let report = client.migration_status().await.unwrap_or_default();
             client.finish_migration(force).await?;
             let conflicts = report.conflicts.iter().map(print::conflict);
             conflicts

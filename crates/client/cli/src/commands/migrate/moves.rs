@@ -30,12 +30,7 @@ async fn registering(
         .as_ref()
         .filter(|_| clients.iter().any(|it| it.is_connection && it.app.is_empty()))
     {
-        match client.clients_of_service(side, app).await {
-            Ok(ids) => found.app = ids,
-            // Version 0.2.0 finds clients only by their names.
-            Err(muster_sdk::Error::Refused { status: 404, .. }) => {}
-            Err(error) => return Err(error.into()),
-        }
+        found.app = client.clients_of_service(side, app).await?;
     }
     Ok(found)
 }
@@ -69,7 +64,7 @@ pub(super) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let report = client.migration_report().await?;
+    let report = client.migration_status().await?;
     let link = report.status.nacos.as_ref().context(print::NO_LINK)?;
     ensure!(link.error.is_none(), "{}", link.error.clone().unwrap_or_default());
     let (clients, side, from, target) = match to {

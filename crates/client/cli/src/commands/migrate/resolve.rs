@@ -84,7 +84,7 @@ pub(super) async fn diff(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let (report, mut all) = (client.migration_report().await?, Vec::new());
+    let (report, mut all) = (client.migration_status().await?, Vec::new());
     let (undecided, conflicts) = select(&report, names)?;
     for name in comparable(&undecided, &conflicts) {
         match show(name, masking, client, output).await {
@@ -114,7 +114,7 @@ pub(super) async fn run(
         KeptSide::Muster => Side::Muster,
         KeptSide::Nacos => Side::Nacos,
     };
-    let report = client.migration_report().await?;
+    let report = client.migration_status().await?;
     let (chosen, mut conflicts) = select(&report, names)?;
     if keep == Side::Muster && !std::mem::take(&mut conflicts).is_empty() {
         let advice = "Nacos has already won the conflicts: get a version back with `muster config rollback`, and end them with --keep nacos";

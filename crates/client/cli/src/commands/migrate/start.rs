@@ -7,7 +7,7 @@ use crate::password;
 use anyhow::{bail, ensure};
 use muster_model::ErrorKind;
 use muster_sdk::Client;
-use muster_sdk::migration::{Agreement, MigrationPlan, MissingKind, NacosLink, NacosSource};
+use muster_sdk::migration::{Agreement, MissingKind, NacosLink, NacosSource};
 use muster_sdk::sentences;
 use std::io::{self, IsTerminal};
 use std::time::Duration;
@@ -33,20 +33,9 @@ fn source(given: SourceArgs, keep_minutes: Option<u32>) -> anyhow::Result<NacosS
     })
 }
 
-async fn read_plan(
-    source: &NacosSource,
-    plain_grpc: bool,
-    client: &Client,
-) -> Result<MigrationPlan, muster_sdk::Error> {
-    match plain_grpc {
-        true => client.migration_plan_with_plain_grpc(source).await,
-        false => client.migration_plan(source).await,
-    }
-}
-
 pub(super) async fn plan(given: SourceArgs, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let plain_grpc = given.plain_grpc;
-    let plan = read_plan(&source(given, None)?, plain_grpc, client).await?;
+    let plan = client.migration_plan(&source(given, None)?, plain_grpc).await?;
     output.show(&plan, print::plan)?;
     ensure!(
         plan.obstacles.is_empty(),
@@ -65,17 +54,14 @@ pub(super) async fn start(
     let plain_grpc = given.plain_grpc;
     let (source, mut shown) = (source(given, keep_minutes)?, Vec::new());
     if io::stdin().is_terminal() {
-        let plan = read_plan(&source, plain_grpc, client).await?;
+        let plan = client.migration_plan(&source, plain_grpc).await?;
         if plan.obstacles.is_empty() && plan.changes_data() {
             shown = plan.notes;
             shown.iter().for_each(output::note);
             ensure!(output::agrees("Continue?"), "nothing is changed");
         }
     }
-    let plan = match plain_grpc {
-        true => client.start_migration_with_plain_grpc(&source).await?,
-        false => client.start_migration(&source).await?,
-    };
+    let plan = client.start_migration(&source, plain_grpc).await?;
     plan.notes
         .iter()
         .filter(|note| !shown.contains(note))
@@ -125,7 +111,7 @@ async fn copied(client: &Client) -> anyhow::Result<NacosLink> {
     let mut last_error = None;
     while polls_without_progress < STALLED_MAX {
         polls_without_progress += 1;
-        match client.migration_status().await.map(|status| status.nacos) {
+        match client.migration_status().await.map(|report| report.status.nacos) {
             Ok(Some(link)) if has_read_all(&link) => {
                 if !may_still_copy(&link) || polls_without_progress > STALLED_MAX / 4 {
                     return Ok(link);

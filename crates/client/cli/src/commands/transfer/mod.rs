@@ -3,9 +3,7 @@
 
 mod lines;
 
-use crate::commands::config::{
-    BATCH_BYTES, WriteArgs, all_of, check_history, check_options, item_of, note_imported_grays,
-};
+use crate::commands::config::{BATCH_BYTES, WriteArgs, all_of, check_history, item_of, note_imported_grays};
 use crate::output::{Output, counted, note};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
@@ -70,14 +68,7 @@ pub(crate) async fn export(client: &Client, output: &mut Output) -> anyhow::Resu
 }
 
 async fn export_configs(client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    let counts = match client.config_counts().await {
-        // The server is of an older version, or stores no configurations.
-        Err(error @ Error::Refused { status: 404 | 501, .. }) => {
-            note(format!("the export has no configurations: {error}"));
-            return Ok(());
-        }
-        counts => counts?,
-    };
+    let counts = client.config_counts().await?;
     let filter = ConfigFilter {
         with_contents: true,
         ..ConfigFilter::default()
@@ -99,10 +90,12 @@ async fn import_configs(
     client: &Client,
 ) -> anyhow::Result<Vec<ImportStep>> {
     let writer = client.config_writer(options);
-    let report = writer.import(items, ImportPolicy::Overwrite, dry_run).await?;
+    let report = writer
+        .import(items, ImportPolicy::Overwrite, dry_run, &BTreeMap::new())
+        .await?;
     options.history_bytes_used += report.history_bytes;
-    if report.history_bytes > 0 {
-        // For a dry run, and for a server before version 0.4.0.
+    if dry_run && report.history_bytes > 0 {
+        // The server checks only real imports.
         check_history(options.history_bytes_used, options.exceed_history, client).await?;
     }
     ensure!(
@@ -258,7 +251,6 @@ pub(crate) async fn import(arguments: ImportArgs, client: &Client, output: &mut 
             .as_deref()
             .map_or(Source::StandardInput, Source::argument),
     )?;
-    check_options(client, options).await?;
     let lines = Lines::new(input).filter(|(number, line)| *number >= from || line.is_err());
     let lines = lines.filter(|(number, line)| {
         let Ok(Line::Config(item)) = line else { return true };

@@ -1,15 +1,15 @@
-//! Imports the table `oauth_client_details` of Spring Security OAuth.
+//! Imports the table `oauth_clients` of Spring Security OAuth.
 //!
 //! Authorities do not become roles. They were meant for other servers, and `ROLE_ADMIN` would make a client an administrator here.
 
 use super::report::Outcome;
 use super::rows::{Import, name};
-use muster_sdk::{ChosenSecret, OAuthClientExtras, OAuthClientSettings};
+use muster_sdk::{ChosenSecret, OAuthClientSettings};
 use muster_text::tables::{Problem, Row, Table};
 use std::collections::BTreeSet;
 
 pub(super) const TABLE: Table = Table {
-    name: "oauth_client_details",
+    name: "oauth_clients",
     columns: &[
         "client_id",
         "resource_ids",
@@ -35,7 +35,6 @@ const REFRESH: Lifetime = ("refresh_token_validity", 2_592_000, 31_536_000);
 struct Client<'a> {
     id: &'a str,
     settings: OAuthClientSettings,
-    extras: OAuthClientExtras,
     /// What is not as in the row.
     differences: Vec<String>,
 }
@@ -48,9 +47,7 @@ pub(super) async fn import(import: &mut Import<'_>) -> anyhow::Result<()> {
     let known = import.client.oauth_clients().await?.into_iter();
     let mut known: BTreeSet<_> = known.map(|held| held.client_id).collect();
     for (place, client) in clients {
-        let Client {
-            id, settings, extras, ..
-        } = &client;
+        let Client { id, settings, .. } = &client;
         if !known.insert((*id).to_owned()) {
             let what = format!("client {id}: exists already and stays as it is");
             import.report.add(place, Outcome::Skipped, what);
@@ -58,7 +55,7 @@ pub(super) async fn import(import: &mut Import<'_>) -> anyhow::Result<()> {
         }
         let created = import
             .client
-            .create_oauth_client_with(id, extras.secret.is_none(), settings, extras);
+            .create_oauth_client(id, settings.secret.is_none(), settings);
         let refusal = import.send(created).await?;
         let what = match client.differences.is_empty() || refusal.is_some() {
             true => format!("client {id}"),
@@ -95,8 +92,12 @@ fn parse(row: &Row) -> Result<Client<'_>, Problem> {
     if grant_types.is_empty() {
         grant_types.push("refresh_token".to_owned());
     }
+    let scopes = given(list(row, "scope")?);
     let settings = OAuthClientSettings {
-        scopes: given(list(row, "scope")?),
+        secret,
+        authorities: given(list(row, "authorities")?),
+        any_scope: scopes.is_none().then_some(true),
+        scopes,
         audiences: given(list(row, "resource_ids")?),
         token_seconds: Some(seconds(row, ACCESS, &mut differences)?),
         refresh_seconds: Some(seconds(row, REFRESH, &mut differences)?),
@@ -106,14 +107,9 @@ fn parse(row: &Row) -> Result<Client<'_>, Problem> {
         opaque: Some(true),
         ..OAuthClientSettings::default()
     };
-    let mut extras = OAuthClientExtras::default();
-    extras.secret = secret;
-    extras.authorities = given(list(row, "authorities")?);
-    extras.any_scope = settings.scopes.is_none().then_some(true);
     Ok(Client {
         id,
         settings,
-        extras,
         differences,
     })
 }
@@ -185,7 +181,7 @@ mod tests {
 
     /// Returns a row with these columns besides its id.
     fn row(columns: &str, values: &str) -> Row {
-        let sql = format!("INSERT INTO oauth_client_details (client_id, {columns}) VALUES ('shop', {values});");
+        let sql = format!("INSERT INTO oauth_clients (client_id, {columns}) VALUES ('shop', {values});");
         tables::read(sql.as_bytes(), &[TABLE]).unwrap().rows.remove(0)
     }
 
@@ -212,7 +208,7 @@ mod tests {
     #[test]
     fn empty_columns_mean_what_they_mean_to_spring() {
         let row = row("client_secret, authorities", "'s', 'ROLE_ADMIN, ROLE_SHOP'");
-        let Client { settings, extras, .. } = parse(&row).unwrap();
+        let Client { settings, .. } = parse(&row).unwrap();
         let expected = OAuthClientSettings {
             token_seconds: Some(43_200),
             refresh_seconds: Some(2_592_000),
@@ -221,8 +217,8 @@ mod tests {
             ..OAuthClientSettings::default()
         };
         assert_eq!(settings, expected);
-        assert_eq!(extras.any_scope, Some(true));
-        assert_eq!(extras.authorities.unwrap(), ["ROLE_ADMIN", "ROLE_SHOP"]);
+        assert_eq!(settings.any_scope, Some(true));
+        assert_eq!(settings.authorities.unwrap(), ["ROLE_ADMIN", "ROLE_SHOP"]);
     }
 
     #[test]

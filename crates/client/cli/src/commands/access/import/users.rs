@@ -26,7 +26,7 @@ const USERS_PER_REQUEST: usize = 500;
 const PASSWORDS_WITHIN: Duration = Duration::from_secs(20);
 /// The cluster refuses a hash with a higher cost.
 const BCRYPT_COST_MAX: u32 = 14;
-/// Sent for an LDAP row, so that a server before version 0.4.0 makes no login of it either. No password is known to have this hash.
+/// Sent for an LDAP row, whose own hash must never become a login. No password is known to have this hash.
 const HASH_OF_NO_PASSWORD: &str = "$2a$04$.....................................................";
 
 /// The roles that users have after the import, and those of disabled users.

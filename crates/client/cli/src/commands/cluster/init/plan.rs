@@ -30,7 +30,7 @@ pub(super) struct Plan {
     pub(super) backup_dir: Option<BackupDir>,
     #[serde(default)]
     pub(super) lookups: Lookups,
-    /// The setting of this name. It is off in a cluster that a version before 0.7.0 has begun, also for a new node: all must agree.
+    /// The setting of this name. A stored plan without it keeps it off, also for a new node: all must agree.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) put_replaces_metadata: bool,
 }

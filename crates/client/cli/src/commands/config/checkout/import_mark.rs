@@ -2,9 +2,9 @@
 //!
 //! | part | says |
 //! | --- | --- |
-//! | `[commit ID@SECONDS]` | which commit has the content, if one has. It comes first, because 0.5.0 reads the end of the note |
+//! | `[commit ID@SECONDS]` | which commit has the content, if one has. It comes first |
 //! | `[folder FOLDER-USER]` | that an import has written the version |
-//! | `[file of FOLDER]` | that `config set` has. To 0.5.0, this is a colleague's change |
+//! | `[file of FOLDER]` | that `config set` has |
 //!
 //! Histories keep these parts, so a new meaning needs a new word.
 
