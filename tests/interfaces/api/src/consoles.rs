@@ -37,7 +37,7 @@ async fn the_state_contains_mode_and_version_under_both_keys() {
         (&state["standalone_mode"], &state["startup_mode"]),
         (&json!("cluster"), &json!("cluster"))
     );
-    assert_eq!(state["version"], env!("CARGO_PKG_VERSION"));
+    assert_eq!(state["version"], "0.1.0");
 }
 
 #[tokio::test]

@@ -352,7 +352,7 @@ impl Rig {
             allowed_origins: vec!["https://portal.example".to_owned()],
             span_networks: Networks::default(),
             write_timeout: PATIENCE,
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: "0.1.0".to_owned(),
             standalone: false,
             set_log_level: |_, _| Ok(()),
             tls: None,

@@ -18,7 +18,7 @@ async fn switches_are_shown_set_and_refused_by_name() {
         let shown = rig.data(path).await;
         assert_eq!(
             (&shown["clientBeatInterval"], &shown[java]),
-            (&json!(8_000), &json!(env!("CARGO_PKG_VERSION")))
+            (&json!(8_000), &json!("0.1.0"))
         );
         for (entry, value) in [("clientBeatInterval", "x"), ("noSuch", "1")] {
             let refused = rig.call("PUT", &format!("{path}?entry={entry}&value={value}")).await;
@@ -110,7 +110,7 @@ async fn members_are_shown_by_address_and_state() {
             this,
             json!({
                 "ip": "127.0.0.1", "port": 8848, "state": "UP", "address": "127.0.0.1:8848", "failAccessCnt": 0,
-                "extendInfo": {"version": env!("CARGO_PKG_VERSION"), "id": 1},
+                "extendInfo": {"version": "0.1.0", "id": 1},
             })
         );
         assert_eq!(rig.data(&format!("{core}/node/self/health")).await, "UP");
@@ -152,7 +152,7 @@ async fn readiness_is_a_code_in_a_200_except_at_the_console_of_v3() {
     let state = rig.data("/v3/admin/core/state").await;
     assert_eq!(
         (&state["startup_mode"], &state["version"]),
-        (&json!("cluster"), &json!(env!("CARGO_PKG_VERSION")))
+        (&json!("cluster"), &json!("0.1.0"))
     );
 }
 

@@ -8,6 +8,9 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 use tokio::net::TcpSocket;
 
+const ASKS_FOR_VERSION: &str = "GET /nacos/v1/console/server/state?";
+const STATE: &str = concat!(r#"{"version":""#, env!("CARGO_PKG_VERSION"), r#""}"#);
+
 /// Starts a server that always gives the same answer. Returns its address and the head of each request.
 fn server(status: &'static str, body: &'static str) -> (String, Receiver<String>) {
     server_that(move |_| Some((status, body.to_owned())))
@@ -47,14 +50,18 @@ fn nobody() -> (String, TcpSocket) {
     (socket.local_addr().unwrap().to_string(), socket)
 }
 
-/// Starts a server that reads each request and closes the connection without an answer.
+/// Starts a server that tells its version, and closes the connection without an answer after any other request.
 fn hanging_up() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();
     std::thread::spawn(move || {
         for connection in listener.incoming() {
             let Ok(mut connection) = connection else { return };
-            let _ = connection.read(&mut [0; 1024]);
+            let mut request = [0; 1024];
+            let _ = connection.read(&mut request);
+            if request.starts_with(ASKS_FOR_VERSION.as_bytes()) {
+                let _ = write!(connection, "HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n{STATE}");
+            }
         }
     });
     address
@@ -155,6 +162,23 @@ async fn a_write_that_may_have_been_done_is_repeated_only_where_that_is_harmless
 }
 
 #[tokio::test]
+async fn a_server_is_asked_for_its_version_once_and_only_by_operators() {
+    let (address, heard) = server_that(|line| match line.starts_with(ASKS_FOR_VERSION) {
+        true => Some(("200 OK", STATE.to_owned())),
+        false => Some(("200 OK", "ok".to_owned())),
+    });
+    let client = client(&[&address]);
+    client.register(&service(), &instance()).await.unwrap();
+    client.try_write().await.unwrap();
+    client.try_write().await.unwrap();
+    let asked: Vec<_> = heard
+        .try_iter()
+        .map(|head| head.starts_with(ASKS_FOR_VERSION))
+        .collect();
+    assert_eq!(asked, [false, true, false, false]);
+}
+
+#[tokio::test]
 async fn if_no_server_answers_the_error_names_all_of_them() {
     let ((first, _kept), (second, _kept_too)) = (nobody(), nobody());
     let error = client(&[&first, &second]).cluster_status().await.unwrap_err();
@@ -175,7 +199,7 @@ fn cluster_status(addresses: &[&str]) -> String {
         let id = index + 1;
         format!(
             r#"{{"id":{id},"client_address":"{address}","peer_address":"h:1","role":"follower","voter":true,"alive":true,
-            "ready":true,"last_seen_ms":null,"skew_ms":null,"matched_index":null}}"#
+            "ready":true,"last_seen_ms":null,"skew_ms":null,"matched_index":null,"reasons":[],"storage_warnings":[]}}"#
         )
     };
     let members: Vec<_> = addresses.iter().enumerate().map(member).collect();
@@ -183,7 +207,7 @@ fn cluster_status(addresses: &[&str]) -> String {
         r#"{{"local":1,"version":"0","standalone":false,"ready":true,"reasons":[],"role":"leader","term":1,"leader":1,
         "initialized":true,"last_log_index":1,"committed_index":1,"applied_index":1,"snapshot_index":0,"quorum_silent_ms":null,
         "fatal":null,"quorum":true,"epoch":1,"digest":"","services":0,"ephemeral_instances":0,"persistent_instances":0,
-        "responsible_instances":0,"subscriptions":0,"members":[{}]}}"#,
+        "faults":[],"held_instances":0,"responsible_instances":0,"subscriptions":0,"members":[{}]}}"#,
         members.join(",")
     )
 }
@@ -196,6 +220,7 @@ async fn beats_continue_at_another_member_when_the_only_configured_server_fails(
     let (configured, _requests) = server_that(move |line| match line {
         line if line.starts_with("POST") => Some(("200 OK", "ok".to_owned())),
         line if line.starts_with("GET /nacos/v3/admin/muster/cluster?") => Some(("200 OK", members.clone())),
+        line if line.starts_with(ASKS_FOR_VERSION) => Some(("200 OK", STATE.to_owned())),
         // It fails at the first beat.
         _ => None,
     });

@@ -83,7 +83,7 @@ impl Remainder {
 
 struct PublishedVersion {
     gray: Option<String>,
-    /// Empty if it is unknown.
+    /// Empty if the write has published no content.
     md5: String,
 }
 

@@ -195,13 +195,7 @@ impl<'a> Change<'a> {
             (true, Some(gray)) => format!("published the gray version {} of {}", gray.name, target.key),
         };
         let gray = self.gray.as_ref().map(|gray| &*gray.name);
-        let staying = self
-            .overriding
-            .iter()
-            .filter(|_| published.md5.is_empty())
-            .cloned()
-            .collect();
-        Ok(Outcome::of(published, gray, sentence, diff).overridden_by(staying))
+        Ok(Outcome::of(published, gray, sentence, diff))
     }
 
     async fn finish(&self, outcome: Outcome, output: &mut Output) -> anyhow::Result<()> {

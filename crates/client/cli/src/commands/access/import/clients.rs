@@ -214,11 +214,12 @@ mod tests {
             refresh_seconds: Some(2_592_000),
             grant_types: Some(vec!["refresh_token".into()]),
             opaque: Some(true),
+            secret: Some(ChosenSecret::Plain("s".into())),
+            authorities: Some(vec!["ROLE_ADMIN".into(), "ROLE_SHOP".into()]),
+            any_scope: Some(true),
             ..OAuthClientSettings::default()
         };
         assert_eq!(settings, expected);
-        assert_eq!(settings.any_scope, Some(true));
-        assert_eq!(settings.authorities.unwrap(), ["ROLE_ADMIN", "ROLE_SHOP"]);
     }
 
     #[test]
