@@ -15,6 +15,7 @@ use muster_model::MemberId;
 use muster_operations::ask_members::Answers;
 use muster_operations::selection::parse_addresses;
 use muster_operations::subscribers::{MemberSubscriptions, Query, SubscriberInfo, by_member, whole_ms};
+use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
@@ -31,6 +32,8 @@ pub(crate) fn routes() -> Routes<Admin> {
 struct Filter {
     /// host:port of instances, separated by commas: whether members still show one of them to clients
     addresses: Option<String>,
+    /// refused: a drain says who still waits
+    waiting_since: Option<String>,
 }
 
 async fn list(
@@ -39,6 +42,10 @@ async fn list(
     Service(service): Service,
     Params(filter): Params<Filter>,
 ) -> Result<Json<SubscriberStates>, Failure> {
+    // An answer without the count would read as "nobody waits".
+    if filter.waiting_since.is_some() {
+        return Err(Refusal::Text("waitingSince is not supported: ask /v3/admin/muster/drain".to_owned()).into());
+    }
     let addresses = filter.addresses.as_deref().map(parse_addresses).transpose()?;
     let only_writes = only_writes(&admin, &caller, &service)?;
     let addresses: Vec<_> = addresses.into_iter().flatten().collect();
@@ -76,8 +83,6 @@ fn of_member(id: MemberId, told: &Result<MemberSubscriptions, String>) -> Member
         newest_ms: head.newest_ms,
         shows: head.shows,
         cut: head.cut,
-        waiting: 0,
-        polled: false,
         subscribers: subscribers.collect(),
     }
 }

@@ -314,8 +314,6 @@ pub struct MemberSubscribers {
     pub newest_ms: u64,
     pub shows: bool,
     pub cut: bool,
-    pub waiting: u64,
-    pub polled: bool,
     pub subscribers: Vec<Subscriber>,
 }
 

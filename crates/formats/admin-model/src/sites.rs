@@ -166,24 +166,3 @@ pub enum SiteDrain {
     /// Waiting longer does not help.
     Unconfirmed,
 }
-
-/// Returns the name in the address of a subscriber that stands for a site.
-pub fn site_of(address: &str) -> Option<&str> {
-    address.strip_prefix("site ")
-}
-
-impl Subscriber {
-    /// For programs up to version 0.3.0, another site counts as one subscriber, so that they wait for it.
-    pub fn of_site(name: &str, state: SiteDrain, newest_ms: u64) -> Self {
-        Self {
-            address: format!("site {name}"),
-            app: String::new(),
-            agent: "muster".to_owned(),
-            clusters: String::new(),
-            connected: true,
-            acked_ms: (state == SiteDrain::Confirmed).then_some(newest_ms),
-            failures: u32::from(state == SiteDrain::Unconfirmed),
-            last_push: None,
-        }
-    }
-}

@@ -255,8 +255,6 @@ mod tests {
             newest_ms: 7,
             shows: false,
             cut: false,
-            waiting: 0,
-            polled: false,
             subscribers: Vec::new(),
         };
         let state = |acked_ms, failures, list_ms, attempts, acked_after_ms| {
