@@ -2,7 +2,6 @@
 
 #![allow(missing_docs, reason = "fields whose names say everything have no comment")]
 
-use crate::answers::Subscriber;
 use serde::{Deserialize, Serialize};
 
 /// The most rows of a list in a [`SiteStatus`].

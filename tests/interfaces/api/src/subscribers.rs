@@ -120,6 +120,8 @@ async fn an_operator_sees_the_subscribers_of_each_member_and_which_member_is_sil
             (&json!(address), &json!(false))
         );
     }
+    let refused = one.call("GET", &format!("{path}&waitingSince=1:0")).await;
+    assert!(refused.status == 400 && refused.body.contains("/drain"), "{refused:?}");
     // Here the name must match exactly. In Nacos's list, a part of it is enough.
     let part = one
         .call("GET", "/v3/admin/muster/subscribers?serviceName=sv")
