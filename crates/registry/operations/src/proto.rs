@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 634cbb80032d1e89
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 6e1525adba358777
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 

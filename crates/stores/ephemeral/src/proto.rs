@@ -1,4 +1,4 @@
-// Generated from proto/peer/ephemeral.proto by `cargo xtask proto`. Hash: 5695d6fae0919357
+// Generated from proto/peer/ephemeral.proto by `cargo xtask proto`. Hash: 87fc36fc92fb327b
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
