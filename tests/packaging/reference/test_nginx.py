@@ -1,10 +1,14 @@
 """nginx passes a write on to a node that is ready, and repeats none with an unknown outcome."""
 
+from functools import partial
+
 from case import ReferenceCase
 from reference import PORT
-from testkit import READY_PATH, send
+from testkit import READY_PATH, eventually, send
 
 CONFIGS = "/nacos/v1/cs/configs"
+# A strong read, after which a node has every acknowledged write. Only the admin API has such reads.
+BARRIER = "/nacos/v3/admin/muster/services?consistency=strong"
 # Enough to meet each node several times.
 WRITES = range(9)
 
@@ -22,7 +26,15 @@ class Nginx(ReferenceCase):
         return self.deployment.request(self.deployment.nginx.machine, "POST", self.path(number), f"content={'x' * 100_000}").status
 
     def read(self, number):
-        return self.deployment.request(self.leader.machine, "GET", f"{self.path(number)}&consistency=strong")
+        """On a busy machine, the node can lose its leadership. Then it lags behind, and answers 503 until it has caught up."""
+        answers = []
+
+        def has_answered():
+            answers[:] = [self.deployment.request(self.leader.machine, "GET", path) for path in (BARRIER, self.path(number))]
+            return answers[0].status == 200 and answers[1].status in {200, 404}
+
+        eventually("a read that follows all writes", has_answered, pause_s=0.2)
+        return answers[1]
 
     def test_writes_succeed_while_a_node_is_down_and_while_it_is_not_ready(self):
         self.failing.stop()
@@ -41,8 +53,11 @@ class Nginx(ReferenceCase):
         outcomes = {(self.publish(number), self.read(number).status) for number in WRITES}
         self.assertEqual(outcomes, {(200, 200), (502, 404)})
 
+        def create(number):
+            return self.deployment.request(self.leader.machine, "POST", self.path(number), "content=x").status
+
         for number in WRITES:
-            self.deployment.request(self.leader.machine, "POST", self.path(number), "content=x")
+            self.until(200, partial(create, number))
 
         def delete(number):
             return self.deployment.request(self.deployment.nginx.machine, "DELETE", f"{self.path(number)}&padding={'x' * 2000}").status
