@@ -29,7 +29,8 @@ run_tests() {
   step cluster .ci/isolate cargo xtask marked gate
   step tutorial .ci/isolate tests/interfaces/tutorial/run.py "$muster" docs/guide/tutorial.md docs/guide/configurations.md
   step readme .ci/isolate tests/interfaces/tutorial/run.py "$muster" docs/features/udp-pushes.md README.md
-  step releases tests/upgrade/scripts.py "$muster"
+  step jobs tests/upgrade/scripts.py "$muster"
+  step clock .ci/isolate cargo xtask marked clock
   step reference tests/packaging/reference/run.py "$muster"
   together real_clients oauth_and_dns
 }
@@ -64,7 +65,7 @@ part_slow() {
 
 part_features() {
   step features .ci/isolate cargo test --locked --workspace --features muster-sdk/reqwest,muster-sdk/traces,muster-shop/otlp \
-    --test service_names --test sent_spans --test start
+    --test service_names --test sent_spans --test manual_examples --test start
 }
 
 part_tools() {

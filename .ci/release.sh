@@ -16,7 +16,7 @@ check_release() {
   fi
   together script_suites build_rust_suites
   together waiting_suites idle_work
-  # The first needs the programs that `idle_work` builds. The others measure, or need both cores.
+  # The first needs the program that `idle_work` builds. The others measure, or need both cores.
   run_steps upgrade overload doctor bad-days
 }
 
@@ -61,14 +61,9 @@ waiting_suites() {
 # Gets only the CPU time that the suites leave. None of it builds in target/debug, which they lock.
 idle_work() {
   local part=build
-  # shellcheck disable=SC2046 # versions are words
-  step releases chrt --idle 0 cargo xtask upgrade --only-build $(oldest_and_newest_release)
+  step releases chrt --idle 0 cargo xtask upgrade --only-build
   step_with_server overload chrt --idle 0 cargo xtask overload --help
   run_steps sim
-}
-
-oldest_and_newest_release() {
-  basename --multiple tests/upgrade/releases/* | sort --version-sort | sed -n '1p; $p'
 }
 
 # step_with_server NAME COMMAND...: a step in which `cargo xtask` takes the packaged binary as its server.
@@ -137,8 +132,7 @@ release_sim() {
 }
 
 release_upgrade() {
-  # shellcheck disable=SC2046 # versions are words
-  step_with_server suite cargo xtask upgrade $(oldest_and_newest_release)
+  step_with_server suite cargo xtask upgrade
 }
 
 release_overload() {

@@ -117,7 +117,8 @@ spec:
 """
 
 # The last release, whose chart is upgraded.
-RELEASE = "5d7e8387"
+RECORDS = TARGET.parent / "tests/upgrade"
+RELEASE = (RECORDS / "releases" / (RECORDS / "previous/version").read_text().strip() / "commit").read_text().strip()
 # Where that chart is unpacked, in the folder of the checks. CHART is the current one.
 RELEASED_CHART = "deploy/helm/muster"
 # The address of the cluster in other namespaces.

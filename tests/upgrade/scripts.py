@@ -1,14 +1,13 @@
 #!/usr/bin/env python3
-"""Runs the scripts that the manual of each release has taught, and today's, with a program.
+"""Runs the jobs that the manual teaches, as scripts.
 
-A check may fail only if docs/operations/upgrades.md lists it as a contradiction, and then it must. Each script has its own namespaces for the network
-and for processes, so it reaches only loopback, and its nodes end with it.
+A check may fail only if breaks.txt lists it, and then it must. Each script has its own namespaces for the network and for processes, so it reaches only
+loopback, and its nodes end with it.
 """
 
 import argparse
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -18,10 +17,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
-TODAY = HERE / "scripts"
-RELEASES = HERE / "releases"
-CONTRADICTIONS = HERE.parent.parent / "docs/operations/upgrades.md"
-HELPERS = "helpers"
+SCRIPTS = HERE / "scripts"
+# The end of the name of a script that the previous release does not have.
+NEXT = ".next.sh"
+STOPPED = "stops at a command"
 SECONDS_MAX = 240
 AT_ONCE = 4
 # In memory, so that a busy disk causes no election.
@@ -29,38 +28,19 @@ SCRATCH = "/dev/shm"
 
 
 class Result(NamedTuple):
-    has_ended_well: bool
-    failed_checks: set[str]
+    failures: set[str]
     output: str
     seconds: float
 
 
-def name_of(script: Path) -> str:
-    return f"{'today' if script.parent == TODAY else script.parent.parent.name}/{script.name}"
-
-
-def contradictions() -> dict[str, set[str]]:
-    """Returns the checks that fail on purpose, for the name of each script."""
-    found: dict[str, set[str]] = {}
-    for versions, script, check in re.findall(r"<!-- fails: ([\w,.-]+)/(\S+) (.+?) -->", CONTRADICTIONS.read_text()):
-        for version in versions.split(","):
-            found.setdefault(f"{version}/{script}", set()).add(check)
-    return found
-
-
-def text_of(script: Path) -> tuple[bytes, ...]:
-    """Returns all that decides what a script does. Releases often have the same script, which runs only once."""
-    return tuple(file.read_bytes() for file in [script, *sorted((script.parent / HELPERS).iterdir())])
-
-
-def run(script: Path, program: Path) -> Result:
+def run(script: Path, command: Path, node: Path) -> Result:
     begun = time.monotonic()
     with tempfile.TemporaryDirectory(dir=SCRATCH) as scratch:
         home, work = Path(scratch, "home"), Path(scratch, "work")
         home.mkdir()
         work.mkdir()
-        (home / "muster").symlink_to(program)
-        environment = {"PATH": f"{home}:{os.environ['PATH']}:/usr/sbin:/sbin", "HOME": str(home), "RELEASES": str(RELEASES)}
+        (home / "muster").symlink_to(command)
+        environment = {"PATH": f"{home}:{os.environ['PATH']}:/usr/sbin:/sbin", "HOME": str(home), "NODE_PROGRAM": str(node)}
         as_root = [] if os.geteuid() == 0 else ["--map-root-user"]
         isolated = ["unshare", *as_root, "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
         shell = ["sh", "-c", f'ip link set lo up && timeout {SECONDS_MAX} bash "$0"', str(script)]
@@ -70,59 +50,70 @@ def run(script: Path, program: Path) -> Result:
         output = ended.stdout.decode(errors="replace")
         failed = set(re.findall(r"^FAILED: (.+)$", output, re.MULTILINE))
         logs = "".join(f"{log.name}:\n{log.read_text(errors='replace')[-1000:]}" for log in sorted(home.glob("*.log")))
-    return Result(ended.returncode == 0, failed, output + (logs if ended.returncode else ""), time.monotonic() - begun)
+    if ended.returncode:
+        return Result(failed | {STOPPED}, output + logs, time.monotonic() - begun)
+    return Result(failed, output, time.monotonic() - begun)
 
 
-def faults_of(result: Result, expected: set[str]) -> list[str]:
-    faults = [] if result.has_ended_well else ["it has stopped at a command"]
-    faults += [f"this no longer holds: {check}" for check in sorted(result.failed_checks - expected)]
-    return faults + [f"this is listed as a contradiction, but has not failed: {check}" for check in sorted(expected - result.failed_checks)]
+def listed(kind: str) -> dict[str, set[str]]:
+    """Returns the failures that breaks.txt lists in lines of this kind, for the name of each script."""
+    found: dict[str, set[str]] = {}
+    for script, failure in re.findall(rf"^{kind} (\S+): (.+)$", (HERE / "breaks.txt").read_text(), re.MULTILINE):
+        found.setdefault(script, set()).add(failure)
+    if unknown := [script for script in found if script.endswith(NEXT) or not (SCRIPTS / script).exists()]:
+        sys.exit(f"breaks.txt names scripts that the previous release does not have: {unknown}")
+    return found
 
 
-def passes(scripts: list[Path], program: Path, expected: dict[str, set[str]]) -> bool:
+def passes(scripts: list[Path], command: Path, node: Path, breaks: dict[str, set[str]]) -> bool:
     if not scripts:
         sys.exit("there is no such script")
     # A script that waits for a polling client begins first, so that the others run meanwhile.
-    distinct = {text_of(script): script for script in sorted(scripts, key=lambda script: "polling" not in script.name)}
+    scripts = sorted(scripts, key=lambda script: ("polling" not in script.name, script.name))
     with ThreadPoolExecutor(AT_ONCE) as pool:
-        results = dict(zip(distinct, pool.map(lambda script: run(script, program), distinct.values()), strict=True))
+        results = list(pool.map(lambda script: run(script, command, node), scripts))
     has_passed = True
-    for script in scripts:
-        result = results[text_of(script)]
-        faults = faults_of(result, expected.get(name_of(script), set()))
+    for script, result in zip(scripts, results, strict=True):
+        expected = breaks.get(script.name, set())
+        faults = [f"broken, but not in breaks.txt: {failure}" for failure in sorted(result.failures - expected)]
+        faults += [f"in breaks.txt, but not broken: {failure}" for failure in sorted(expected - result.failures)]
         if faults:
             has_passed = False
             print(result.output)
-        print(f"{'FAILED' if faults else 'ok':6} {result.seconds:3.0f} s  {name_of(script)}", *faults, sep="\n    ")
+        print(f"{'FAILED' if faults else 'ok':6} {result.seconds:3.0f} s  {script.name}", *faults, sep="\n    ")
     return has_passed
+
+
+def program(text: str) -> Path:
+    return Path(text).resolve(strict=True)
+
+
+def record(released: Path) -> bool:
+    """Makes today's scripts those of the previous release, if its program passes all their checks."""
+    new = {script.with_name(script.name.removesuffix(NEXT) + ".sh"): script for script in SCRIPTS.glob(f"*{NEXT}")}
+    if not passes([script for script in SCRIPTS.glob("*.sh") if script not in new], released, released, {}):
+        return False
+    for old, script in new.items():
+        script.replace(old)
+    return True
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("program", type=lambda text: Path(text).resolve(strict=True))
-    parser.add_argument("only", nargs="?", default="", help="only the scripts whose names contain this text, such as today/")
-    own = parser.add_mutually_exclusive_group()
-    own.add_argument("--release", metavar="VERSION", help="the program is this release, and must pass all checks of its own scripts")
-    own.add_argument("--record", metavar="VERSION", help="the same, but a release without scripts gets today's if it passes them")
-    arguments = parser.parse_args()
-
-    def selected(*folders: Path) -> list[Path]:
-        return [script for folder in folders for script in sorted(folder.glob("*.sh")) if arguments.only in name_of(script)]
-
-    if version := arguments.release or arguments.record:
-        folder = RELEASES / version / "scripts"
-        is_new = arguments.record and not folder.exists()
-        has_passed = passes(sorted(TODAY.glob("*.sh")) if is_new else selected(folder), arguments.program, {})
-        if is_new and has_passed:
-            shutil.copytree(TODAY, folder)
+    parser.add_argument("program", type=program)
+    parser.add_argument("only", nargs="?", default="", help="only the scripts whose names contain this text")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--old-command", type=program, metavar="PROGRAM", help="the previous release, whose command line then runs its scripts")
+    mode.add_argument("--record", action="store_true", help=f"the program is a new release: each script NAME{NEXT} replaces NAME.sh if it passes")
+    given = parser.parse_args()
+    scripts = [script for script in SCRIPTS.glob("*.sh") if given.only in script.name]
+    if given.record:
+        has_passed = record(given.program)
+    elif given.old_command:
+        released = [script for script in scripts if not script.name.endswith(NEXT)]
+        has_passed = passes(released, given.old_command, given.program, listed("old-command"))
     else:
-        folders = [release / "scripts" for release in sorted(RELEASES.iterdir())]
-        if lacking := [folder.parent.name for folder in folders if not folder.is_dir()]:
-            sys.exit(f"these releases have no scripts: {lacking}")
-        expected = contradictions()
-        if unknown := expected.keys() - {name_of(script) for folder in folders for script in folder.glob("*.sh")}:
-            sys.exit(f"{CONTRADICTIONS.name} names scripts that no release has: {sorted(unknown)}")
-        has_passed = passes(selected(*folders, TODAY), arguments.program, expected)
+        has_passed = passes(scripts, given.program, given.program, listed("script"))
     sys.exit(0 if has_passed else 1)
 
 

@@ -28,7 +28,6 @@ after_same_password() {
   asks "$token"
 }
 check "a tool for Nacos that repeats a password ends no login" 200 "$(after_same_password terraform)"
-check "the command of 0.5.0 ends the logins, as it says" 403 "$(after_same_password muster-sdk:v0.5.0)"
 
 secret=$(muster client create portal --grant-type password --grant-type refresh_token --scope read --output json | jq -r .client_secret)
 oauth() {

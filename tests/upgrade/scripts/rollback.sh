@@ -33,8 +33,6 @@ muster config set payments --content new
 check "--delete undoes a new creation" "0 nothing" "$(status muster config rollback payments --delete) $(served payments)"
 muster config set payments --content new
 check "a rollback that would undo nothing fails" "1 new" "$(status muster config rollback payments) $(served payments)"
-curl -fsS -A muster-sdk:v0.4.0 -X POST 'http://127.0.0.1:8848/nacos/v3/admin/muster/config/undo?dataId=payments' > /dev/null
-check "the command of 0.4.0 gets the deletion that it has announced" nothing "$(served payments)"
 
 muster config set stock --content only
 muster config delete stock

@@ -54,15 +54,13 @@ pub(crate) async fn write(program: &Program, admin: &Api, part: &str) -> anyhow:
                 .await?;
         }
     }
-    if program.has_level_7() {
-        config(
-            admin,
-            &format!("promote gray --group SAFE --propose --note {part}-{PROMOTION}"),
-        )?;
-        let proposal = proposal_id(admin, part, PROMOTION).await?;
-        lead.ok(&format!("POST {ADMIN}/proposal/reject?proposal={proposal}"))
-            .await?;
-    }
+    config(
+        admin,
+        &format!("promote gray --group SAFE --propose --note {part}-{PROMOTION}"),
+    )?;
+    let proposal = proposal_id(admin, part, PROMOTION).await?;
+    lead.ok(&format!("POST {ADMIN}/proposal/reject?proposal={proposal}"))
+        .await?;
     config(
         admin,
         "set marked --group SAFE --content urgent --emergency --note outage",

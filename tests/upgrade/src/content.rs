@@ -2,7 +2,6 @@
 
 use crate::api::{Api, NO_CHECKS, PASSWORD};
 use crate::approval;
-use crate::program::Program;
 use anyhow::{Context, ensure};
 use muster_testkit::GrpcClient;
 use serde_json::{Value, json};
@@ -10,6 +9,9 @@ use std::collections::BTreeMap;
 
 /// The same data is written under each of these names, so that it is in the snapshot, in the checkpoint and in the log alone.
 pub const PARTS: [&str; 3] = ["snapshot", "checkpoint", "log"];
+
+/// With this flag, a node takes the names in `RELAXED_WRITES`.
+pub const RELAXED_NAMES: &str = "--set=naming.relaxed_names=true";
 
 /// `{}` is the name of the part.
 const SERVICE_WRITES: &[&str] = &[
@@ -31,6 +33,8 @@ const SERVICE_WRITES: &[&str] = &[
     "DELETE /nacos/v1/ns/service?serviceName={}-deleted",
 ];
 
+pub(crate) const ROTATE_KEY: &str = "POST /nacos/v3/admin/muster/access/rotate-key";
+
 const RECORD_WRITES: &[&str] = &[
     "POST /nacos/v1/console/namespaces?customNamespaceId={}&namespaceName=The {}&namespaceDesc=Of a team",
     r#"PUT /nacos/v1/ns/service?serviceName=other&groupName=SHOP&namespaceId={}&protectThreshold=0.25&selector={"type":"label","expression":"CONSUMER.label.a = PROVIDER.label.a"}"#,
@@ -44,11 +48,11 @@ const RECORD_WRITES: &[&str] = &[
     "POST /nacos/v1/auth/permissions?role={}-readers&resource={}:*:*&action=r",
     "POST /nacos/v1/auth/users?username={}-deleted&password=PASSWORD",
     "DELETE /nacos/v1/auth/users?username={}-deleted",
-    "POST /nacos/v3/admin/muster/access/rotate-key",
+    ROTATE_KEY,
 ];
 
 /// A gray version of each kind, one that has ended, a rollback, and a span. `NUMBER` is that of the part.
-const LEVEL_3_WRITES: &[&str] = &[
+const GRAY_WRITES: &[&str] = &[
     "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=gray&content=main",
     "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=gray&content=beta&betaIps=127.0.0.7,127.0.0.8",
     "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=gray&content=tag&tag=blue",
@@ -63,7 +67,7 @@ const LEVEL_3_WRITES: &[&str] = &[
 ];
 
 /// Notes, a promotion, a gray version that knows its base, and spans that are long enough to be compressed. `LONG` is a text that repeats.
-const LEVEL_4_WRITES: &[&str] = &[
+const NOTE_WRITES: &[&str] = &[
     "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=noted&content=first",
     "POST /nacos/v1/cs/configs?tenant={}&group=SHOP&dataId=noted&content=promoted&tag=blue",
     "POST /nacos/v3/admin/muster/config/gray/promote?namespaceId={}&groupName=SHOP&dataId=noted&grayName=tag_blue&note=For 東京",
@@ -76,7 +80,7 @@ const LEVEL_4_WRITES: &[&str] = &[
 
 /// Relaxed names of each kind, a health check with the header `Host`, permissions in the short form and for a group with a slash, and a
 /// password whose predecessor is kept.
-const LEVEL_7_WRITES: &[&str] = &[
+const RELAXED_WRITES: &[&str] = &[
     "POST /nacos/v1/console/namespaces?customNamespaceId={}.team&namespaceName=The team of {}",
     "POST /nacos/v1/cs/configs?tenant={}.team&group=SHOP&dataId=relaxed&content=first",
     "POST /nacos/v1/ns/service?namespaceId={}.team&groupName=team/a&serviceName=订单 Service&protectThreshold=0.75",
@@ -112,7 +116,7 @@ const RECORD_READS: &[&str] = &[
     "GET /nacos/v3/admin/muster/access/clients",
 ];
 
-const LEVEL_3_READS: &[&str] = &[
+const GRAY_READS: &[&str] = &[
     "GET /nacos/v3/admin/muster/config?namespaceId={}&groupName=SHOP&dataId=gray",
     "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=SHOP&dataId=gray",
     "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=SHOP&dataId=undone",
@@ -126,7 +130,7 @@ const LEVEL_3_READS: &[&str] = &[
 ];
 
 /// The group `EAST` comes from the other [site](crate::site).
-const LEVEL_4_READS: &[&str] = &[
+const NOTE_READS: &[&str] = &[
     "GET /nacos/v3/admin/muster/config?namespaceId={}&groupName=SHOP&dataId=noted",
     "GET /nacos/v3/admin/muster/config/history?namespaceId={}&groupName=SHOP&dataId=noted",
     "GET /nacos/v3/admin/muster/config?namespaceId={}&groupName=EAST&dataId=followed",
@@ -137,10 +141,10 @@ const LEVEL_4_READS: &[&str] = &[
 ];
 
 /// Shows the people of the [directory](crate::directory), with the roles from their groups.
-const LEVEL_5_READS: &[&str] = &["GET /nacos/v3/auth/user/list?pageNo=1&pageSize=100"];
+const DIRECTORY_READS: &[&str] = &["GET /nacos/v3/auth/user/list?pageNo=1&pageSize=100"];
 
 /// The groups `SAFE` and `FREED` come from [`approval`].
-const LEVEL_6_READS: &[&str] = &[
+const APPROVAL_READS: &[&str] = &[
     "GET /nacos/v3/admin/muster/protections",
     approval::PROPOSALS_READ,
     "GET /nacos/v3/admin/muster/config?namespaceId={}&groupName=SAFE&dataId=gray",
@@ -149,57 +153,38 @@ const LEVEL_6_READS: &[&str] = &[
     "GET /nacos/v1/ns/instance?serviceName={}&ephemeral=false&port=9&ip=127.0.0.6",
 ];
 
-const LEVEL_7_READS: &[&str] = &[
+const RELAXED_READS: &[&str] = &[
     "GET /nacos/v2/console/namespace?namespaceId={}.team",
     "GET /nacos/v3/admin/cs/config?namespaceId={}.team&groupName=SHOP&dataId=relaxed",
     "GET /nacos/v3/admin/muster/service?namespaceId={}.team&groupName=team/a&serviceName=订单 Service",
 ];
 
 /// Shows the other site. Only its name, its servers, the user and the followed configurations are stored.
-const SITES_READ: &str = "GET /nacos/v3/admin/muster/sites";
+pub(crate) const SITES_READ: &str = "GET /nacos/v3/admin/muster/sites";
 
 /// Shows the link with Nacos. Only its servers are stored.
-const LINK_READ: &str = "GET /nacos/v3/admin/muster/migration";
+pub(crate) const LINK_READ: &str = "GET /nacos/v3/admin/muster/migration";
 
 /// Fields whose values are not stored.
-const TRANSIENT: [&str; 3] = ["revision", "stamp_ms", "disabled_since_ms"];
+const TRANSIENT: [&str; 4] = ["revision", "stamp_ms", "disabled_since_ms", "raises_level"];
 
 /// The requests that show the data, each with the answer of the release.
 pub type Content = BTreeMap<String, Value>;
 
 /// Writes the part with this number. Returns the requests that succeed only as long as its passwords and secrets are stored.
-pub(crate) async fn write(api: &Api, number: usize, program: &Program) -> anyhow::Result<Vec<String>> {
-    let (part, has_records) = (PARTS[number], program.has_records());
-    for request in SERVICE_WRITES
-        .iter()
-        .chain(if has_records { RECORD_WRITES } else { &[] })
-        .chain(if program.has_level_3() { LEVEL_3_WRITES } else { &[] })
-        .chain(if program.has_level_4() { LEVEL_4_WRITES } else { &[] })
-        .chain(if program.has_level_7() { LEVEL_7_WRITES } else { &[] })
-    {
-        let request = request.replace("{}", part).replace("NO_CHECKS", NO_CHECKS);
-        let request = request.replace("NUMBER", &number.to_string());
-        let request = request.replace("LONG", &"select 1; ".repeat(40));
-        api.ok(&request.replace("PASSWORD", PASSWORD)).await?;
-    }
+pub(crate) async fn write(api: &Api, number: usize) -> anyhow::Result<Vec<String>> {
+    let part = PARTS[number];
+    write_basics(api, number).await?;
+    send_all(api, number, &[GRAY_WRITES, NOTE_WRITES, RELAXED_WRITES]).await?;
     api.ok(&format!(
         "PUT /nacos/v1/ns/operator/switches?entry={}",
         SWITCHES[number]
     ))
     .await?;
-    if !has_records {
-        return Ok(Vec::new());
-    }
-    if program.has_level_6() {
-        register_with_own_id(api, part).await?;
-    }
-    let mut logins = vec![format!("POST /nacos/v1/auth/login?username={part}&password={PASSWORD}")];
-    if program.has_level_7() {
-        // The old password expires, so a later test cannot use it.
-        logins.push(format!(
-            "POST /nacos/v1/auth/login?username={part}-rotated&password={PASSWORD}"
-        ));
-    }
+    register_with_own_id(api, part).await?;
+    // The old password of the second user expires, so a later test cannot use it.
+    let log_in = |suffix| format!("POST /nacos/v1/auth/login?username={part}{suffix}&password={PASSWORD}");
+    let mut logins = vec![log_in(""), log_in("-rotated")];
     for is_opaque in [false, true] {
         let id = format!("client_id={part}-{is_opaque}");
         let create = format!("POST /nacos/v3/admin/muster/access/clients?{id}&roles={part}-readers&opaque={is_opaque}");
@@ -220,6 +205,21 @@ pub(crate) async fn write(api: &Api, number: usize, program: &Program) -> anyhow
     Ok(logins)
 }
 
+/// Writes only the services, configurations and accounts of a part.
+pub(crate) async fn write_basics(api: &Api, number: usize) -> anyhow::Result<()> {
+    send_all(api, number, &[SERVICE_WRITES, RECORD_WRITES]).await
+}
+
+async fn send_all(api: &Api, number: usize, requests: &[&[&str]]) -> anyhow::Result<()> {
+    for request in requests.concat() {
+        let request = request.replace("{}", PARTS[number]).replace("NO_CHECKS", NO_CHECKS);
+        let request = request.replace("NUMBER", &number.to_string());
+        let request = request.replace("LONG", &"select 1; ".repeat(40));
+        api.ok(&request.replace("PASSWORD", PASSWORD)).await?;
+    }
+    Ok(())
+}
+
 /// Only a gRPC client can choose the id of its instance.
 async fn register_with_own_id(api: &Api, part: &str) -> anyhow::Result<()> {
     let instance = json!({"instanceId": format!("own-{part}"), "ip": "127.0.0.6", "port": 9, "ephemeral": false});
@@ -231,54 +231,61 @@ async fn register_with_own_id(api: &Api, part: &str) -> anyhow::Result<()> {
 }
 
 /// Reads all parts.
-pub(crate) async fn read(api: &Api, program: &Program) -> anyhow::Result<Content> {
-    let mut content = Content::new();
-    let switches = ["GET /nacos/v1/ns/operator/switches"].iter();
-    for request in SERVICE_READS
-        .iter()
-        .chain(switches)
-        .chain(if program.has_records() { RECORD_READS } else { &[] })
-        .chain(if program.has_level_3() { LEVEL_3_READS } else { &[] })
-        .chain(if program.has_level_4() { LEVEL_4_READS } else { &[] })
-        .chain(if program.has_level_5() { LEVEL_5_READS } else { &[] })
-        .chain(if program.has_level_6() { LEVEL_6_READS } else { &[] })
-        .chain(if program.has_level_7() { LEVEL_7_READS } else { &[] })
-    {
-        for request in PARTS.map(|part| request.replace("{}", part)) {
-            let mut answer = api.ok(&request).await?;
-            remove(&mut answer, &TRANSIENT);
-            content.insert(request, answer);
-        }
-    }
-    if program.has_level_3() {
-        let link = api.ok(LINK_READ).await?;
-        let servers = link["nacos"].get("servers").context("no link")?;
-        content.insert(LINK_READ.to_owned(), json!({"nacos": {"servers": servers}}));
-    }
-    if program.has_level_4() {
-        let sites = api.ok(SITES_READ).await?;
-        let site = sites.get(0).context("no site")?;
-        let configs = json!({"patterns": site["configs"]["patterns"], "count": site["configs"]["count"]});
-        let stored =
-            json!({"name": site["name"], "servers": site["servers"], "user": site["user"], "configs": configs});
-        content.insert(SITES_READ.to_owned(), json!([stored]));
-    }
-    if program.has_level_6() {
-        for request in approval::reads(api).await? {
-            let mut answer = api.ok(&request).await?;
-            remove(&mut answer, &TRANSIENT);
-            content.insert(request, answer);
-        }
-    }
-    Ok(without_config_ids(content))
+pub(crate) async fn read(api: &Api) -> anyhow::Result<Content> {
+    let mut content = read_basics(api, &PARTS).await?;
+    let further = [GRAY_READS, NOTE_READS, DIRECTORY_READS, APPROVAL_READS, RELAXED_READS];
+    content.extend(answers(api, for_parts(&further, &PARTS)).await?);
+    content.extend(answers(api, approval::reads(api).await?).await?);
+    Ok(content)
 }
 
+/// Reads the services, configurations and accounts of `parts`, the switches, the link with Nacos and the site.
+pub(crate) async fn read_basics(api: &Api, parts: &[&str]) -> anyhow::Result<Content> {
+    let basics = [SERVICE_READS, RECORD_READS, &["GET /nacos/v1/ns/operator/switches"]];
+    let mut content = answers(api, for_parts(&basics, parts)).await?;
+
+    let link = api.ok(LINK_READ).await?;
+    let servers = link["nacos"].get("servers").context("no link")?;
+    content.insert(LINK_READ.to_owned(), json!({"nacos": {"servers": servers}}));
+
+    let sites = api.ok(SITES_READ).await?;
+    let site = sites.get(0).context("no site")?;
+    let configs = json!({"patterns": site["configs"]["patterns"], "count": site["configs"]["count"]});
+    let stored = json!({"name": site["name"], "servers": site["servers"], "user": site["user"], "configs": configs});
+    content.insert(SITES_READ.to_owned(), json!([stored]));
+    Ok(content)
+}
+
+fn for_parts(requests: &[&[&str]], parts: &[&str]) -> Vec<String> {
+    let requests = requests.concat();
+    let of_part = |part| requests.iter().map(move |request| request.replace("{}", part));
+    parts.iter().copied().flat_map(of_part).collect()
+}
+
+async fn answers(api: &Api, requests: Vec<String>) -> anyhow::Result<Content> {
+    let mut content = Content::new();
+    for request in requests {
+        let mut answer = api.ok(&request).await?;
+        remove(&mut answer, &TRANSIENT);
+        content.insert(request, answer);
+    }
+    Ok(content)
+}
+
+/// Whether the data has users, among them the administrator.
+pub fn has_users(content: &Content) -> bool {
+    content.keys().any(|request| request.contains("/auth/"))
+}
+
+/// Whether the data is from feature level 3 or a later one. That level has brought the link with Nacos.
 fn has_level_3(content: &Content) -> bool {
     content.contains_key(LINK_READ)
 }
 
-/// Below level 3, the id of a configuration is the index of its last write, and namespaces count none. So neither is kept.
-pub(crate) fn without_config_ids(mut content: Content) -> Content {
+/// Removes the fields that say nothing about the stored data. Below level 3, these are also the id of a configuration, which is the index
+/// of its last write, and the count of configurations in a namespace.
+pub(crate) fn only_stored(mut content: Content) -> Content {
+    content.values_mut().for_each(|answer| remove(answer, &TRANSIENT));
     if has_level_3(&content) {
         return content;
     }

@@ -31,19 +31,14 @@ pub(crate) fn record(program: &Program, api: &Api, release: &Path) -> anyhow::Re
         fs::write(home.path().join(name), "")?;
     }
     let add_near = format!("context add near --server {} --namespace log", api.address);
-    if program.has_level_6() {
-        program.run_at_home(home.path(), &format!("login log --server {}", api.address))?;
-    }
+    program.run_at_home(home.path(), &format!("login log --server {}", api.address))?;
     for line in [ADD_FAR, &add_near, "context use near", "login nacos"] {
         program.run_at_home(home.path(), line)?;
     }
     let stored = fs::read_to_string(home.path().join(".muster").join(CONTEXTS))?;
     let listed = program.run_at_home(home.path(), LIST)?;
-    let mut files = vec![(CONTEXTS, stored), (LISTED, listed)];
-    if program.has_level_6() {
-        files.push((TOKENS, fs::read_to_string(home.path().join(".muster").join(TOKENS))?));
-    }
-    for (name, text) in files {
+    let tokens = fs::read_to_string(home.path().join(".muster").join(TOKENS))?;
+    for (name, text) in [(CONTEXTS, stored), (LISTED, listed), (TOKENS, tokens)] {
         let text = text.replace(&home.path().display().to_string(), HOME);
         fs::write(release.join(name), text.replace(&api.address, NODE))?;
     }

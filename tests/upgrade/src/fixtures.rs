@@ -4,15 +4,15 @@ use crate::api::Api;
 use crate::approval;
 use crate::audit;
 use crate::baseline;
-use crate::content::{self, Content, PARTS};
+use crate::content::{self, Content, PARTS, RELAXED_NAMES};
 use crate::contexts;
 use crate::directory::Directory;
 use crate::last_node;
 use crate::nacos;
-use crate::names;
 use crate::program::{Program, output};
 use crate::receipts;
 use crate::site::Site;
+use crate::stopped_cluster;
 use anyhow::{Context, ensure};
 use muster_testkit::{Cluster, PATIENCE, eventually};
 use serde_json::json;
@@ -41,34 +41,20 @@ pub const COLLECTOR: &str = "--set=collector.enabled=true";
 /// Lets a release write its files into `folder`, together with what it answers when it has this data.
 pub(crate) async fn record(program: &Program, folder: &Path) -> anyhow::Result<()> {
     record_plain(program, folder).await?;
-    if program.has_level_4() {
-        record_encrypted(program, &folder.join(ENCRYPTED)).await?;
-    }
-    if program.has_level_7() {
-        last_node::record(program, folder).await?;
-    }
-    Ok(())
+    record_encrypted(program, &folder.join(ENCRYPTED)).await?;
+    last_node::record(program, folder).await?;
+    stopped_cluster::record(program, &folder.join(stopped_cluster::CLUSTER)).await
 }
 
 async fn record_plain(program: &Program, folder: &Path) -> anyhow::Result<()> {
     let (mut cluster, api) = fill(program, &[], folder).await?;
-    if program.has_command("snapshot") {
-        save_backups(program, &api, folder)?;
-    }
-    if program.has_command("export") {
-        fs::write(folder.join(EXPORT), program.ask(&api, &["export"])?)?;
-    }
-    if program.has_level_5() {
-        contexts::record(program, &api, folder)?;
-    }
-    if program.has_level_6() {
-        let exported = cluster.folder().join("configs");
-        baseline::export(program, &api, &exported)?;
-        pack(&exported, &folder.join(baseline::FOLDER))?;
-    }
-    if program.has_level_7() {
-        receipts::record(program, &api, folder).await?;
-    }
+    save_backups(program, &api, folder)?;
+    fs::write(folder.join(EXPORT), program.ask(&api, &["export"])?)?;
+    contexts::record(program, &api, folder)?;
+    let exported = cluster.folder().join("configs");
+    baseline::export(program, &api, &exported)?;
+    pack(&exported, &folder.join(baseline::FOLDER))?;
+    receipts::record(program, &api, folder).await?;
     cluster.kill(1).await?;
     pack(&cluster.node(1).data_dir, &folder.join(DATA))
 }
@@ -97,47 +83,24 @@ async fn record_encrypted(program: &Program, folder: &Path) -> anyhow::Result<()
 
 /// Starts a node with `flags`, writes all parts, and records its answers in `folder`. Returns the node and its administrator.
 async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Result<(Cluster, Api)> {
-    let has_records = program.has_records();
-    let directory = if program.has_level_5() {
-        Some(Directory::start().await?)
-    } else {
-        None
-    };
-    let of_directory = directory.as_ref().map(Directory::flags).unwrap_or_default();
+    let directory = Directory::start().await?;
+    let of_directory = directory.flags();
     let with = |flag| {
-        let collector = program.has_level_3().then_some(COLLECTOR);
-        let relaxed = program.has_level_7().then_some(names::SETTING);
         let always = flags.iter().chain(&of_directory).map(String::as_str);
-        Vec::from_iter(always.chain(collector).chain(relaxed).chain(flag))
+        Vec::from_iter(always.chain([COLLECTOR, RELAXED_NAMES]).chain(flag))
     };
     let mut cluster = program
         .cluster(1, &with(Some("--set=raft.snapshot_every_entries=10")))
         .await?;
     cluster.leader(PATIENCE).await?;
-    let mut api = if has_records {
-        Api::of(&cluster, 1).first_admin().await?
-    } else {
-        Api::of(&cluster, 1)
-    };
-    if program.has_level_3() {
-        nacos::link(&api).await?;
-    }
-    let site = if program.has_level_4() {
-        Some(Site::connect(program, &api).await?)
-    } else {
-        None
-    };
+    let mut api = Api::of(&cluster, 1).first_admin().await?;
+    nacos::link(&api).await?;
+    let site = Site::connect(program, &api).await?;
     let write = async |cluster: &mut Cluster, api: &Api, number| {
-        let logins = content::write(api, number, program).await?;
-        if let Some(site) = &site {
-            site.share(program, api, PARTS[number]).await?;
-        }
-        if let Some(directory) = &directory {
-            directory.enter(api, PARTS[number]).await?;
-        }
-        if program.has_level_6() {
-            write_approvals(cluster, program, api, PARTS[number]).await?;
-        }
+        let logins = content::write(api, number).await?;
+        site.share(program, api, PARTS[number]).await?;
+        directory.enter(api, PARTS[number]).await?;
+        write_approvals(cluster, program, api, PARTS[number]).await?;
         anyhow::Ok(logins)
     };
     let mut logins = write(&mut cluster, &api, 0).await?;
@@ -152,25 +115,24 @@ async fn fill(program: &Program, flags: &[String], folder: &Path) -> anyhow::Res
         &with(Some("--set=persistent.checkpoint_every_ms=600000")),
     )
     .await?;
-    if has_records {
-        api.log_in("nacos").await?;
-    }
+    api.log_in("nacos").await?;
     logins.extend(write(&mut cluster, &api, 2).await?);
 
-    let mut content = content::read(&api, program).await?;
+    let mut content = content::read(&api).await?;
     content.extend(logins.into_iter().map(|login| (login, json!({}))));
+    save_content(&content, &cluster.node(1).log(), folder)?;
+    audit::record(&api, folder).await?;
+    Ok((cluster, api))
+}
+
+/// Writes the answers of a node, and the cluster id in its log, into `folder`.
+pub(crate) fn save_content(content: &Content, log: &str, folder: &Path) -> anyhow::Result<()> {
     let line = |(request, answer)| format!("{}: {answer}", json!(request));
     let lines: Vec<String> = content.iter().map(line).collect();
     fs::write(folder.join(CONTENT), format!("{{\n{}\n}}\n", lines.join(",\n")))?;
-    if program.has_level_5() {
-        let ids = Vec::from_iter(cluster_ids(&cluster.node(1).log()));
-        ensure!(ids.len() == 1, "the node has logged the cluster ids {ids:?}");
-        fs::write(folder.join(CLUSTER_ID), format!("{}\n", ids[0]))?;
-    }
-    if program.has_level_6() {
-        audit::record(&api, folder).await?;
-    }
-    Ok((cluster, api))
+    let ids = Vec::from_iter(cluster_ids(log));
+    ensure!(ids.len() == 1, "the node has logged the cluster ids {ids:?}");
+    Ok(fs::write(folder.join(CLUSTER_ID), format!("{}\n", ids[0]))?)
 }
 
 /// Only a node that enforces access control sets a protection, so the node runs in that mode for these writes.
@@ -191,7 +153,7 @@ async fn kill_and_start(cluster: &mut Cluster, api: &Api, flags: Vec<String>) ->
 }
 
 /// Returns the cluster ids that a node has logged while it refused nodes without that id.
-pub fn cluster_ids(log: &str) -> BTreeSet<String> {
+pub(crate) fn cluster_ids(log: &str) -> BTreeSet<String> {
     let is_wanted = |line: &&str| line.contains("cluster of this node") && line.contains("is_strict=true");
     let quoted = log.lines().filter(is_wanted).filter_map(|line| line.split('"').nth(1));
     quoted.map(str::to_owned).collect()
@@ -282,5 +244,5 @@ pub fn scheduled_backups(backups: &Path) -> anyhow::Result<Vec<PathBuf>> {
 pub fn content(release: &Path) -> anyhow::Result<Content> {
     let file = release.join(CONTENT);
     let stored = fs::read(&file).with_context(|| file.display().to_string())?;
-    Ok(crate::content::without_config_ids(serde_json::from_slice(&stored)?))
+    Ok(crate::content::only_stored(serde_json::from_slice(&stored)?))
 }

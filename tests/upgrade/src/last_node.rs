@@ -5,7 +5,7 @@ use crate::fixtures::{pack, unpack};
 use crate::program::Program;
 use crate::standalone::Standalone;
 use anyhow::ensure;
-use muster_testkit::{PATIENCE, Place, cluster_prepared_at, eventually};
+use muster_testkit::{Node, PATIENCE, Place, cluster_prepared_at, eventually};
 use std::path::Path;
 
 /// The archive of the folder.
@@ -49,7 +49,7 @@ pub(crate) async fn record(program: &Program, release: &Path) -> anyhow::Result<
 /// Fails if it takes itself for a node that has left a running majority.
 pub async fn check(program: &Program, release: &Path) -> anyhow::Result<()> {
     let others = places().map(|place| place.address());
-    let fill = |folder: &Path| unpack(&release.join(MEMBER), folder);
+    let fill = |node: &mut Node| unpack(&release.join(MEMBER), &node.data_dir);
     let last = Standalone::without_members(&others[1..], program, &[], fill).await?;
     let content = last.api().ok(&format!("GET {CONFIG}")).await?;
     ensure!(content == "stored", "the last node serves {content}");

@@ -18,7 +18,7 @@ const LEASE: &str = r#"metadata={"preserved.heart.beat.timeout":"3600000","prese
 
 /// What a writer writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
+enum Kind {
     Ephemeral,
     Persistent,
     Services,
@@ -30,6 +30,14 @@ pub enum Kind {
 type Data = BTreeMap<String, String>;
 
 impl Kind {
+    const ALL: [Self; 5] = [
+        Self::Ephemeral,
+        Self::Persistent,
+        Self::Services,
+        Self::Configurations,
+        Self::Accounts,
+    ];
+
     /// Returns the requests that create, edit and remove thing `number`, its name, and its value after the edit.
     fn requests(self, number: usize) -> ([String; 3], String, String) {
         let value = (number % 9 + 1).to_string();
@@ -176,12 +184,13 @@ pub struct Load {
 }
 
 impl Load {
-    /// Starts further writers, which use all `nodes` in turn.
+    /// Starts the writers, which use all `nodes` in turn.
     ///
     /// # Errors
     /// Fails if the service for persistent instances cannot be created.
-    pub async fn add(&mut self, kinds: &[Kind], nodes: &[Api]) -> anyhow::Result<()> {
-        for &kind in kinds {
+    pub async fn start(nodes: &[Api]) -> anyhow::Result<Self> {
+        let mut load = Self::default();
+        for kind in Kind::ALL {
             let writer = Arc::new(Writer {
                 kind,
                 nodes: nodes.to_vec(),
@@ -199,10 +208,10 @@ impl Load {
                     )
                     .await?;
             }
-            self.writers.push(writer.clone());
-            self.tasks.spawn(async move { writer.run().await });
+            load.writers.push(writer.clone());
+            load.tasks.spawn(async move { writer.run().await });
         }
-        Ok(())
+        Ok(load)
     }
 
     /// Waits until each writer has begun a round at each node.

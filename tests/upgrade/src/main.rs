@@ -1,19 +1,14 @@
-//! Runs released programs. `cargo xtask upgrade` builds them, and calls this program in a network namespace without routes.
+//! Runs a released program. `cargo xtask upgrade` builds it, and calls this program in a new network namespace.
 
 use clap::Parser;
-use muster_upgrade::interfaces::{self, statuses};
 use muster_upgrade::program::Program;
 use muster_upgrade::rolling;
 use std::path::PathBuf;
 
 #[derive(Parser)]
 enum Command {
-    /// Upgrade clusters of a released program to that of this workspace, and roll them back
+    /// Upgrade a cluster of the previous release to the program of this workspace, and roll it back
     Upgrade { program: PathBuf },
-    /// Record only the statuses again, into the folder of a release
-    Statuses { program: PathBuf, folder: PathBuf },
-    /// Record only the items of the SDK again, from the source code into the folder of a release
-    Sdk { source: PathBuf, folder: PathBuf },
     /// Record the interfaces and the files of a release
     Record {
         version: String,
@@ -26,13 +21,11 @@ enum Command {
 #[tokio::main]
 async fn main() -> anyhow::Result<()> {
     match Command::parse() {
-        Command::Upgrade { program } => rolling::run(&Program::released(&program)?).await,
-        Command::Statuses { program, folder } => statuses::record(&Program::released(&program)?, &folder).await,
-        Command::Sdk { source, folder } => interfaces::record_sdk(&source, &folder),
+        Command::Upgrade { program } => rolling::run(&Program::at(&program)).await,
         Command::Record {
             version,
             program,
             source,
-        } => muster_upgrade::record(&version, &Program::released(&program)?, &source).await,
+        } => muster_upgrade::record(&version, &Program::at(&program), &source).await,
     }
 }

@@ -1,7 +1,6 @@
 //! A `muster` program of any version.
 
 use crate::api::{Api, PASSWORD};
-use crate::isolation;
 use anyhow::{Context, ensure};
 use muster_testkit::{Cluster, Node, cluster_prepared, exit_code};
 use std::io::{Seek, Write};
@@ -12,27 +11,11 @@ use std::process::{Command, Stdio};
 #[derive(Clone, Debug)]
 pub struct Program {
     path: PathBuf,
-    /// The output of `muster --help`.
-    help: String,
-    is_released: bool,
 }
 
 impl Program {
-    fn at(path: &Path, is_released: bool) -> anyhow::Result<Self> {
-        Ok(Self {
-            path: path.to_owned(),
-            help: output(Command::new(path).arg("--help"))?,
-            is_released,
-        })
-    }
-
-    /// Returns the program of a release. Its nodes get no egress allowlist, which releases before 0.4.0 refuse.
-    ///
-    /// # Errors
-    /// Fails if this process has a route to another machine, or if the program does not run.
-    pub fn released(path: &Path) -> anyhow::Result<Self> {
-        isolation::check()?;
-        Self::at(path, true)
+    pub fn at(path: &Path) -> Self {
+        Self { path: path.to_owned() }
     }
 
     /// Returns the program of this workspace.
@@ -40,43 +23,7 @@ impl Program {
     /// # Errors
     /// Fails if it does not build.
     pub fn current() -> anyhow::Result<Self> {
-        Self::at(muster_testkit::muster()?, false)
-    }
-
-    /// Whether `muster NAME` exists.
-    pub fn has_command(&self, name: &str) -> bool {
-        self.help.contains(&format!("\n  {name} "))
-    }
-
-    /// Whether the program has the key-value table with users, configurations and namespaces. Only 0.1.0-first has none.
-    pub fn has_records(&self) -> bool {
-        self.has_command("user")
-    }
-
-    /// Whether the program has the history and the gray versions of configurations, the link with Nacos, and traces on disk.
-    pub fn has_level_3(&self) -> bool {
-        self.has_command("migrate")
-    }
-
-    /// Whether the program has sites, notes of configurations, encrypted data folders and scheduled backups.
-    pub fn has_level_4(&self) -> bool {
-        self.has_command("site")
-    }
-
-    /// Whether the program has cluster ids, logins through LDAP, and contexts.
-    pub fn has_level_5(&self) -> bool {
-        self.has_command("context")
-    }
-
-    /// Whether the program has protections and proposals, the audit on disk, `.baseline`, and all logins in one file.
-    pub fn has_level_6(&self) -> bool {
-        self.run(&["config", "protections", "--help"]).is_ok()
-    }
-
-    /// Whether the program has relaxed names, rotations of passwords, receipts of imports and the file `running`, and ends
-    /// the approval of a gray version at a rejection.
-    pub fn has_level_7(&self) -> bool {
-        self.run(&["user", "logins", "--help"]).is_ok()
+        muster_testkit::muster().map(Self::at)
     }
 
     /// Runs a command as a user with the folder `home`, who types [`PASSWORD`] if it asks. Returns its output.
@@ -114,7 +61,6 @@ impl Program {
     /// Lets `node` run this program from its next start on, with only these flags besides its addresses.
     pub fn install(&self, node: &mut Node, flags: &[&str]) {
         node.program = Some(self.path.clone());
-        node.is_test_isolated = self.is_released;
         node.flags = Some(flags.iter().map(|&flag| flag.to_owned()).collect());
     }
 

@@ -1,44 +1,27 @@
-//! Upgrades a cluster node by node while it serves, and rolls it back.
+//! Upgrades a cluster of the previous release node by node while it serves, and rolls it back.
 #![allow(clippy::print_stdout, reason = "a program for the terminal")]
 
 use crate::api::Api;
-use crate::load::{Kind, Load};
+use crate::load::Load;
 use crate::program::Program;
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use muster_sdk::{Instance, Naming};
-use muster_testkit::{Cluster, Hosts, PATIENCE, Publisher, Spec, Subscriber, cluster_prepared_at, eventually};
+use muster_testkit::{Cluster, PATIENCE, Publisher, Spec, Subscriber, eventually};
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
 const NODES: [u64; 3] = [1, 2, 3];
 /// Snapshots are written and read during the test.
 const FLAGS: &[&str] = &["--set=raft.snapshot_every_entries=200"];
-const NAMING: [Kind; 3] = [Kind::Ephemeral, Kind::Persistent, Kind::Services];
-const RECORDS: [Kind; 2] = [Kind::Configurations, Kind::Accounts];
-const PUBLISH: &str = "POST /nacos/v1/cs/configs?dataId=early&group=G&content=x";
 
-/// Runs all scenarios for the release `old`.
+/// Upgrades a cluster of the release `old`, rolls it back, upgrades it again, and finishes the upgrade.
 ///
 /// # Errors
 /// Says in which step a guarantee is broken. The folders and logs of the nodes are kept.
 pub async fn run(old: &Program) -> anyhow::Result<()> {
     let new = Program::current()?;
-    if !old.has_records() {
-        let hosts = Hosts::new(3)?;
-        let install = |node: &mut _| {
-            old.install(node, &[]);
-            Ok(())
-        };
-        let mut cluster = cluster_prepared_at(hosts.places(), &[], install).await?;
-        let ended = follow_the_advice(&mut cluster, &new).await;
-        keep_if_failed(cluster, ended)?;
-    }
     let mut cluster = old.cluster(3, FLAGS).await?;
     let ended = upgrade_and_roll_back(&mut cluster, old, &new).await;
-    keep_if_failed(cluster, ended)
-}
-
-fn keep_if_failed(mut cluster: Cluster, ended: anyhow::Result<()>) -> anyhow::Result<()> {
     if ended.is_err() {
         cluster.keep_folder();
         println!(
@@ -49,50 +32,15 @@ fn keep_if_failed(mut cluster: Cluster, ended: anyhow::Result<()>) -> anyhow::Re
     ended
 }
 
-/// Upgrades nodes on three machines that have no key, with the flags that the error of the first start names.
-async fn follow_the_advice(cluster: &mut Cluster, new: &Program) -> anyhow::Result<()> {
-    println!("nodes on three machines, which get a key");
-    let mut load = Load::default();
-    load.add(&NAMING, &NODES.map(|id| Api::of(cluster, id))).await?;
-    cluster.stop(1).await?;
-    new.install(cluster.node_mut(1), &[]);
-    ensure!(cluster.restart(1).await.is_err(), "node 1 starts without a key");
-    let log = cluster.node(1).log();
-    let advice = log.split('`').filter_map(|quoted| quoted.strip_prefix("--set "));
-    let mut flags: Vec<String> = advice.map(|setting| format!("--set={setting}")).collect();
-    flags.push(format!(
-        "--cluster-key={}",
-        cluster.folder().join("cluster.key").display()
-    ));
-    let mut flags: Vec<&str> = flags.iter().map(String::as_str).collect();
-    for _ in ["with the advice", "with TLS alone"] {
-        for id in NODES {
-            replace(cluster, id, new, &flags).await?;
-            lead(cluster, id).await?;
-            load.progress().await?;
-            load.check().await?;
-        }
-        flags.retain(|flag| !flag.contains("plaintext_too"));
-    }
-    Ok(())
-}
-
 async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Program) -> anyhow::Result<()> {
-    // Releases before 0.2.0 report no level.
-    let old_level = cluster.status(1).await?["feature_level"]["known"].as_u64();
+    let old_level = level(cluster, 1).await?;
     let mut clients = Clients::start(cluster).await?;
-    if old.has_records() {
-        clients.add_records(cluster).await?;
-    }
     for (what, program) in [("upgraded", new), ("rolled back", old), ("upgraded again", new)] {
         for id in NODES {
             replace(cluster, id, program, FLAGS).await?;
             // The last one is the node that stops next.
             for leader in [id, (id + 1) % 3 + 1, id % 3 + 1] {
                 lead(cluster, leader).await?;
-                if what == "upgraded" && leader == id && id < 3 && !old.has_records() {
-                    check_refusal(cluster, id).await?;
-                }
                 clients.load.progress().await?;
             }
             if what == "upgraded" && id == 1 {
@@ -101,15 +49,10 @@ async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Progr
                 println!("an upgraded node has sent a snapshot to an old one, and has received one");
             }
             let rounds = clients.check(cluster).await?;
+            let now = level(cluster, id).await?;
+            ensure!(now == old_level, "the feature level is {now} before `finish-upgrade`");
             println!("node {id} is {what}: all nodes have the writes of {rounds} rounds");
         }
-    }
-    if !old.has_records() {
-        for id in NODES {
-            let answer = Api::of(cluster, id).send(&PUBLISH.replacen("POST", "GET", 1)).await?;
-            ensure!(answer.status == 404, "node {id} has the configuration that was refused");
-        }
-        clients.add_records(cluster).await?;
     }
     finish(cluster, &mut clients, old, old_level, new).await?;
     for leader in NODES {
@@ -127,17 +70,17 @@ async fn finish(
     cluster: &mut Cluster,
     clients: &mut Clients,
     old: &Program,
-    old_level: Option<u64>,
+    old_level: u64,
     new: &Program,
 ) -> anyhow::Result<()> {
     new.ask(&Api::of(cluster, 1), &["cluster", "finish-upgrade"])?;
-    let level = eventually(PATIENCE, "node 3 has the newest level", || async {
+    eventually(PATIENCE, "node 3 has the newest level", || async {
         let level = &cluster.status(3).await?["feature_level"];
-        ensure!(level["known"].is_u64() && level["cluster"] == level["known"], "{level}");
-        Ok(level["cluster"].as_u64())
+        ensure!(level["cluster"] == level["known"], "{level}");
+        Ok(())
     })
     .await?;
-    if level == old_level {
+    if level(cluster, 3).await? == old_level {
         replace(cluster, 3, old, FLAGS).await?;
         clients.load.progress().await?;
         clients.check(cluster).await?;
@@ -149,6 +92,12 @@ async fn finish(
         ensure!(!ended.success(), "the old program accepts the data folder");
     }
     replace(cluster, 3, new, FLAGS).await
+}
+
+/// Returns the feature level of the cluster, as a node knows it.
+async fn level(cluster: &Cluster, id: u64) -> anyhow::Result<u64> {
+    let status = cluster.status(id).await?;
+    status["feature_level"]["cluster"].as_u64().context("no feature level")
 }
 
 /// Stops a node, and starts it with `program`.
@@ -202,19 +151,6 @@ async fn lead(cluster: &Cluster, id: u64) -> anyhow::Result<()> {
     .await
 }
 
-/// The nodes up to `upgraded` refuse a configuration, and name the others, which could not store it.
-async fn check_refusal(cluster: &Cluster, upgraded: u64) -> anyhow::Result<()> {
-    for id in 1..=upgraded {
-        let answer = Api::of(cluster, id).send(PUBLISH).await?;
-        let is_named = |old: u64| answer.body.contains(&format!("upgrade member {old}"));
-        ensure!(
-            answer.status != 200 && (upgraded + 1..=3).all(is_named),
-            "node {id} does not refuse a configuration with the names of the old members: {answer:?}"
-        );
-    }
-    Ok(())
-}
-
 /// The applications that use the cluster.
 struct Clients {
     load: Load,
@@ -225,8 +161,12 @@ struct Clients {
 
 impl Clients {
     async fn start(cluster: &Cluster) -> anyhow::Result<Self> {
-        let mut load = Load::default();
-        load.add(&NAMING, &NODES.map(|id| Api::of(cluster, id))).await?;
+        let admin = Api::of(cluster, 1).first_admin().await?;
+        let mut nodes = NODES.map(|id| Api::of(cluster, id));
+        for api in &mut nodes {
+            api.token.clone_from(&admin.token);
+        }
+        let load = Load::start(&nodes).await?;
         let specs = NODES.map(|id| Spec::ephemeral("beating", &format!("127.0.0.{id}"), 9));
         let every = Duration::from_secs(2);
         let naming = Naming::new(cluster.addresses())?;
@@ -237,15 +177,6 @@ impl Clients {
             _connected: (naming, registration),
             subscriber: Subscriber::bind(Ipv4Addr::LOCALHOST.into()).await?,
         })
-    }
-
-    async fn add_records(&mut self, cluster: &Cluster) -> anyhow::Result<()> {
-        let admin = Api::of(cluster, 1).first_admin().await?;
-        let mut nodes = NODES.map(|id| Api::of(cluster, id));
-        for api in &mut nodes {
-            api.token.clone_from(&admin.token);
-        }
-        self.load.add(&RECORDS, &nodes).await
     }
 
     /// Checks what each node has, and that it pushes what another node has received. Returns the rounds of the writers.

@@ -5,7 +5,7 @@ use crate::program::Program;
 use muster_testkit::{Cluster, Place, cluster_prepared_at};
 
 /// Every node that opens the recorded folder calls this port. So it is one that no other test can get.
-const PORT: u16 = 9;
+pub(crate) const PORT: u16 = 9;
 const SITES: &str = "POST /nacos/v3/admin/muster/sites";
 
 /// `{}` is the name of the part. A restore copies the second configuration with its history.

@@ -7,7 +7,6 @@ use crate::api::Api;
 use crate::program::Program;
 use anyhow::{Context, ensure};
 use muster_testkit::{Node, PATIENCE, Place, Signal, eventually, free_port};
-use std::path::Path;
 use tempfile::TempDir;
 
 /// The node ends, and its folder is removed, when this value is dropped.
@@ -25,14 +24,14 @@ impl Standalone {
         Self::prepared(program, flags, |_| Ok(())).await
     }
 
-    /// The same as [`Standalone::empty`], but `prepare` fills the data folder first.
+    /// The same as [`Standalone::empty`], but `prepare` gets the node first, and can fill its data folder.
     ///
     /// # Errors
     /// Fails if `prepare` does, or if the node does not become ready.
     pub async fn prepared(
         program: &Program,
         flags: &[&str],
-        prepare: impl FnOnce(&Path) -> anyhow::Result<()>,
+        prepare: impl FnOnce(&mut Node) -> anyhow::Result<()>,
     ) -> anyhow::Result<Self> {
         Self::without_members(&[], program, flags, prepare).await
     }
@@ -42,7 +41,7 @@ impl Standalone {
         absent: &[String],
         program: &Program,
         flags: &[&str],
-        prepare: impl FnOnce(&Path) -> anyhow::Result<()>,
+        prepare: impl FnOnce(&mut Node) -> anyhow::Result<()>,
     ) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir()?;
         let mut node = Node::new(1, Place::loopback(free_port()?), folder.path());
@@ -50,7 +49,7 @@ impl Standalone {
         let members = Vec::from_iter((1..).zip(addresses).map(|(id, address)| format!("{id}@{address}")));
         let members = format!("--members={}", members.join(","));
         program.install(&mut node, &[flags, &[&members]].concat());
-        prepare(&node.data_dir)?;
+        prepare(&mut node)?;
         let mut standalone = Self { node, _folder: folder };
         standalone.start().await?;
         Ok(standalone)
@@ -66,24 +65,8 @@ impl Standalone {
     /// # Errors
     /// Fails with the end of the log if it does not become ready.
     pub async fn start(&mut self) -> anyhow::Result<()> {
-        self.node.start(&self.node.flags.clone().unwrap_or_default())?;
-        let api = self.api();
-        let ended = eventually(PATIENCE, "the node is ready", || {
-            let (ended, api) = (self.node.exit_status(), &api);
-            async move {
-                match ended? {
-                    None => api.ok("GET /health/ready").await.map(|_| None),
-                    ended => Ok(ended),
-                }
-            }
-        });
-        let ended = ended.await.with_context(|| self.node.log_tail())?;
-        ensure!(
-            ended.is_none(),
-            "the node ended with {ended:?}:\n{}",
-            self.node.log_tail()
-        );
-        Ok(())
+        launch(&mut self.node)?;
+        ready(&mut self.node).await
     }
 
     /// Stops the node with SIGTERM, and waits until it has ended.
@@ -91,13 +74,34 @@ impl Standalone {
     /// # Errors
     /// Fails if it ends with an error, or does not end.
     pub async fn stop(&mut self) -> anyhow::Result<()> {
-        self.node.signal(Signal::Term)?;
-        let status = self.node.ended(PATIENCE).await?;
-        ensure!(
-            status.success(),
-            "the node ended with {status}:\n{}",
-            self.node.log_tail()
-        );
-        Ok(())
+        stop(&mut self.node).await
     }
+}
+
+/// Starts a node with its flags, and does not wait for it.
+pub(crate) fn launch(node: &mut Node) -> anyhow::Result<()> {
+    node.start(&node.flags.clone().unwrap_or_default())
+}
+
+pub(crate) async fn ready(node: &mut Node) -> anyhow::Result<()> {
+    let api = Api::at(node.address());
+    let ended = eventually(PATIENCE, "the node is ready", || {
+        let (ended, api) = (node.exit_status(), &api);
+        async move {
+            match ended? {
+                None => api.ok("GET /health/ready").await.map(|_| None),
+                ended => Ok(ended),
+            }
+        }
+    });
+    let ended = ended.await.with_context(|| node.log_tail())?;
+    ensure!(ended.is_none(), "the node ended with {ended:?}:\n{}", node.log_tail());
+    Ok(())
+}
+
+pub(crate) async fn stop(node: &mut Node) -> anyhow::Result<()> {
+    node.signal(Signal::Term)?;
+    let status = node.ended(PATIENCE).await?;
+    ensure!(status.success(), "the node ended with {status}:\n{}", node.log_tail());
+    Ok(())
 }

@@ -1,9 +1,9 @@
-//! The program of this workspace against the recorded interfaces and files of each release.
+//! The program of this workspace against the interfaces of the previous release, and the files of each release.
 
 use anyhow::{Context, ensure};
-use muster_testkit::{PATIENCE, eventually};
+use muster_testkit::{Node, PATIENCE, eventually};
 use muster_upgrade::api::Api;
-use muster_upgrade::content::{self, Content, PARTS};
+use muster_upgrade::content::{self, Content, PARTS, RELAXED_NAMES};
 use muster_upgrade::contexts::{self, CONTEXTS};
 use muster_upgrade::directory::{self, Directory};
 use muster_upgrade::fixtures::{
@@ -12,8 +12,10 @@ use muster_upgrade::fixtures::{
 use muster_upgrade::interfaces::{self, Interfaces, SETTINGS, statuses};
 use muster_upgrade::program::Program;
 use muster_upgrade::standalone::Standalone;
-use muster_upgrade::{approval, audit, baseline, last_node, names, receipts, releases, workspace};
-use std::collections::BTreeSet;
+use muster_upgrade::stopped_cluster::{CLUSTER, FOLDERS, StoppedCluster};
+use muster_upgrade::{
+    approval, audit, baseline, breaks, last_node, passwords, previous, receipts, releases, workspace,
+};
 use std::fmt::Debug;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -29,122 +31,56 @@ fn check_each<T: Debug + Sync>(
     };
     std::thread::scope(|scope| {
         let threads: Vec<_> = cases.iter().map(|case| scope.spawn(move || run(case))).collect();
-        threads
+        let ended = threads
             .into_iter()
-            .try_for_each(|thread| thread.join().expect("a check has panicked"))
-    })
-}
-
-/// Returns the entries of a file in `tests/upgrade`, without comments and empty lines.
-fn listed(file: &str) -> anyhow::Result<BTreeSet<String>> {
-    let text = fs::read_to_string(workspace().join("tests/upgrade").join(file))?;
-    let entries = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
-    Ok(entries.map(str::to_owned).collect())
-}
-
-/// Where the two releases contradict each other, the later one counts.
-const CHANGED_BY_THE_SECOND_RELEASE: &[&str] = &[
-    // A login needs the name of a user.
-    "answer POST /nacos/v1/auth/login?: ",
-    "answer POST /nacos/v1/auth/users/login?: ",
-    // PUT edits an instance and does not replace it. It accepts these parameters, but they have no effect.
-    "metric muster_naming_requests_total: operation=replace",
-    "route PUT /nacos/v1/ns/instance: healthy",
-    "route PUT /nacos/v2/ns/instance: ephemeral",
-    "route PUT /nacos/v2/ns/instance: healthy",
-    "route PUT /nacos/v3/admin/ns/instance: ephemeral",
-    "route PUT /nacos/v3/admin/ns/instance: healthy",
-];
-
-fn check_kept(release: &Path, kinds: &[&str], current: &Interfaces) -> anyhow::Result<()> {
-    let mut gone = Interfaces::read(release)?.gone(kinds, current);
-    if release.ends_with("0.1.0-first") {
-        gone.retain(|part| {
-            !CHANGED_BY_THE_SECOND_RELEASE
-                .iter()
-                .any(|changed| part.starts_with(changed))
-        });
-    }
-    ensure!(
-        gone.is_empty(),
-        "gone since {}:\n{}",
-        release.display(),
-        gone.join("\n")
-    );
-    Ok(())
-}
-
-#[test]
-fn every_released_command_flag_and_setting_exists() -> anyhow::Result<()> {
-    let program = Program::current()?;
-    let current = interfaces::of_program(&program)?;
-    for release in releases()? {
-        check_kept(&release, &["command", "setting"], &current)?;
-        program.run(&["server", "--print-config", "--config", &text(&release.join(SETTINGS))])?;
-    }
-    Ok(())
-}
-
-#[test]
-fn every_released_item_of_the_sdk_exists_with_its_signature_and_no_exhaustive_one_has_grown() -> anyhow::Result<()> {
-    let (current, accepted) = (interfaces::of_sdk(&workspace())?, listed("sdk-breaks.txt")?);
-    let mut breaks = BTreeSet::new();
-    for release in releases()? {
-        check_kept(&release, &["sdk"], &current)?;
-        let released = Interfaces::read(&release)?;
-        ensure!(
-            released.names("exhaustive").next().is_some(),
-            "{} has no exhaustive items",
-            release.display()
-        );
-        breaks.extend(released.grown(&current));
-    }
-    let new: Vec<_> = breaks.difference(&accepted).collect();
-    ensure!(
-        new.is_empty(),
-        "these break released programs; put new data into new `#[non_exhaustive]` types: {new:#?}"
-    );
-    let missed: Vec<_> = accepted.difference(&breaks).collect();
-    ensure!(missed.is_empty(), "accepted, but not found: {missed:#?}");
-    Ok(())
-}
-
-/// So an entry in the file cannot excuse a change that is not released.
-#[test]
-fn the_accepted_breaks_of_the_sdk_are_those_between_releases() -> anyhow::Result<()> {
-    let released = releases()?
-        .iter()
-        .map(|release| Interfaces::read(release))
-        .collect::<anyhow::Result<Vec<_>>>()?;
-    let mut unreleased = listed("sdk-breaks.txt")?;
-    for one in &released {
-        for found in released.iter().flat_map(|other| one.grown(other)) {
-            unreleased.remove(&found);
-        }
-    }
-    ensure!(unreleased.is_empty(), "no release has these breaks: {unreleased:#?}");
-    Ok(())
-}
-
-#[test]
-fn every_released_route_field_of_an_answer_and_metric_exists() -> anyhow::Result<()> {
-    let program = Program::current()?;
-    check_each(&releases()?, async |release| {
-        let current = interfaces::of_node(&program, &workspace(), Some(&Interfaces::read(release)?)).await?;
-        let kinds = ["route", "answer", "request", "grpc", "output", "metric"];
-        check_kept(release, &kinds, &current)
-    })
-}
-
-#[test]
-fn the_requests_of_every_release_get_the_same_statuses_and_codes() -> anyhow::Result<()> {
-    let (program, corrected) = (Program::current()?, listed("corrected.txt")?);
-    check_each(&releases()?, async |release| {
-        let mut changed = statuses::changed(&program, release).await?;
-        changed.retain(|change| !corrected.contains(change));
-        ensure!(changed.is_empty(), "changed:\n{}", changed.join("\n"));
+            .map(|thread| thread.join().expect("a check has panicked"));
+        let failures = Vec::from_iter(ended.filter_map(Result::err).map(|error| format!("{error:#}")));
+        ensure!(failures.is_empty(), "{}", failures.join("\n\n"));
         Ok(())
     })
+}
+
+#[test]
+fn each_intended_break_has_its_step_in_the_changelog() -> anyhow::Result<()> {
+    breaks::check_steps(&breaks::read()?, &fs::read_to_string(workspace().join("CHANGELOG.md"))?)
+}
+
+#[test]
+fn the_commands_flags_and_settings_of_the_previous_release_exist() -> anyhow::Result<()> {
+    let (current, kinds) = (interfaces::of_program(&Program::current()?)?, ["command", "setting"]);
+    breaks::check(&kinds, Interfaces::read(&previous())?.gone(&kinds, &current))
+}
+
+#[test]
+fn the_default_values_of_the_previous_release_are_valid_settings() -> anyhow::Result<()> {
+    let (removed, settings) = (breaks::read()?, fs::read_to_string(previous().join(SETTINGS))?);
+    let (mut kept, mut table) = (Vec::new(), "[]");
+    for line in settings.lines() {
+        if line.starts_with('[') {
+            table = line;
+        }
+        let key = line.split(' ').next().unwrap_or_default();
+        if !removed.contains(&format!("setting {table}")) && !removed.contains(&format!("setting {table}: {key}")) {
+            kept.push(line);
+        }
+    }
+    let file = tempfile::NamedTempFile::new()?;
+    fs::write(&file, kept.join("\n"))?;
+    let check = ["server", "--print-config", "--config", &text(file.path())];
+    Program::current()?.run(&check).map(drop)
+}
+
+#[tokio::test]
+async fn the_routes_fields_of_answers_and_metrics_of_the_previous_release_exist() -> anyhow::Result<()> {
+    let released = Interfaces::read(&previous())?;
+    let current = interfaces::of_node(&Program::current()?, &workspace(), Some(&released)).await?;
+    let kinds = ["route", "answer", "request", "grpc", "output", "metric"];
+    breaks::check(&kinds, released.gone(&kinds, &current))
+}
+
+#[tokio::test]
+async fn the_requests_of_the_previous_release_get_the_same_statuses_and_codes() -> anyhow::Result<()> {
+    breaks::check(&["status"], statuses::changed(&Program::current()?, &previous()).await?)
 }
 
 fn text(path: &Path) -> String {
@@ -161,25 +97,32 @@ fn fixtures_with(file: &str) -> anyhow::Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// Checks a node, as the administrator in `content` if it has users.
-async fn check_content(mut api: Api, content: &Content) -> anyhow::Result<()> {
+/// Returns the folders with the fixture of a stopped cluster.
+fn clusters() -> anyhow::Result<Vec<PathBuf>> {
+    let archives = fixtures_with(&format!("{CLUSTER}/{FOLDERS}"))?;
+    Ok(archives.iter().map(|release| release.join(CLUSTER)).collect())
+}
+
+/// Checks a node, as the administrator in `content` if it has users. Returns that client.
+async fn check_content(mut api: Api, content: &Content) -> anyhow::Result<Api> {
     api.wait_for_log().await?;
-    if content.keys().any(|request| request.contains("/auth/")) {
+    if content::has_users(content) {
         api.log_in("nacos").await?;
     }
-    content::check(&api, content).await
+    content::check(&api, content).await?;
+    Ok(api)
 }
 
 /// Starts a node with `flags` and the data folder of `fixture`, after `change`.
 async fn open(
     fixture: &Path,
     flags: &[String],
-    change: impl FnOnce(&Path) -> std::io::Result<()>,
+    change: impl FnOnce(&mut Node) -> anyhow::Result<()>,
 ) -> anyhow::Result<Standalone> {
     let flags: Vec<_> = flags.iter().map(String::as_str).chain([COLLECTOR]).collect();
-    Standalone::prepared(&Program::current()?, &flags, |folder| {
-        fixtures::unpack(&fixture.join(DATA), folder)?;
-        Ok(change(folder)?)
+    Standalone::prepared(&Program::current()?, &flags, |node| {
+        fixtures::unpack(&fixture.join(DATA), &node.data_dir)?;
+        change(node)
     })
     .await
 }
@@ -194,10 +137,8 @@ fn clean_log(standalone: &Standalone) -> anyhow::Result<String> {
 const WRITE: &str = "POST /nacos/v1/ns/service?serviceName=new&namespaceId=new";
 
 /// Opens each data folder after `change`, and once more after this program has written to it.
-fn open_data_folders(change: impl Fn(&Path) -> std::io::Result<()> + Sync) -> anyhow::Result<()> {
-    let mut all = releases()?;
-    all.extend(fixtures_with(STORAGE_KEY)?);
-    check_each(&all, async |fixture| {
+fn open_data_folders(change: impl Fn(&mut Node) -> anyhow::Result<()> + Sync) -> anyhow::Result<()> {
+    check_each(&fixtures_with(DATA)?, async |fixture| {
         let mut standalone = open(fixture, &fixtures::key_flags(fixture), &change).await?;
         let content = fixtures::content(fixture)?;
         check_content(standalone.api(), &content).await?;
@@ -216,9 +157,6 @@ async fn check_cluster_id(fixture: &Path, standalone: &Standalone) -> anyhow::Re
     if !file.exists() {
         return Ok(());
     }
-    // From this level on, the replicated state has an id.
-    let status = standalone.api().ok("GET /nacos/v3/admin/muster/cluster").await?;
-    ensure!(status["feature_level"]["cluster"].as_u64() >= Some(5), "{status}");
     // A node logs each change of its id, also if it has not found the id in its folder and takes that of the state.
     let (released, log) = (fs::read_to_string(file)?, standalone.node.log());
     for line in log.lines().filter(|line| line.contains("cluster of this node")) {
@@ -276,7 +214,7 @@ fn the_people_of_every_release_log_in_through_ldap_as_the_same_users() -> anyhow
             standalone.api().log_in(&directory::staying(part)).await?;
         }
         // A login that did not find its user would have created one, or lost the role that an administrator has given.
-        check_content(standalone.api(), &content).await
+        check_content(standalone.api(), &content).await.map(drop)
     })
 }
 
@@ -353,21 +291,42 @@ fn a_killed_member_of_every_release_serves_its_data_without_the_others() -> anyh
 }
 
 #[test]
-fn at_level_6_imports_leave_relaxed_names_out_and_the_plan_counts_on_the_upgrade_of_start() -> anyhow::Result<()> {
-    check_each(&[workspace().join("tests/upgrade/releases/0.5.0")], async |release| {
-        let standalone = open(release, &[names::SETTING.to_owned()], |_| Ok(())).await?;
-        let (program, mut api) = (Program::current()?, standalone.api());
-        api.wait_for_log().await?;
-        api.log_in("nacos").await?;
-        names::check_imports(&program, &api).await?;
-        names::check_migration(&program, &api).await
+fn a_stopped_cluster_serves_with_two_nodes_at_the_level_of_the_previous_release_and_the_third_node_joins()
+-> anyhow::Result<()> {
+    check_each(&clusters()?, async |fixture| {
+        let mut cluster = StoppedCluster::unpack(&Program::current()?, fixture)?;
+        cluster.check(fixture).await.map(drop)
     })
+}
+
+#[test]
+fn cluster_init_continues_the_folder_of_every_release_and_keeps_its_keys() -> anyhow::Result<()> {
+    let (program, mut continued) = (Program::current()?, 0);
+    for fixture in clusters()? {
+        let cluster = StoppedCluster::unpack(&program, &fixture)?;
+        let files = cluster.files();
+        if !files.join("cluster.json").exists() {
+            continue;
+        }
+        let keys = ["ca.crt", "cluster.key", "node-1/storage.key"];
+        let read = || {
+            keys.iter()
+                .map(|key| fs::read(files.join(key)))
+                .collect::<Result<Vec<_>, _>>()
+        };
+        let before = read()?;
+        program.run(&["cluster", "init", "--out", &text(&files)])?;
+        ensure!(read()? == before, "{} has new keys", fixture.display());
+        continued += 1;
+    }
+    ensure!(continued > 0, "no release has a folder of `cluster init`");
+    Ok(())
 }
 
 /// With a checkpoint, a node does not need to read the snapshot.
 #[test]
 fn the_snapshot_and_the_log_of_every_release_have_all_its_content() -> anyhow::Result<()> {
-    open_data_folders(|folder| fs::remove_dir_all(folder.join("state")))
+    open_data_folders(|node| Ok(fs::remove_dir_all(node.data_dir.join("state"))?))
 }
 
 #[test]
@@ -383,8 +342,8 @@ fn doctor_finds_no_problem_in_the_data_folder_of_any_release() -> anyhow::Result
     })
 }
 
-#[test]
-fn the_backups_of_every_release_are_restored_with_all_their_content() -> anyhow::Result<()> {
+/// Restores each backup at a new node, after `change`.
+fn restore_backups(change: impl Fn(&mut Node) -> anyhow::Result<()> + Sync) -> anyhow::Result<()> {
     let (program, scratch) = (Program::current()?, tempfile::tempdir()?);
     let encrypted = |file: &Path, fixture: &Path| vec![text(file), "--key".to_owned(), text(&fixture.join(BACKUP_KEY))];
     let mut cases = Vec::new();
@@ -399,14 +358,21 @@ fn the_backups_of_every_release_are_restored_with_all_their_content() -> anyhow:
         cases.push((encrypted(&file, &fixture), fixture));
     }
     check_each(&cases, async |(file, fixture)| {
-        let standalone = Standalone::empty(&program, &[]).await?;
+        let standalone = Standalone::prepared(&program, &[], &change).await?;
         let restore: Vec<_> = ["snapshot", "restore"]
             .into_iter()
             .chain(file.iter().map(String::as_str))
             .collect();
         program.ask(&standalone.api().first_admin().await?, &restore)?;
-        check_content(standalone.api(), &content::saved(fixtures::content(fixture)?)).await
+        check_content(standalone.api(), &content::saved(fixtures::content(fixture)?))
+            .await
+            .map(drop)
     })
+}
+
+#[test]
+fn the_backups_of_every_release_are_restored_with_all_their_content() -> anyhow::Result<()> {
+    restore_backups(|_| Ok(()))
 }
 
 #[test]
@@ -444,10 +410,45 @@ fn the_export_of_every_release_is_imported_with_all_its_content() -> anyhow::Res
     check_each(&fixtures_with(EXPORT)?, async |release| {
         // Unlike a restore, an import takes relaxed names only with the setting.
         let has_relaxed_names = fs::read_to_string(release.join(EXPORT))?.contains("log.team");
-        let flags = has_relaxed_names.then_some(names::SETTING);
+        let flags = has_relaxed_names.then_some(RELAXED_NAMES);
         let standalone = Standalone::empty(&program, flags.as_slice()).await?;
         let api = standalone.api().first_admin().await?;
         program.ask(&api, &["import", &text(&release.join(EXPORT))])?;
-        check_content(api, &content::exported(fixtures::content(release)?)).await
+        check_content(api, &content::exported(fixtures::content(release)?))
+            .await
+            .map(drop)
     })
+}
+
+fn a_year_later(node: &mut Node) -> anyhow::Result<()> {
+    node.skew_clock(366 * 24 * 3600)
+}
+
+#[test]
+#[ignore = "clock: needs libfaketime, and root for the recorded ports of a site and of Nacos"]
+fn a_year_later_all_data_folders_have_their_content_and_usable_passwords_for_sites_and_nacos() -> anyhow::Result<()> {
+    passwords::listen()?;
+    check_each(&clusters()?, async |fixture| {
+        let mut cluster = StoppedCluster::unpack(&Program::current()?, fixture)?;
+        cluster.nodes.iter_mut().try_for_each(a_year_later)?;
+        passwords::check(&cluster.check(fixture).await?, &fixtures::content(fixture)?).await
+    })?;
+    check_each(&fixtures_with(DATA)?, async |fixture| {
+        let content = fixtures::content(fixture)?;
+        let mut standalone = open(fixture, &fixtures::key_flags(fixture), a_year_later).await?;
+        let api = check_content(standalone.api(), &content).await?;
+        passwords::check(&api, &content).await?;
+        // The first run may have removed what it took for expired.
+        standalone.stop().await?;
+        standalone.start().await?;
+        let api = check_content(standalone.api(), &content).await?;
+        passwords::check(&api, &content).await?;
+        clean_log(&standalone).map(drop)
+    })
+}
+
+#[test]
+#[ignore = "clock: needs libfaketime"]
+fn a_year_later_all_backups_are_restored_with_all_their_content() -> anyhow::Result<()> {
+    restore_backups(a_year_later)
 }

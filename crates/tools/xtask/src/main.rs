@@ -67,7 +67,7 @@ Tests with real processes:
   histories                 checks the answers that clients get while nodes fail
   power                     simulates power failures of a whole cluster
   overload                  overloads nodes and checks that they keep working
-  upgrade [VERSION ...]     upgrades a cluster of each release node by node while it serves, and rolls it back
+  upgrade                   upgrades a cluster of the previous release node by node while it serves, and rolls it back
 
 Other tests:
   sim                       simulates a whole cluster in one thread, from one seed
@@ -79,9 +79,8 @@ Other tests:
   proof --short             two minutes of histories and power failures
 
 Release:
-  upgrade VERSION --record COMMIT
-                            records the interfaces, files and scripts of a release in tests/upgrade/releases
-  upgrade --record-sdk      records only the items of the SDK again, for all releases
+  upgrade --record VERSION COMMIT
+                            records the interfaces, files and scripts of a release in tests/upgrade
   dist                      builds the program for production, and packs it in target/dist-packages; --help lists the options,
                             such as --static and --profile-guided
 

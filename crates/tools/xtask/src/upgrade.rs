@@ -1,4 +1,4 @@
-//! `cargo xtask upgrade`: builds released commits, and runs the program `releases` of `tests/upgrade` with them.
+//! `cargo xtask upgrade`: builds a released commit, and runs the scripts and the program `releases` of `tests/upgrade` with it.
 
 use crate::cargo::{build, cargo, command, server};
 use crate::root;
@@ -8,122 +8,77 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Upgrades a cluster of each release node by node while it serves, and rolls it back.
+/// Upgrades a cluster of the previous release node by node while it serves, and rolls it back. Runs the command line of that release
+/// against new nodes.
 #[derive(Parser, Debug)]
 #[command(name = "cargo xtask upgrade", no_binary_name = true)]
 struct Arguments {
-    /// The released versions [default: all in tests/upgrade/releases]
-    versions: Vec<String>,
-    /// The folder with the program of each commit, as COMMIT/muster. Missing ones are built [default: target/releases]
+    /// The folder with the released program, as COMMIT/muster. A missing one is built [default: target/releases]
     #[arg(long, value_name = "DIR")]
     programs: Option<PathBuf>,
-    /// Records the interfaces, the files and the scripts of this commit instead, as the one version
-    #[arg(long, value_name = "COMMIT", requires = "versions")]
-    record: Option<String>,
-    /// Records only the items of the SDK again, from the source code of these versions
+    /// Records the files, the interfaces and the scripts of a new release instead
+    #[arg(long, num_args = 2, value_names = ["VERSION", "COMMIT"])]
+    record: Vec<String>,
+    /// Only builds the program of the previous release
     #[arg(long, conflicts_with = "record")]
-    record_sdk: bool,
-    /// Only builds the missing programs of these versions
-    #[arg(long, conflicts_with_all = ["record", "record_sdk"])]
     only_build: bool,
 }
 
 /// # Errors
-/// Names the versions for which it has failed.
+/// Fails if a build or a test does.
 pub(crate) fn run(arguments: &[String]) -> anyhow::Result<()> {
-    let mut arguments = Arguments::parse_from(arguments);
-    if arguments.versions.is_empty() {
-        for entry in fs::read_dir(recorded())? {
-            arguments
-                .versions
-                .push(entry?.file_name().to_string_lossy().into_owned());
-        }
-        arguments.versions.sort();
-    }
-    let records = arguments.record.is_some();
-    ensure!(!records || arguments.versions.len() == 1, "--record takes one version");
+    let arguments = Arguments::parse_from(arguments);
     let programs = std::path::absolute(arguments.programs.unwrap_or_else(cache))?;
+    if let [version, commit] = &arguments.record[..] {
+        return record(version, commit, &program_of(commit, &programs)?);
+    }
+    let version = fs::read_to_string(suite().join("previous/version"))?;
+    let commit = fs::read_to_string(commit_file(version.trim()))?;
+    let released = program_of(commit.trim(), &programs)?;
     if arguments.only_build {
-        return build_missing(&arguments.versions, &programs);
+        return Ok(());
     }
-    let (built, server) = (build("dev", &["releases"])?, server("dev")?);
-    let mut failed = Vec::new();
-    for version in &arguments.versions {
-        println!("==> {version}");
-        let commit = match &arguments.record {
-            Some(commit) => commit.clone(),
-            None => commit_of(version)?,
-        };
-        let commit = commit.trim();
-        let program = programs.join(commit).join("muster");
-        if !program.exists() && !arguments.record_sdk {
-            build_release(commit, &program)?;
-        }
-        if !arguments.record_sdk && !scripts_pass(version, &program, records)? {
-            failed.push(version.as_str());
-            continue;
-        }
-        let mut releases = isolated(&built.join("releases"));
-        releases.env("MUSTER_BIN", &server);
-        if records {
-            fs::write(commit_file(version), format!("{commit}\n"))?;
-            releases.args(["record", version]).arg(program).arg(export(commit)?);
-        } else if arguments.record_sdk {
-            releases.arg("sdk").arg(export(commit)?).arg(recorded().join(version));
-        } else {
-            releases.arg("upgrade").arg(program);
-        }
-        if !releases
-            .status()
-            .context("network namespaces need Linux, root and `unshare`")?
-            .success()
-        {
-            failed.push(version.as_str());
-        }
-    }
-    ensure!(failed.is_empty(), "failed for {}", failed.join(", "));
-    Ok(())
+    let server = server("dev")?;
+    let upgraded = succeed(releases()?.arg("upgrade").arg(&released).env("MUSTER_BIN", &server));
+    succeed(scripts(&server).arg("--old-command").arg(&released))?;
+    upgraded
 }
 
-fn build_missing(versions: &[String], programs: &Path) -> anyhow::Result<()> {
-    for version in versions {
-        let commit = commit_of(version)?;
-        let program = programs.join(&commit).join("muster");
-        if !program.exists() {
-            build_release(&commit, &program)?;
-        }
-    }
-    Ok(())
+fn record(version: &str, commit: &str, program: &Path) -> anyhow::Result<()> {
+    succeed(scripts(program).arg("--record"))?;
+    succeed(releases()?.args(["record", version]).arg(program).arg(export(commit)?))?;
+    Ok(fs::write(commit_file(version), format!("{commit}\n"))?)
 }
 
-fn commit_of(version: &str) -> anyhow::Result<String> {
-    let commit = fs::read_to_string(commit_file(version));
-    let commit = commit.with_context(|| format!("no release is called {version}"))?;
-    Ok(commit.trim().to_owned())
+/// Returns the program of a commit, and builds it if `programs` lacks it.
+fn program_of(commit: &str, programs: &Path) -> anyhow::Result<PathBuf> {
+    let program = programs.join(commit).join("muster");
+    if !program.exists() {
+        build_release(commit, &program)?;
+    }
+    Ok(program)
 }
 
 fn commit_file(version: &str) -> PathBuf {
-    recorded().join(version).join("commit")
+    suite().join("releases").join(version).join("commit")
 }
 
-/// Runs the scripts of a release with its own program. With `records`, a release without scripts gets today's.
-fn scripts_pass(version: &str, program: &Path, records: bool) -> anyhow::Result<bool> {
+fn scripts(program: &Path) -> Command {
     let mut scripts = command("python3");
-    scripts.arg(root().join("tests/upgrade/scripts.py")).arg(program);
-    scripts.args([if records { "--record" } else { "--release" }, version]);
-    Ok(scripts.status().context("the scripts need Python 3")?.success())
+    scripts.arg(suite().join("scripts.py")).arg(program);
+    scripts
 }
 
-/// Returns a command that runs `program` in a new network namespace with only loopback, because released nodes have no egress allowlist.
-fn isolated(program: &Path) -> Command {
+/// Builds the program `releases`, and returns a command that runs it in a new network namespace, in which the recorded ports are free.
+fn releases() -> anyhow::Result<Command> {
     let mut unshare = command("unshare");
     unshare.args(["--net", "sh", "-c", r#"ip link set lo up && exec "$0" "$@""#]);
-    unshare.arg(program);
-    unshare
+    unshare.arg(build("dev", &["releases"])?.join("releases"));
+    Ok(unshare)
 }
 
-fn recorded() -> PathBuf {
-    root().join("tests/upgrade/releases")
+fn suite() -> PathBuf {
+    root().join("tests/upgrade")
 }
 
 fn cache() -> PathBuf {

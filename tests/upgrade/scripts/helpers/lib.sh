@@ -24,7 +24,7 @@ eventually() {
 
 # launch PORT FLAG...: starts a node.
 launch() {
-  muster server --listen "127.0.0.1:$1" --data-dir "$HOME/data-$1" "${@:2}" > "$HOME/node-$1.log" 2>&1 &
+  "$NODE_PROGRAM" server --listen "127.0.0.1:$1" --data-dir "$HOME/data-$1" "${@:2}" > "$HOME/node-$1.log" 2>&1 &
 }
 
 ready() {

@@ -2,6 +2,7 @@
 
 use super::{Interfaces, metrics, requests};
 use crate::api::{Api, NO_CHECKS};
+use crate::fixtures::COLLECTOR;
 use crate::program::Program;
 use crate::standalone::Standalone;
 use anyhow::Context;
@@ -20,13 +21,8 @@ pub(super) const METHODS: [&str; 5] = ["GET", "PUT", "PATCH", "DELETE", "POST"];
 /// # Errors
 /// Fails if the node does not start or does not answer.
 pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfaces>) -> anyhow::Result<Interfaces> {
-    let flags: &[&str] = if program.has_records() {
-        &["--set=collector.enabled=true"]
-    } else {
-        &[]
-    };
-    let standalone = Standalone::empty(program, flags).await?;
-    let api = prepare(program, &standalone).await?;
+    let standalone = Standalone::empty(program, &[COLLECTOR]).await?;
+    let api = prepare(&standalone).await?;
     let subscriber = Subscriber::bind(Ipv4Addr::LOCALHOST.into()).await?;
     let subscribe = format!(
         "GET /nacos/v1/ns/instance/list?serviceName=orders&clientIP=127.0.0.1&udpPort={}",
@@ -43,7 +39,7 @@ pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfa
     // After a request of an Eureka client, `instance drain` would wait 32 s for its next one.
     for line in requests::COMMANDS {
         let arguments: Vec<&str> = line.split(' ').chain(["--output", "json"]).collect();
-        // Older releases lack some commands. If this program's output counts as gone, the error tells why.
+        // The output of a command that fails counts as gone, and the error tells why.
         let asked = program.ask(&api, &arguments);
         if let Ok(output) = asked.inspect_err(|error| eprintln!("{error:#}")) {
             let values = serde_json::Deserializer::from_str(&output).into_iter();
@@ -60,25 +56,17 @@ pub async fn of_node(program: &Program, source: &Path, released: Option<&Interfa
             all.add(format!("request {}", name.join(" ")), parts);
         }
     }
-    if program.has_records() {
-        add_oauth(&mut all, &api).await?;
-    }
+    add_oauth(&mut all, &api).await?;
     add_grpc(&mut all, &standalone.node.grpc_address()).await?;
-    // The second path is that of the releases up to 0.5.0.
-    let page = std::fs::read_to_string(source.join("docs/reference/metrics.md"))
-        .or_else(|_| std::fs::read_to_string(source.join("docs").join("metrics.md")))?;
+    let page = std::fs::read_to_string(source.join("docs/reference/metrics.md"))?;
     let served = standalone.api().send("GET /metrics").await?.ok()?;
     metrics::add(&mut all, &served.body, &page)?;
     Ok(all)
 }
 
 /// Creates the administrator, and the service `ledger` with a persistent instance.
-pub(super) async fn prepare(program: &Program, standalone: &Standalone) -> anyhow::Result<Api> {
-    let api = if program.has_records() {
-        standalone.api().first_admin().await?
-    } else {
-        standalone.api()
-    };
+pub(super) async fn prepare(standalone: &Standalone) -> anyhow::Result<Api> {
+    let api = standalone.api().first_admin().await?;
     eventually(PATIENCE, "a service", || {
         api.ok("POST /nacos/v1/ns/service?serviceName=ledger")
     })

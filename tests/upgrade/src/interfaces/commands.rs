@@ -34,7 +34,7 @@ pub fn of_program(program: &Program) -> anyhow::Result<Interfaces> {
     Ok(all)
 }
 
-/// From version 0.4.0 on, `muster -h` has several lists of commands.
+/// `muster -h` has several lists of commands.
 fn commands(help: &str) -> impl Iterator<Item = &str> {
     let titles = help
         .lines()

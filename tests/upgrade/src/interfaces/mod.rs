@@ -4,12 +4,10 @@ mod answers;
 mod commands;
 mod metrics;
 mod requests;
-mod sdk;
 pub mod statuses;
 
 pub use answers::of_node;
 pub use commands::of_program;
-pub use sdk::of_sdk;
 
 use crate::program::Program;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +15,7 @@ use std::fs;
 use std::path::Path;
 
 const FILE: &str = "interfaces.json";
-/// The settings of a release with their default values, as a file that later programs must accept.
+/// The settings of a release with their default values, as a file that the next release must accept.
 pub const SETTINGS: &str = "muster.toml";
 
 /// The parts of each interface. The first word of a key is its kind: `command instance list` has the part `--healthy-only`.
@@ -25,7 +23,7 @@ pub const SETTINGS: &str = "muster.toml";
 pub struct Interfaces(BTreeMap<String, BTreeSet<String>>);
 
 impl Interfaces {
-    /// Reads those that are recorded in the folder of a release.
+    /// Reads those that are recorded in a folder.
     ///
     /// # Errors
     /// Fails if the file cannot be read.
@@ -60,31 +58,6 @@ impl Interfaces {
         gone
     }
 
-    /// Returns the additions in `later` that break a program which writes out an item of the SDK in full.
-    pub fn grown(&self, later: &Self) -> Vec<String> {
-        let mut grown = Vec::new();
-        for name in self.names("exhaustive") {
-            let key = format!("exhaustive {name}");
-            match later.0.get(&key) {
-                None => grown.extend(later.has_item(name).then(|| format!("{name} is no longer exhaustive"))),
-                Some(members) => {
-                    let gained = members.difference(&self.0[&key]);
-                    grown.extend(gained.map(|member| format!("{name} gains {member}")));
-                }
-            }
-        }
-        grown
-    }
-
-    /// Whether the SDK has this item or this variant.
-    fn has_item(&self, name: &str) -> bool {
-        let has_variant = |(owner, variant)| {
-            let parts = self.0.get(&format!("sdk {owner}"));
-            parts.is_some_and(|parts| parts.contains(&format!("variant {variant}")))
-        };
-        self.0.contains_key(&format!("sdk {name}")) || name.rsplit_once("::").is_some_and(has_variant)
-    }
-
     /// Writes one interface in each line.
     fn write(&self, release: &Path) -> anyhow::Result<()> {
         let line = |(key, parts)| format!("{}: {}", serde_json::json!(key), serde_json::json!(parts));
@@ -110,7 +83,7 @@ fn is_kept(part: &str, kept: &BTreeSet<String>) -> bool {
     kinds.any(|other| other == kind || other == "null" || kind == "null")
 }
 
-/// Writes the interfaces of a release into its folder.
+/// Writes the interfaces of a release into `folder`.
 pub(crate) async fn record(program: &Program, source: &Path, folder: &Path) -> anyhow::Result<()> {
     // What differs between two nodes is not an interface: a port as the name of a field, for example.
     let mut all = of_node(program, source, None).await?;
@@ -120,24 +93,11 @@ pub(crate) async fn record(program: &Program, source: &Path, folder: &Path) -> a
         again.0.contains_key(key)
     });
     all.0.extend(of_program(program)?.0);
-    all.0.extend(of_sdk(source)?.0);
     all.write(folder)?;
     Ok(fs::write(
         folder.join(SETTINGS),
         program.run(&["server", "--print-config"])?,
     )?)
-}
-
-/// Replaces the recorded items of the SDK in the folder of a release by those in `source`, its source code.
-///
-/// # Errors
-/// Fails if a file cannot be read or written.
-pub fn record_sdk(source: &Path, release: &Path) -> anyhow::Result<()> {
-    let mut all = Interfaces::read(release)?;
-    all.0
-        .retain(|key, _| !key.starts_with("sdk ") && !key.starts_with("exhaustive "));
-    all.0.extend(of_sdk(source)?.0);
-    all.write(release)
 }
 
 #[cfg(test)]

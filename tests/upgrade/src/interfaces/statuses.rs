@@ -19,11 +19,8 @@ const UNLISTED: [(&str, &str); 2] = [
     ("POST", "use=longer-than-the-32-characters-of-nacos"),
 ];
 
-/// Writes what a released program answers into its folder, which has its interfaces already.
-///
-/// # Errors
-/// Fails if the node does not answer, or if the file cannot be written.
-pub async fn record(program: &Program, release: &Path) -> anyhow::Result<()> {
+/// Writes what a released program answers into the folder that has its interfaces.
+pub(crate) async fn record(program: &Program, release: &Path) -> anyhow::Result<()> {
     let requests = requests_of(&Interfaces::read(release)?);
     let answered = requests.iter().zip(outcomes(program, &requests).await?);
     // A later program may offer more.
@@ -34,7 +31,7 @@ pub async fn record(program: &Program, release: &Path) -> anyhow::Result<()> {
     Ok(fs::write(release.join(FILE), lines.concat())?)
 }
 
-/// Sends the requests of a release to `program`. Returns `REQUEST => OUTCOME, now OUTCOME` for each that has another answer.
+/// Sends the requests of a release to `program`. Returns `status REQUEST => OUTCOME, now OUTCOME` for each that has another answer.
 ///
 /// # Errors
 /// Fails if the node does not answer, or if the file cannot be read.
@@ -46,7 +43,7 @@ pub async fn changed(program: &Program, release: &Path) -> anyhow::Result<Vec<St
     let both = recorded.into_iter().zip(outcomes(program, &requests).await?);
     let changed = both.filter(|((_, before), now)| before != now);
     Ok(changed
-        .map(|((request, before), now)| format!("{request} => {before}, now {now}"))
+        .map(|((request, before), now)| format!("status {request} => {before}, now {now}"))
         .collect())
 }
 
@@ -81,16 +78,14 @@ fn requests_of(released: &Interfaces) -> Vec<String> {
     let of_eureka = requests::UNDOCUMENTED
         .iter()
         .filter(|request| request.contains("/eureka/"));
-    if released.names("request").any(|request| request.contains("/eureka/")) {
-        all.extend(of_eureka.flat_map(|&request| [request.replacen("CART", "UNKNOWN", 1), request.to_owned()]));
-    }
+    all.extend(of_eureka.flat_map(|&request| [request.replacen("CART", "UNKNOWN", 1), request.to_owned()]));
     all.dedup();
     all
 }
 
 async fn outcomes(program: &Program, sent: &[String]) -> anyhow::Result<Vec<String>> {
     let standalone = Standalone::empty(program, &[]).await?;
-    let api = prepare(program, &standalone).await?;
+    let api = prepare(&standalone).await?;
     let (mut all, mut last_path) = (Vec::new(), "");
     for request in sent {
         let path = request.split([' ', '?']).nth(1).context("no path")?;
