@@ -213,7 +213,7 @@ async fn restore(
     let restoring = admin.naming.restore_state(&context, &saved, policy, &signature);
     let restoring = admin.auth.keeping_secrets(restoring, context.deadline);
     let restored = admin.link.during_restore(context.deadline, restoring).await;
-    restored.map_err(migration::failure)??;
+    restored.map_err(migration::failure)???;
     change.done();
     tracing::warn!(by = %context.caller.principal, "a snapshot was restored into the cluster");
     Ok(Json(summary(saved.summary())))

@@ -81,12 +81,17 @@ impl Gate {
         }
     }
 
+    /// Forgets the releases of all but these members. A node that was removed gets no pings, and may come back upgraded.
+    pub fn keep_releases_of(&self, members: &[MemberId]) {
+        self.too_old.lock().retain(|member, _| members.contains(member));
+    }
+
     /// Returns why this node exchanges nothing but pings with `member`, if it runs a release that is too old.
     pub fn refusal_of_release(&self, member: MemberId) -> Option<String> {
         let (theirs, previous) = (*self.too_old.lock().get(&member)?, Release::PREVIOUS);
         Some(format!(
-            "member {member} runs muster {theirs}, but a node of {} works only with nodes of {previous} or later: stop all nodes, \
-             replace the binary on each, and start them",
+            "member {member} runs muster {theirs}, but a node of {} works only with nodes of {previous} or later: upgrade that member. If most members \
+             are that old, stop all nodes, replace the binary on each, and start them",
             env!("CARGO_PKG_VERSION")
         ))
     }

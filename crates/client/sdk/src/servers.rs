@@ -210,10 +210,13 @@ impl Servers {
         };
         let body = match self.try_address(server, &question, &[], &mut None).await {
             Attempt::NotSent(reason) | Attempt::NoAnswer(reason) => return Ok(Some(Attempt::NotSent(reason))),
-            failed @ Attempt::Answered(status, _)
-                if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS =>
-            {
-                return Ok(Some(failed));
+            // Both mean that nothing was done, and have a reason that is worth showing.
+            refused @ Attempt::Answered(StatusCode::SERVICE_UNAVAILABLE | StatusCode::TOO_MANY_REQUESTS, _) => {
+                return Ok(Some(refused));
+            }
+            // As the answer to `call`, it would mean that the outcome is unknown.
+            Attempt::Answered(status, _) if status.is_server_error() => {
+                return Ok(Some(Attempt::NotSent(format!("it answers {status}"))));
             }
             Attempt::Answered(_, body) => body,
         };

@@ -9,7 +9,7 @@
 //! | a key is | by | the secrets get the new key |
 //! | --- | --- | --- |
 //! | deleted | [`Auth::rotate_key`] | in the same write |
-//! | overwritten | the restore of a backup of another cluster | after it, by [`Auth::keeping_secrets`] |
+//! | overwritten | the restore of a backup of another cluster | after it. [`Auth::keeping_secrets`] stores a copy of the old keys until then |
 //! | removed from the file | the operator | before that, by [`Auth::renew_secrets`] |
 //!
 //! A backup has no stored secrets, so it needs no key.
@@ -27,6 +27,9 @@ use std::time::{Duration, Instant};
 pub const SITES_KEY: &str = "site/sources";
 /// How often the owner of a record calls [`Auth::renew_secrets`].
 pub const SECRETS_RENEWED_EVERY: Duration = Duration::from_secs(60);
+/// The record with the replicated keys from before a restore, one after the other. Backups leave out all that begins with `site/`.
+const KEPT_KEYS: &str = "site/kept-keys";
+const KEY_BYTES: usize = 32;
 /// The records with secrets. Each is JSON, and its key is the purpose for which its secrets are encrypted.
 const RECORDS: [&str; 2] = [LINK_KEY, SITES_KEY];
 
@@ -77,7 +80,14 @@ impl Auth {
     /// The secrets of all replicated keys, also of those that verify no token any more. The newest is first: every member has it before
     /// it has a text that was encrypted with it.
     fn replicated_secrets(&self) -> Vec<Vec<u8>> {
-        self.inner.seal_keys.stored().map(|key| key.secret).collect()
+        let mut secrets: Vec<_> = self.inner.seal_keys.stored().map(|key| key.secret).collect();
+        let kept = self.inner.accounts.persistent.value(KEPT_KEYS);
+        for secret in kept.iter().flat_map(|kept| kept.value.chunks(KEY_BYTES)) {
+            if !secrets.iter().any(|known| known == secret) {
+                secrets.push(secret.to_vec());
+            }
+        }
+        secrets
     }
 
     /// The secrets from which keys are derived. The first one is for new texts.
@@ -88,12 +98,13 @@ impl Auth {
             .chain(self.replicated_secrets())
     }
 
-    /// Adds to a rotation that its `new` key encrypts what the other replicated keys have encrypted.
+    /// Adds to a write that the key `new` encrypts what the other replicated keys have encrypted.
     pub(crate) fn hand_secrets_over(&self, draft: &mut Draft<'_>, new: &[u8]) {
         let old = self.replicated_secrets();
         for record in RECORDS {
             reencrypt(draft, record, &old, new);
         }
+        draft.delete(KEPT_KEYS.to_owned());
     }
 
     /// Encrypts `text`. `purpose` is the key of the record that stores it: [`LINK_KEY`] or [`SITES_KEY`].
@@ -123,45 +134,51 @@ impl Auth {
     /// # Errors
     /// The write has failed.
     pub async fn renew_secrets(&self, record: &str, deadline: Instant) -> Result<(), AccountError> {
-        self.move_secrets(record, &Vec::from_iter(self.key_secrets()), deadline)
-            .await
-    }
-
-    /// Runs a restore, which can overwrite the replicated keys with those of another cluster, and keeps the secrets readable.
-    pub async fn keeping_secrets<T>(&self, restore: impl Future<Output = T>, deadline: Instant) -> T {
-        let mut lost = self.replicated_secrets();
-        let restored = restore.await;
-        let persistent = &self.inner.accounts.persistent;
-        if RECORDS.iter().all(|record| persistent.value(record).is_none()) {
-            return restored;
-        }
-        // If this fails, the keys are compared as this member knows them.
-        let _ = persistent.read_barrier(deadline).await;
-        let kept = self.replicated_secrets();
-        lost.retain(|secret| !kept.contains(secret));
-        for record in RECORDS {
-            if let Err(error) = self.move_secrets(record, &lost, deadline).await {
-                tracing::error!(record, %error, "the restore has replaced the key of a stored password: enter the password again");
-            }
-        }
-        restored
-    }
-
-    /// Gives the key for new texts to the secrets that one of `old` has encrypted.
-    async fn move_secrets(&self, record: &str, old: &[Vec<u8>], deadline: Instant) -> Result<(), AccountError> {
-        let persistent = &self.inner.accounts.persistent;
-        let stored = persistent.value(record).zip(self.key_secrets().next());
+        let (persistent, old) = (&self.inner.accounts.persistent, Vec::from_iter(self.key_secrets()));
+        let stored = persistent.value(record).zip(old.first());
         // Usually nothing is to do, and then no leader is needed.
-        if stored.is_none_or(|(stored, new)| reencrypted(record, &stored.value, old, &new).is_none()) {
+        if stored.is_none_or(|(stored, new)| reencrypted(record, &stored.value, &old, new).is_none()) {
             return Ok(());
         }
         table::change(persistent, deadline, |draft| {
             if let Some(new) = self.key_secrets().next() {
-                reencrypt(draft, record, old, &new);
+                reencrypt(draft, record, &old, &new);
             }
             Ok(())
         })
         .await
+    }
+
+    /// Runs a restore, which can overwrite the replicated keys with those of another cluster. The secrets stay readable, also if the
+    /// restore is interrupted.
+    ///
+    /// # Errors
+    /// The old keys cannot be kept. The restore has not begun then.
+    pub async fn keeping_secrets<T>(
+        &self,
+        restore: impl Future<Output = T>,
+        deadline: Instant,
+    ) -> Result<T, AccountError> {
+        let persistent = &self.inner.accounts.persistent;
+        if RECORDS.iter().all(|record| persistent.value(record).is_none()) {
+            return Ok(restore.await);
+        }
+        table::change(persistent, deadline, |draft| {
+            draft.put_bytes(KEPT_KEYS.to_owned(), self.replicated_secrets().concat());
+            Ok(())
+        })
+        .await?;
+        let restored = restore.await;
+        let released = table::change(persistent, deadline, |draft| {
+            if let Some(new) = self.key_secrets().next() {
+                self.hand_secrets_over(draft, &new);
+            }
+            Ok(())
+        });
+        if let Err(error) = released.await {
+            tracing::debug!(%error, "the keys from before the restore stay until the next rotation");
+        }
+        Ok(restored)
     }
 }
 

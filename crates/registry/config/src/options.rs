@@ -22,7 +22,7 @@ pub enum WriteMode {
 #[derive(Clone, Debug, Default)]
 pub struct WriteOptions {
     pub mode: WriteMode,
-    /// One line for the history. It needs feature level 4.
+    /// One line for the history.
     pub note: String,
     /// Ends the gray versions whose clients would not get a publication, in the same write.
     pub ends_grays: bool,

@@ -1,4 +1,4 @@
-//! The records in the replicated table. Each is JSON. They need feature level 4, and another format needs another level.
+//! The records in the replicated table. Each is JSON. Another format needs another feature level.
 //!
 //! ```text
 //! site/id                    the id of this cluster, by which other sites know it
@@ -74,7 +74,7 @@ pub(crate) fn delete(key: String) -> Write {
     Write { key, value: None }
 }
 
-/// Returns the id of this cluster. Below feature level 5, the first call creates it.
+/// Returns the id of this cluster. An old data folder lacks it until the first write.
 pub(crate) async fn own_id(parts: &Parts) -> Result<u64, Error> {
     if let Some(id) = read(parts, ID) {
         return Ok(id);

@@ -58,6 +58,7 @@ impl Pinger {
             }
             self.publish_view();
             let peers: Vec<_> = self.detector.lock().peers().map(|member| member.id).collect();
+            self.transport.gate().keep_releases_of(&peers);
             self.called_back.lock().clear();
             peers.into_iter().for_each(|peer| self.spawn_ping(peer));
         }

@@ -410,3 +410,18 @@ async fn a_member_whose_release_is_too_old_is_refused_by_name_until_it_is_upgrad
     after(3).await;
     assert_eq!(alive(&nodes[0]), [2, 3]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_member_that_was_removed_while_it_was_too_old_can_be_added_again() {
+    let nodes = cluster(&Network::new(), 2);
+    nodes[1].membership.report_with(Arc::new(|| Report {
+        version: "0.6.0".to_owned(),
+        ..Report::default()
+    }));
+    let is_refused = || nodes[0].transport.gate().refusal_of_release(MemberId(2)).is_some();
+    after(3).await;
+    assert!(is_refused());
+    nodes[0].membership.set_members(vec![member(1)]);
+    after(3).await;
+    assert!(!is_refused());
+}

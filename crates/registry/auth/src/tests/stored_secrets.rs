@@ -73,18 +73,27 @@ async fn a_rotation_that_deletes_keys_loses_no_password() {
 }
 
 #[tokio::test]
-async fn a_restore_of_the_keys_of_another_cluster_loses_no_password() {
-    let member = Member::with_passwords(Config::default()).await;
-    let other = Member::with_passwords(Config::default()).await;
-    let name = format!("{SEAL_KEYS}1");
-    let restore = async {
-        member
-            .put(&name, other.persistent.value(&name).unwrap().value.to_vec())
-            .await;
-        assert_eq!(member.has_passwords(), [false; 2]);
-    };
-    member.auth.keeping_secrets(restore, member.deadline()).await;
-    assert_eq!(member.has_passwords(), [true; 2]);
+async fn a_restore_of_the_keys_of_another_cluster_loses_no_password_even_if_it_is_interrupted() {
+    for is_interrupted in [false, true] {
+        let member = Member::with_passwords(Config::default()).await;
+        let other = Member::with_passwords(Config::default()).await;
+        let (name, (overwritten, was_overwritten)) = (format!("{SEAL_KEYS}1"), tokio::sync::oneshot::channel());
+        let restore = async {
+            member
+                .put(&name, other.persistent.value(&name).unwrap().value.to_vec())
+                .await;
+            if is_interrupted {
+                overwritten.send(()).unwrap();
+                std::future::pending::<()>().await;
+            }
+        };
+        tokio::select! {
+            restored = member.auth.keeping_secrets(restore, member.deadline()) => restored.unwrap(),
+            Ok(()) = was_overwritten => {}
+        }
+        assert_eq!(member.restarted(0, Config::default()).has_passwords(), [true; 2]);
+        assert_eq!(member.persistent.value("site/kept-keys").is_some(), is_interrupted);
+    }
 }
 
 #[tokio::test]

@@ -178,7 +178,7 @@ impl Store {
     /// the handle does not propose. If the author has the same changes open already, with any note, it returns that proposal.
     ///
     /// # Errors
-    /// [`Error::Approval`] names a limit. [`Error::Consensus`], also while a member does not know feature level 6.
+    /// [`Error::Approval`] names a limit. [`Error::Consensus`].
     pub async fn submit(&self, context: &Context) -> Result<Option<String>, Error> {
         let pending = self
             .pending()

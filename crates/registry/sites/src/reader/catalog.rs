@@ -1,6 +1,6 @@
 //! Reads which configurations a home has, and their contents.
 
-use super::remote::Remote;
+use super::remote::{Remote, too_old};
 use crate::Error;
 use crate::protocol::{Answer, Content, Head, Listing, Position, Query, Removal};
 use muster_config::ConfigPattern;
@@ -69,6 +69,10 @@ impl Remote<'_> {
                 return Err(Error::Failed(format!("more than {CONFIGS_MAX} configurations match")));
             }
             if is_last {
+                // Without them, a deletion at the home could not be told from a lost permission.
+                if since.is_none() && removals.is_none() {
+                    return Err(too_old("the home"));
+                }
                 catalog.removals.extend(removals.into_iter().flatten());
                 return Ok(catalog);
             }

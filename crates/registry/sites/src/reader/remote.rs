@@ -70,10 +70,7 @@ impl<'a> Remote<'a> {
         let (begun, servers) = (self.parts.now(), &self.source.servers);
         let server = &servers[self.server];
         let answer = match self.exchange(server, query).await {
-            Ok(answer) if !is_supported(&answer.body) => Err(Error::Failed(format!(
-                "{server} runs a release of muster before {}: upgrade that site",
-                Release::PREVIOUS
-            ))),
+            Ok(answer) if !is_supported(&answer.body) => Err(too_old(server)),
             answer => answer,
         };
         match &answer {
@@ -181,6 +178,13 @@ impl<'a> Remote<'a> {
             self.parts.auth.decrypt(SOURCES, encrypted).ok_or_else(lost)?
         )))
     }
+}
+
+pub(crate) fn too_old(server: &str) -> Error {
+    let previous = Release::PREVIOUS;
+    Error::Failed(format!(
+        "{server} runs a release of muster before {previous}: upgrade that site"
+    ))
 }
 
 /// Returns the text of an error of the admin API, for the end of a sentence.
