@@ -327,10 +327,7 @@ mod tests {
         Ping {
             heard: heard.to_vec(),
             ready: true,
-            stamp: 0,
-            wall_ms: 0,
-            report: None,
-            behind: false,
+            ..Ping::default()
         }
     }
 

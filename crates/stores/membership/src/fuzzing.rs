@@ -17,6 +17,7 @@ pub fn sample() -> Bytes {
         heard: vec![1, 2, 3],
         ready: true,
         behind: false,
+        version: env!("CARGO_PKG_VERSION").to_owned(),
         stamp: 1_700_000_000_000 << 16,
         wall_ms: 1_700_000_000_000,
         report: Some(crate::Report {

@@ -2,7 +2,7 @@
 
 pub(crate) use crate::proto::Ping;
 use bytes::Bytes;
-use muster_model::{MemberId, Stamp};
+use muster_model::{MemberId, Release, Stamp};
 use muster_transport::{Route, Rpc};
 use prost::Message;
 
@@ -41,6 +41,16 @@ impl Ping {
 
     pub(crate) fn stamp(&self) -> Stamp {
         Stamp(self.stamp)
+    }
+
+    /// Returns the release of the sender. A node that is starting may not tell it.
+    pub(crate) fn release(&self) -> Option<Release> {
+        Release::of_version(match (&*self.version, &self.report) {
+            ("", Some(report)) => &report.version,
+            // Only the first release is ready without a report.
+            ("", None) if self.ready => "0.1.0",
+            (version, _) => version,
+        })
     }
 
     pub(crate) fn has_heard(&self, member: MemberId) -> bool {

@@ -6,7 +6,7 @@ use crate::metrics;
 use crate::ping::{PING, Ping};
 use crate::report::{Refusal, Reporter};
 use crate::view::{MemberView, View};
-use muster_model::{Member, MemberId, Release};
+use muster_model::{Member, MemberId};
 use muster_runtime::{CLOCK_ERROR_MS_MAX, HybridClock, TaskKind, Tasks};
 use muster_transport::{Affiliation, Error, HandlerError, RpcError, Transport};
 use parking_lot::Mutex;
@@ -137,9 +137,9 @@ impl Pinger {
     /// Refuses the ping of a member whose release is too old, and lets the gate refuse its other calls. So each counts the other as dead.
     fn check_release(&self, member: MemberId, ping: &Ping) -> Result<(), Error> {
         let gate = self.transport.gate();
-        // A member that is starting sends no report.
-        let reported = ping.report.as_ref().map(|report| Release::of_version(&report.version));
-        let is_news = reported.is_some_and(|release| gate.note_release(member, release));
+        let is_news = ping
+            .release()
+            .is_some_and(|release| gate.note_release(member, Some(release)));
         let Some(reason) = gate.refusal_of_release(member) else {
             return Ok(());
         };
@@ -169,6 +169,7 @@ impl Pinger {
             wall_ms: self.hybrid.clock().wall_ms(),
             report,
             behind: detector.is_behind(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
         }
     }
 

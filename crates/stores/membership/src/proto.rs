@@ -1,4 +1,4 @@
-// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 0078adb375c0cfc4
+// Generated from proto/peer/membership.proto by `cargo xtask proto`. Hash: 8fdc40974a2ab6ea
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -18,6 +18,9 @@ pub struct Ping {
     /// Whether a majority has gone on without the sender.
     #[prost(bool, tag = "6")]
     pub behind: bool,
+    /// The version of the program. The previous release has it only in `report`.
+    #[prost(string, tag = "7")]
+    pub version: ::prost::alloc::string::String,
 }
 /// What a member reports about itself with each ping.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

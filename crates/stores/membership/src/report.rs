@@ -1,4 +1,4 @@
-//! What members report about themselves with each ping. Only the version decides anything: a release that is too old is refused.
+//! What members report about themselves with each ping. No lease and no election depends on it.
 
 pub use crate::proto::{BackupReport, ConnectionsReport, Report, StorageReport};
 use std::sync::Arc;

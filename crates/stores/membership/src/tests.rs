@@ -5,7 +5,7 @@ use crate::{Config, Membership, Refusal, Report, Responsibility};
 use muster_model::{ClientId, Host, InstanceKey, Member, MemberId, Stamp};
 use muster_runtime::{Clock, HybridClock, Shutdown, Tasks};
 use muster_transport::memory::{MemoryTransport, Network};
-use muster_transport::{Affiliation, Error, Route, Transport};
+use muster_transport::{Affiliation, Error, Route, RpcError, Transport};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -373,55 +373,78 @@ async fn a_node_that_has_started_alone_does_not_shut_out_a_member_that_was_added
     assert_eq!(added.membership.refusals(), []);
 }
 
-#[tokio::test(start_paused = true)]
-async fn a_member_whose_release_is_too_old_is_refused_by_name_until_it_is_upgraded() {
-    let network = Network::new();
-    let nodes = cluster(&network, 3);
-    let report = |node: &Node, version: String| {
-        node.membership.report_with(Arc::new(move || Report {
-            version: version.clone(),
-            ..Report::default()
-        }));
+/// The ping of a ready member that names its version only in the report, or that sends no report.
+fn released_ping(version: Option<&str>) -> Ping {
+    let report = |version: &str| Report {
+        version: version.to_owned(),
+        ..Report::default()
     };
-    report(&nodes[1], muster_model::Release::PREVIOUS.to_string());
-    report(&nodes[2], "0.6.0".to_owned());
-    after(10).await;
-    assert_eq!((alive(&nodes[0]), alive(&nodes[2])), (vec![2], vec![]));
-    let [(refused, Refusal::Mismatch { reason })] = &nodes[0].membership.refusals()[..] else {
-        panic!("member 3 is not refused");
-    };
-    assert!(
-        refused.id == MemberId(3) && reason.contains("runs muster 0.6.0"),
-        "{reason}"
-    );
-    assert_eq!(
-        nodes[2].membership.refusals(),
-        [],
-        "it does not think that it was removed"
-    );
+    Ping {
+        heard: vec![1],
+        ready: true,
+        wall_ms: 1_700_000_000_000,
+        report: version.map(report),
+        ..Ping::default()
+    }
+}
 
-    nodes[2].tasks.shutdown().begin();
-    network.leave(MemberId(3));
-    after(2).await;
-    // A node with an empty folder answers no ping, and must be able to ask for its admission.
-    assert_eq!(nodes[0].transport.gate().refusal_of_release(MemberId(3)), None);
-    let upgraded = node(&network, 3, 3);
-    report(&upgraded, env!("CARGO_PKG_VERSION").to_owned());
-    after(3).await;
-    assert_eq!(alive(&nodes[0]), [2, 3]);
+/// Starts member 2, which answers with this ping.
+fn released_member(network: &Network, ping: Ping) -> Arc<MemoryTransport> {
+    let transport = network.join(MemberId(2));
+    PING.serve(&*transport, move |_, _| std::future::ready(Ok(ping.clone())));
+    transport
+}
+
+fn refusal_of_release(node: &Node) -> Option<String> {
+    node.transport.gate().refusal_of_release(MemberId(2))
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_member_that_was_removed_while_it_was_too_old_can_be_added_again() {
-    let nodes = cluster(&Network::new(), 2);
-    nodes[1].membership.report_with(Arc::new(|| Report {
-        version: "0.6.0".to_owned(),
-        ..Report::default()
-    }));
-    let is_refused = || nodes[0].transport.gate().refusal_of_release(MemberId(2)).is_some();
-    after(3).await;
-    assert!(is_refused());
-    nodes[0].membership.set_members(vec![member(1)]);
-    after(3).await;
-    assert!(!is_refused());
+async fn only_a_member_before_the_previous_release_is_refused_and_does_not_think_that_it_was_removed() {
+    let previous = muster_model::Release::PREVIOUS.to_string();
+    for (version, refused_as) in [
+        (None, Some("0.1.0")),
+        (Some("0.6.0"), Some("0.6.0")),
+        (Some(&*previous), None),
+    ] {
+        let (network, ping) = (Network::new(), released_ping(version));
+        let (new, old) = (node(&network, 1, 2), released_member(&network, ping.clone()));
+        after(2).await;
+        let answer = PING.call(&*old, MemberId(1), &ping, Duration::from_secs(1)).await;
+        let Some(release) = refused_as else {
+            assert!(answer.is_ok() && alive(&new) == [2] && refusal_of_release(&new).is_none());
+            continue;
+        };
+        assert!(
+            matches!(answer, Err(RpcError::Transport(Error::NotReady(_)))),
+            "{answer:?}"
+        );
+        assert!(alive(&new).is_empty());
+        let [(_, Refusal::Mismatch { reason })] = &new.membership.refusals()[..] else {
+            panic!("{release} is not refused");
+        };
+        assert!(reason.contains(&format!("member 2 runs muster {release}")), "{reason}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_refusal_of_a_release_ends_when_the_member_is_upgraded_stopped_or_removed() {
+    for end in ["upgraded", "stopped", "removed"] {
+        let network = Network::new();
+        let (new, _old) = (
+            node(&network, 1, 2),
+            released_member(&network, released_ping(Some("0.6.0"))),
+        );
+        after(2).await;
+        assert!(refusal_of_release(&new).is_some());
+        let _upgraded = (end == "upgraded").then(|| node(&network, 2, 2));
+        match end {
+            // It may come back with an empty folder. Such a node answers no ping, and must be able to ask for its admission.
+            "stopped" => network.leave(MemberId(2)),
+            "removed" => new.membership.set_members(vec![member(1)]),
+            _ => {}
+        }
+        after(3).await;
+        assert_eq!(refusal_of_release(&new), None, "{end}");
+    }
 }
