@@ -78,7 +78,7 @@ pub struct Node {
     /// Flags for the next start, instead of those that the cluster gives to all nodes: its key, the access mode and those of the test.
     pub flags: Option<Vec<String>>,
     /// Whether the test itself runs in a network namespace without a route to other machines. The node then needs no egress
-    /// allowlist, which releases before 0.4.0 would refuse. The same holds for a node whose [`Place`] has a namespace.
+    /// allowlist. The same holds for a node whose [`Place`] has a namespace.
     pub is_test_isolated: bool,
     log_file: PathBuf,
     /// The node stops when the standard input of this process closes, so that no node outlives the test.
