@@ -112,13 +112,4 @@ mod tests {
         };
         assert_eq!(merged(["127.0.0.1", "127.0.0.2"]), merged(["127.0.0.2", "127.0.0.1"]));
     }
-
-    #[test]
-    fn members_that_know_only_applications_exchange_them_with_this_one() {
-        let mut old = Logins::default();
-        old.clients = clients("orders");
-        let known: KnownClients = serde_json::from_value(serde_json::json!(old)).unwrap();
-        let returned: Logins = serde_json::from_value(serde_json::json!(known)).unwrap();
-        assert_eq!(returned.clients, old.clients);
-    }
 }

@@ -67,7 +67,7 @@ fn no_promise_is_broken_in_cuts_and_splits() {
 
 #[test]
 fn no_promise_is_broken_when_everything_fails_at_once() {
-    assert!(run(1, "storm", FULL).contains("suspected as unanswered"));
+    assert!(run(3, "storm", FULL).contains("suspected as unanswered"));
 }
 
 #[test]

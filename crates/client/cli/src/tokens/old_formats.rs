@@ -8,7 +8,7 @@
 //!
 //! The lines have no prefix. If no context tells it, their token is found for every prefix at its address, until one has accepted it.
 
-use super::{Login, Logins};
+use super::logins::{Login, Logins};
 use crate::address::{DEFAULT_PREFIX, Endpoint, listed, without_scheme};
 use crate::context_file::Contexts;
 
