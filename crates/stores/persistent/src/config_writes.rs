@@ -18,9 +18,10 @@ impl Persistent {
         self.table().has_never_had(name)
     }
 
-    /// How many bytes of different configurations can be replaced now, so that a history with this budget keeps them all.
-    pub fn config_history_room(&self, budget: u64) -> u64 {
-        self.table().history_room(budget)
+    /// How many bytes of different configurations of a namespace can be replaced now, so that a history with this budget keeps them all.
+    pub fn config_history_room(&self, budget: u64, namespace: &str) -> u64 {
+        let table = self.table();
+        table.history_room(budget, namespace, crate::level::recorded(&table))
     }
 
     /// Applies all changes of `write`, or none. Returns whether anything has changed.

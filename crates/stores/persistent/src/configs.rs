@@ -22,6 +22,8 @@ use std::sync::Arc;
 const ROWS_MAX: usize = 100;
 /// One configuration gets at most this part of the budget, so that a program that writes often does not displace all others.
 const SHARES: u64 = 8;
+/// More than the record of a removal usually takes from the budget, with its key, author and note.
+const REMOVAL_BYTES: u64 = 1 << 10;
 /// Most gray versions of one configuration, as in Nacos. All members must use the same limit.
 pub const GRAYS_MAX: usize = 10;
 /// The start of the keys that keep a number from being used again. From feature level 4.
@@ -141,11 +143,24 @@ impl KeyValues {
         found.map(|(key, _)| &key[CONFIGS.len()..]).collect()
     }
 
+    /// Returns the names of the configurations that start with `start`, and have gray versions but no main content.
+    pub fn gray_only_names(&self, start: &str) -> BTreeSet<&str> {
+        let prefix = format!("{GRAYS}{start}");
+        let names = self.starting_with(&prefix).filter_map(|(key, _)| config_name(key));
+        names
+            .filter(|name| self.get(&format!("{CONFIGS}{name}")).is_none())
+            .collect()
+    }
+
     /// Returns the namespaces that have a main content. Reads one key of each.
     pub fn config_namespaces(&self) -> impl Iterator<Item = &str> {
-        let first_from = |start: &str| {
-            let key = self.first_key_from(&format!("{CONFIGS}{start}"))?;
-            Some(key.strip_prefix(CONFIGS)?.split_once('/')?.0)
+        self.namespaces_below(CONFIGS)
+    }
+
+    fn namespaces_below(&self, prefix: &'static str) -> impl Iterator<Item = &str> {
+        let first_from = move |start: &str| {
+            let key = self.first_key_from(&format!("{prefix}{start}"))?;
+            Some(key.strip_prefix(prefix)?.split_once('/')?.0)
         };
         // `0` is the character after `/`.
         std::iter::successors(first_from(""), move |namespace| first_from(&format!("{namespace}0")))
@@ -171,6 +186,43 @@ impl KeyValues {
     /// Whether a configuration that starts with `start` has a main content or a history.
     pub fn has_configs_or_history(&self, start: &str) -> bool {
         self.has_prefix(&format!("{CONFIGS}{start}")) || self.has_prefix(&format!("{HISTORY}{start}"))
+    }
+
+    /// Returns the namespaces that have a history. Reads one key of each.
+    pub fn namespaces_in_history(&self) -> impl Iterator<Item = &str> {
+        self.namespaces_below(HISTORY)
+    }
+
+    /// How many bytes of different configurations of a namespace can be replaced, so that a history with this budget keeps them all.
+    pub(crate) fn history_room(&self, budget: u64, namespace: &str, level: Level) -> u64 {
+        match OldRules::at(level).has_no_fair_shares {
+            true => self.history_index().room_of_all(budget),
+            false => self.history_index().room(budget, namespace),
+        }
+    }
+
+    /// The most that the deletion of a configuration takes from the budget of the history: each version, and the record of its removal.
+    pub fn history_bytes_if_deleted(&self, name: &str) -> u64 {
+        let (main, grays) = (format!("{CONFIGS}{name}"), format!("{GRAYS}{name}/"));
+        let grays = self.starting_with(&grays).map(|(key, stored)| (&**key, stored));
+        let versions = self.get(&main).map(|stored| (&*main, stored)).into_iter().chain(grays);
+        versions
+            .map(|(key, stored)| stored.history_bytes_if_replaced(key) + REMOVAL_BYTES)
+            .sum()
+    }
+
+    /// What the last write of a deleted configuration has put into the history. 0 if it was before `since_ms`.
+    pub fn history_bytes_of_deletion(&self, name: &str, since_ms: u64) -> u64 {
+        let folder = format!("{HISTORY}{name}");
+        let removal = self.last_in(&folder).and_then(StoredConfig::decode);
+        let Some(removal) = removal.filter(|it| it.record.modified_ms >= since_ms) else {
+            return 0;
+        };
+        let prefix = folder + "/";
+        let rows = self
+            .starting_with(&prefix)
+            .filter(|(_, row)| row.revision == removal.revision);
+        rows.map(|(key, row)| row.history_bytes(key)).sum()
     }
 
     /// Whether a configuration has a main content or a gray version.
@@ -204,7 +256,7 @@ impl KeyValues {
     }
 
     /// Returns the highest number of the stored versions of a configuration. `None` if there is none, not even in the history.
-    pub(crate) fn last_stored_number(&self, name: &str) -> Option<u64> {
+    pub fn last_stored_number(&self, name: &str) -> Option<u64> {
         self.newest_configs(name).map(|stored| stored.record.version).max()
     }
 
@@ -453,7 +505,10 @@ impl Writer<'_> {
         if self.old.prunes_by_age {
             return history.oldest().cloned();
         }
-        history.next_to_drop(self.write.history_bytes_max).cloned()
+        if self.old.has_no_fair_shares {
+            return history.next_of_all(self.write.history_bytes_max).cloned();
+        }
+        history.next_to_drop().cloned()
     }
 
     /// Removes a row of the history, and keeps its number from being used again.

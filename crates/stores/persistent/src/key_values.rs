@@ -133,11 +133,6 @@ impl KeyValues {
         self.history_bytes
     }
 
-    /// How many bytes of different configurations can be replaced, so that a history with this budget keeps them all.
-    pub fn history_room(&self, budget: u64) -> u64 {
-        self.history.room(budget)
-    }
-
     pub(crate) fn history_index(&self) -> &HistoryIndex {
         &self.history
     }

@@ -1,13 +1,13 @@
-//! Reads the Raft logs that were written below feature level 7.
+//! Reads the Raft logs that were written below the newest feature level.
 //!
 //! Invariant: an entry gives the same state with every binary. So it is applied by the rules of the level that the state records at that
-//! entry. This binary proposes nothing at these levels, but a node replays the entries after its last checkpoint.
+//! entry. This binary proposes nothing below level 7, but a node replays the entries after its last checkpoint.
 
 use crate::key_values::{HISTORY, KeyValues};
 use muster_consensus::Level;
 use std::sync::Arc;
 
-/// How the rules of a level differ from today's. All are `false` from level 6 on.
+/// How the rules of a level differ from today's. All are `false` from level 8 on.
 #[derive(Clone, Copy)]
 pub(crate) struct OldRules {
     /// Configurations count against the size limit of the key-value table.
@@ -22,6 +22,8 @@ pub(crate) struct OldRules {
     pub(crate) ignores_protections: bool,
     /// The history drops its oldest rows, and not those of the largest configurations.
     pub(crate) prunes_by_age: bool,
+    /// All namespaces have one history, so one of them can displace all others.
+    pub(crate) has_no_fair_shares: bool,
 }
 
 impl OldRules {
@@ -33,6 +35,7 @@ impl OldRules {
             has_no_id: level < 5,
             ignores_protections: level < 6,
             prunes_by_age: level < 6,
+            has_no_fair_shares: level < 8,
         }
     }
 }

@@ -89,6 +89,21 @@ fn a_busy_gray_version_does_not_displace_the_last_earlier_main_content() {
     assert!(numbers.len() <= 100 && numbers[0] == 1, "{numbers:?}");
 }
 
+#[test]
+fn a_busy_namespace_displaces_the_history_of_another_one_only_below_level_8() {
+    for (level, kept) in [(Level(7), vec![]), (Level(8), vec![1, 2])] {
+        let mut table = Table::at(level);
+        table.publish("prod/G/a", 20_000, 3);
+        (0..36).for_each(|name| table.publish(&format!("dev/G/{name}"), 20_000, 2));
+        assert_eq!(table.numbers("prod/G/a"), kept);
+    }
+}
+
+fn bytes_of(table: &Table, namespace: u8) -> u64 {
+    let rows = Vec::from_iter(table.values.starting_with(&format!("config-history/n{namespace}/")));
+    rows.iter().map(|(key, row)| row.history_bytes(key)).sum()
+}
+
 fn writes(names: u8, bytes: usize) -> impl Strategy<Value = Vec<(u8, bool, Option<usize>)>> {
     vec(
         (
@@ -122,6 +137,26 @@ proptest! {
     }
 
     #[test]
+    fn no_namespace_loses_rows_to_another_one_within_its_share_and_its_room_is_true(writes in writes(60, 40_000)) {
+        const NAMESPACES: u8 = 4;
+        let mut table = Table::at(Level(8));
+        for (name, is_gray, bytes) in writes {
+            let (writer, before) = (name % 7 % NAMESPACES, Vec::from_iter((0..NAMESPACES).map(|it| bytes_of(&table, it))));
+            table.write(&format!("n{writer}/G/{name}"), is_gray, bytes);
+            prop_assert!(table.values.history_bytes() <= BUDGET);
+            for other in (0..NAMESPACES).filter(|it| *it != writer) {
+                let before = before[usize::from(other)];
+                prop_assert!(before > BUDGET / u64::from(NAMESPACES) || bytes_of(&table, other) == before);
+            }
+        }
+        let fitting = table.values.history_room(BUDGET, "n0", Level(8)) / 20_500;
+        prop_assert!(fitting >= 4);
+        let imported: Vec<_> = (0..fitting).map(|number| format!("n0/G/imported{number}")).collect();
+        imported.iter().for_each(|name| table.publish(name, 20_000, 2));
+        prop_assert!(imported.iter().all(|name| table.values.has_history(name)));
+    }
+
+    #[test]
     fn a_loaded_table_has_the_same_index_and_keeps_what_fits_into_its_room(writes in writes(60, 40_000)) {
         let mut table = Table::at(Level(6));
         for (name, is_gray, bytes) in writes {
@@ -133,7 +168,7 @@ proptest! {
         }
         prop_assert!(loaded == table.values);
 
-        let fitting = table.values.history_room(BUDGET) / 20_500;
+        let fitting = table.values.history_room(BUDGET, "", Level(6)) / 20_500;
         let imported: Vec<_> = (0..fitting).map(|number| format!("imported{number}")).collect();
         imported.iter().for_each(|name| table.publish(name, 20_000, 2));
         prop_assert!(imported.iter().all(|name| table.values.has_history(name)));
