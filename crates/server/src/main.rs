@@ -114,6 +114,7 @@ fn run() -> ExitCode {
         Top::Key(KeyCommand::New) => code_of(print_new_key()),
         Top::Operator(command) => in_runtime(muster_cli::run(command, muster_server::saved_configs::read)),
         Top::Snapshot { options, command } => in_runtime(run_with(options, command.usage(), async |connection| {
+            connection.check_whole_cluster()?;
             snapshot_command::run(command, connection).await
         })),
         Top::Doctor { options, flags } => {

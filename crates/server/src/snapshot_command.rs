@@ -30,9 +30,6 @@ pub enum SnapshotCommand {
         /// Write a plain file, although the cluster encrypts its data folders
         #[arg(long, conflicts_with = "key")]
         plain: bool,
-        /// Save what this node has, although there is no leader. The last changes before the loss of the leader may be missing
-        #[arg(long)]
-        without_leader: bool,
     },
     /// Check a saved file, and show what it contains
     Inspect {
@@ -94,20 +91,15 @@ impl SnapshotCommand {
 pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::Result<()> {
     let format = connection.output;
     match command {
-        SnapshotCommand::Save {
-            file,
-            key,
-            plain,
-            without_leader,
-        } => {
+        SnapshotCommand::Save { file, key, plain } => {
             let key = key.as_deref().map(SealKey::read).transpose()?;
             let client = connection.client()?;
             if key.is_none() && !plain {
                 check_plain(&client.cluster_status().await?)?;
             }
             let bytes = match key {
-                Some(_) => client.snapshot_not_stored_plain(!without_leader).await?,
-                None => client.snapshot(!without_leader).await?,
+                Some(_) => client.snapshot_not_stored_plain(!connection.without_leader).await?,
+                None => client.snapshot(!connection.without_leader).await?,
             };
             // So that nobody finds out only when the file is needed.
             let summary = read(&bytes[..], None)?.summary();
@@ -120,7 +112,7 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
                 .with_context(|| file.display().to_string())?;
             if format == Format::Table {
                 writeln!(Stdout, "saved {} bytes to {}", content.len(), file.display())?;
-                if without_leader {
+                if connection.without_leader {
                     let lost = "this is what the node has: persistent changes after the last one below may be missing";
                     writeln!(Stdout, "{lost}")?;
                 }

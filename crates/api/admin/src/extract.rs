@@ -3,10 +3,9 @@
 use axum::extract::FromRequestParts;
 use hyper::http::request::Parts;
 use muster_http::describe::{Describe, Description};
-use muster_http::extract::{Caller, RawParams};
+use muster_http::extract::RawParams;
 use muster_http::failure::Failure;
 use muster_model::{GroupName, NamespaceId, ServiceKey};
-use muster_naming::Naming;
 use muster_wire::{Parameter, v1, v2};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -85,7 +84,7 @@ impl Describe for Scope {
     }
 }
 
-/// How new the data of an answer must be.
+/// How new the data of an answer must be. The server waits for a strong read before it calls the handler.
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct Freshness {
     /// strong: first apply every acknowledged persistent write; local: answer from memory
@@ -105,13 +104,5 @@ enum Consistency {
 impl Freshness {
     pub(crate) fn is_strong(&self) -> bool {
         self.consistency == Consistency::Strong
-    }
-
-    /// For a strong read, waits until this node has applied every acknowledged write.
-    pub(crate) async fn catch_up(&self, naming: &Naming, caller: &Caller) -> Result<(), Failure> {
-        if self.is_strong() {
-            naming.read_barrier(caller).await?;
-        }
-        Ok(())
     }
 }

@@ -66,10 +66,9 @@ async fn explain(
     caller: Caller,
     Service(service): Service,
     Params(Address { address }): Params<Address>,
-    Params(freshness): Params<Freshness>,
+    _: Params<Freshness>,
 ) -> Result<Json<Explanation>, Failure> {
     let key = parse_address(&address)?;
-    freshness.catch_up(&admin.naming, &caller).await?;
     // Fails without the permission. An unknown service has an empty list of `muster_model::Instance`.
     let snapshot = admin.naming.snapshot(&caller, &service)?;
     let Some(instance) = instance_at(snapshot.instances.iter(), &key) else {

@@ -73,13 +73,12 @@ async fn list(
     caller: Caller,
     Scope { namespace, group }: Scope,
     Params(wanted): Params<Page>,
-    Params(freshness): Params<Freshness>,
+    _: Params<Freshness>,
 ) -> Result<Json<ServicePage>, Failure> {
     let after = wanted.after.map(|text| parse_after(&namespace, &text)).transpose()?;
     let filter = ServiceFilter { namespace, group };
     let page = wanted.page_no.max(1) as usize;
     let size = wanted.page_size.clamp(1, PAGE_SIZE_MAX) as usize;
-    freshness.catch_up(&admin.naming, &caller).await?;
     let read = || match &after {
         None => admin
             .naming
@@ -154,9 +153,8 @@ async fn detail(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Service(key): Service,
-    Params(freshness): Params<Freshness>,
+    _: Params<Freshness>,
 ) -> Result<Json<ServiceDetail>, Failure> {
-    freshness.catch_up(&admin.naming, &caller).await?;
     let snapshot = admin.naming.snapshot(&caller, &key)?;
     if !snapshot.exists {
         let text = format!("service {key} not found");
@@ -188,9 +186,8 @@ async fn instances(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Service(key): Service,
-    Params(freshness): Params<Freshness>,
+    _: Params<Freshness>,
 ) -> Result<Json<Instances>, Failure> {
-    freshness.catch_up(&admin.naming, &caller).await?;
     let instances = instance_rows(&*admin.naming.snapshot(&caller, &key)?);
     Ok(Json(Instances { instances }))
 }

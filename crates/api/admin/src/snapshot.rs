@@ -203,9 +203,9 @@ async fn restore(
             WriteMode::Publish
         },
         note: restore.note,
-        exceeds_history: restore.exceed_history,
         ..WriteOptions::default()
     };
+    let options = options.accepting(muster_model::Consent::ExceedHistory, restore.exceed_history);
     let signature = admin
         .configs
         .with_options(options)?

@@ -207,6 +207,7 @@ addEventListener('input', e => {
   // A search that leads to another page waits for the Enter key.
   if (e.target.type === 'search') typing = here(form.action) && setTimeout(() => form.requestSubmit(), 150)
   else if (['find', 'scope'].includes(idOf(form))) form.requestSubmit()
+  if (idOf(form) === 'scope') form.reset() // The visitor can still stay on this page.
 })
 // The map shows the lines of the service under the pointer.
 for (const type of ['pointerover', 'focusin']) addEventListener(type, e => {

@@ -362,6 +362,10 @@ impl Guard {
             checked.context = checked.context_at_protection().await;
         }
         checked.hasten_refusal()?;
+        if head.method == Method::GET && checked.form.optional("consistency") == Some("strong") {
+            // Boxed, so that the other calls need no room for it.
+            Box::pin(naming.read_barrier(&checked.context)).await?;
+        }
         match (route.target(), next) {
             (Target::Borrowing(handler), _) => call_borrowing(&**handler, endpoint, &checked, span).await,
             // Boxed, so that the other calls need no room for it.

@@ -90,6 +90,12 @@ kinds! {
         ConfigReadOnly "config_read_only" "The home of the configuration is another site."
         ConfigEncrypted "config_encrypted" "Plain text would replace an encrypted content."
         HistoryExceeded "history_exceeded" "The history cannot keep all that the change replaces."
+        SyntaxError "syntax_error" "The content has a syntax error."
+        PastedMask "pasted_mask" "The content has the stars of a mask in place of a secret."
+        ReachesNobody "reaches_nobody" "A gray release for all clients would hide the new content."
+        OtherNamespace "other_namespace" "An import would replace configurations outside the named namespace."
+        EntriesUnreadable "entries_unreadable" "The source of an import has configurations that cannot be read."
+        VersionNeeded "version_needed" "The last change has gone back itself, so a rollback needs the number of a version."
         InvalidNote "invalid_note" "The note is too long, or has several lines."
         InvalidDataKey "invalid_data_key" "The encrypted data key is not valid."
         DotsAsName "dots_as_name" "The group or id is `.` or `..`."
@@ -161,6 +167,7 @@ kinds! {
         EntryPathInvalid
         EntryNotListed
         EntryMissing
+        EntryGarbled
         EntryTwice
         GrayNotImported
         // The status of the link

@@ -3,7 +3,7 @@
 //! - What is typed beats a variable, and a variable beats the current context.
 //! - Flags and variables override single settings of a context, except variables that were set for another cluster.
 //! - The login of a context goes only to the cluster of that context.
-//! - If the person may have meant another target, the choice has an [`UnclearTarget`].
+//! - If the person may have meant another target, the choice has a doubt. A write then refuses, and a read warns.
 
 use crate::address::{Addresses, DEFAULT_PREFIX, DEFAULT_SERVER, Endpoint, listed};
 use crate::connection::{Connection, Origin, Rank, Source, Sources};
@@ -19,25 +19,8 @@ pub(crate) struct Choice {
     /// The text that names the namespace. Only the servers can explain one that is no id.
     pub(crate) namespace: Option<String>,
     /// Why the person may have meant another cluster.
-    pub(crate) cluster_doubt: Option<UnclearTarget>,
-    pub(crate) namespace_doubt: Option<UnclearTarget>,
-    /// The named context, if it does not list the named servers. They can still be members of its cluster.
-    pub(crate) bypassed_context: Option<String>,
-}
-
-/// Why a command may not go where its user means. A command that only reads warns of both kinds.
-pub(crate) enum UnclearTarget {
-    /// All releases have chosen this target. A write asks on a terminal, and warns in a script.
-    Surprising(String),
-    /// Nothing shows which of two targets is meant, so a write refuses.
-    Ambiguous(String),
-}
-
-/// What is known about named servers that the named context does not list.
-#[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Unlisted {
-    OtherCluster,
-    SameCluster,
+    pub(crate) cluster_doubt: Option<String>,
+    pub(crate) namespace_doubt: Option<String>,
 }
 
 /// A value that one of the sources offers.
@@ -58,7 +41,7 @@ struct Cluster<'c> {
     context: Option<NamedContext<'c>>,
     /// The context of `MUSTER_CONTEXT`, if `--server` has beaten it.
     beaten_context: Option<NamedContext<'c>>,
-    doubt: Option<UnclearTarget>,
+    doubt: Option<String>,
 }
 
 /// A script that names its servers does not depend on what its user has selected, nor on the file with the contexts.
@@ -66,14 +49,14 @@ pub(crate) fn needs_contexts(options: &Options) -> bool {
     options.context_name().is_some() || options.server.is_empty()
 }
 
-pub(crate) fn choose(
-    options: &Options,
-    contexts: &Contexts,
-    logins: &Logins,
-    unlisted: Unlisted,
-) -> anyhow::Result<Choice> {
+pub(crate) fn choose(options: &Options, contexts: &Contexts, logins: &Logins) -> anyhow::Result<Choice> {
+    // `--context "$NAME"` with a variable that is not set would fall back to any other cluster.
+    ensure!(
+        options.context.as_deref() != Some("") || options.variables.context,
+        "--context is empty; name a context, or leave the option out"
+    );
     let context = named_context(options, contexts)?;
-    let cluster = cluster(options, context, unlisted)?;
+    let cluster = cluster(options, context)?;
     let has_foreign_variables = context.is_some_and(|it| has_foreign_variables(options, it, contexts));
     let prefix = prefix(options, &cluster.addresses, cluster.context);
     let endpoints = Endpoint::all(&cluster.addresses.servers, prefix);
@@ -95,7 +78,6 @@ pub(crate) fn choose(
     ensure!(identity.is_none() || ca.is_some(), "--client-certificate needs --ca");
 
     let context_source = cluster.context.map(|it| it.source);
-    let bypassed_context = context.filter(|it| it.source.rank > Rank::Stored && cluster.origin == Origin::Named);
     let connection = Connection {
         prefix: prefix.to_owned(),
         server: cluster.addresses.servers,
@@ -103,7 +85,6 @@ pub(crate) fn choose(
         origin: cluster.origin,
         sources: Sources {
             cluster: cluster.source,
-            context: context_source.map(|source| source.rank),
             login: login_source,
             namespace: namespace_source.unwrap_or(Source::DEFAULT),
         },
@@ -113,29 +94,16 @@ pub(crate) fn choose(
         namespace: NamespaceId::public(),
         is_namespace_from_context: namespace_source.is_none() || namespace_source == context_source,
         group: options.group.clone(),
+        is_group_typed: options.group.is_some() && !options.variables.group,
+        without_leader: options.without_leader,
         output: options.output,
     };
     Ok(Choice {
         connection,
         namespace,
-        cluster_doubt: cluster.doubt.or_else(|| empty_context_doubt(options, cluster.source)),
-        namespace_doubt: namespace_doubt.map(UnclearTarget::Ambiguous),
-        bypassed_context: bypassed_context.map(|it| it.name.to_owned()),
+        cluster_doubt: cluster.doubt,
+        namespace_doubt,
     })
-}
-
-/// `--context "$NAME"` with a variable that is not set would fall back to any other cluster.
-fn empty_context_doubt(options: &Options, cluster: Source) -> Option<UnclearTarget> {
-    if options.context.as_deref() != Some("") || options.variables.context {
-        return None;
-    }
-    let text = "--context is empty; name a context, or leave the option out".to_owned();
-    match cluster.rank {
-        Rank::Typed => None,
-        // No script has chosen the current context.
-        Rank::Stored => Some(UnclearTarget::Ambiguous(text)),
-        Rank::Variable | Rank::Default => Some(UnclearTarget::Surprising(text)),
-    }
 }
 
 /// Unlike a token, these files give no secret away. So those of another cluster are still better than none.
@@ -200,11 +168,7 @@ fn has_foreign_variables(options: &Options, context: NamedContext<'_>, contexts:
     !context.settings.endpoints().iter().any(|it| overridden.contains(it))
 }
 
-fn cluster<'c>(
-    options: &Options,
-    context: Option<NamedContext<'c>>,
-    unlisted: Unlisted,
-) -> anyhow::Result<Cluster<'c>> {
+fn cluster<'c>(options: &Options, context: Option<NamedContext<'c>>) -> anyhow::Result<Cluster<'c>> {
     let server_option = Source::of_option(options.variables.server, "--server", "MUSTER_SERVER");
     let uses_server_option =
         !options.server.is_empty() && context.is_none_or(|it| server_option.rank >= it.source.rank);
@@ -224,8 +188,6 @@ fn cluster<'c>(
             let addresses = servers()?;
             if context.settings.has(&endpoints_in(context, &addresses, options)) {
                 Cluster::of_context(context, addresses, server_option)
-            } else if unlisted == Unlisted::SameCluster {
-                Cluster::beside(context, addresses, server_option)
             } else if server_option.rank > context.source.rank {
                 Cluster::instead_of(context, addresses, server_option, options)
             } else {
@@ -236,14 +198,15 @@ fn cluster<'c>(
 }
 
 /// The option `source` leads to `endpoints`, and the context leads elsewhere.
-fn two_clusters(source: Source, endpoints: &[Endpoint], context: NamedContext<'_>) -> UnclearTarget {
-    UnclearTarget::Surprising(format!(
-        "{} ({}) replaces the servers and the login of the context {} ({}); name only one cluster",
+fn two_clusters(source: Source, endpoints: &[Endpoint], context: NamedContext<'_>) -> String {
+    format!(
+        "{} ({}) is not in the context {} of {} ({}); name only one of them",
         source.name,
         listed(endpoints),
         context.name,
+        context.source.name,
         listed(&context.settings.endpoints()),
-    ))
+    )
 }
 
 impl<'c> Cluster<'c> {
@@ -251,14 +214,6 @@ impl<'c> Cluster<'c> {
         Self {
             context: Some(context),
             ..Self::alone(addresses, Origin::Context(context.name.to_owned()), source)
-        }
-    }
-
-    /// The option `source` names other servers of the context's cluster. The settings of the context count, but not its login.
-    fn beside(context: NamedContext<'c>, addresses: Addresses, source: Source) -> Self {
-        Self {
-            context: Some(context),
-            ..Self::alone(addresses, Origin::Named, source)
         }
     }
 
@@ -276,18 +231,13 @@ impl<'c> Cluster<'c> {
     fn instead_of(context: NamedContext<'c>, addresses: Addresses, source: Source, options: &Options) -> Self {
         let with_context = prefix(options, &addresses, Some(context));
         let loses_prefix = with_context != prefix(options, &addresses, None);
-        let doubt = if loses_prefix {
-            UnclearTarget::Ambiguous(format!(
-                "--server is not in the context {}, whose prefix is {with_context}; choose one with --server-prefix",
-                context.name
-            ))
-        } else {
-            let endpoints = Endpoint::all(&addresses.servers, with_context);
-            two_clusters(source, &endpoints, context)
-        };
+        let doubt = format!(
+            "--server is not in the context {}, whose prefix is {with_context}; choose one with --server-prefix",
+            context.name
+        );
         Self {
             beaten_context: Some(context),
-            doubt: Some(doubt),
+            doubt: loses_prefix.then_some(doubt),
             ..Self::alone(addresses, Origin::Named, source)
         }
     }
@@ -341,10 +291,22 @@ fn namespace(options: &Options, has_foreign_variables: bool, cluster: &Cluster<'
     ])
     .or_else(|| cluster.setting(|it| it.namespace.clone()));
     let doubt = match &chosen {
-        Some((id, source)) => overruled_variable(options, id, *source),
+        Some((id, source)) => {
+            overruled_variable(options, id, *source).or_else(|| overruled_option(cluster, id, *source))
+        }
         None => overruled_context(cluster).or_else(|| overruled_variable(options, "public", cluster.source)),
     };
     (chosen, doubt)
+}
+
+/// The variable would beat the namespace of `--context`, and a write that is meant for a test could go to production.
+fn overruled_option(cluster: &Cluster<'_>, id: &str, source: Source) -> Option<String> {
+    let context = cluster.context.filter(|it| it.source.rank > source.rank)?;
+    let own = context.settings.namespace.as_ref().filter(|own| *own != id)?;
+    Some(format!(
+        "--context has the namespace {own}, but {} is {id}; choose one with --namespace",
+        source.name
+    ))
 }
 
 /// `--server` has replaced the current context. Its user may still expect the context's namespace, and would get `public`.
@@ -395,23 +357,13 @@ mod tests {
             }
         }
         let contexts = serde_json::from_str(CONTEXTS).unwrap();
-        choose(
-            &options,
-            &contexts,
-            &Logins::parse(LOGINS, &contexts),
-            Unlisted::OtherCluster,
-        )
-        .unwrap()
+        choose(&options, &contexts, &Logins::parse(LOGINS, &contexts)).unwrap()
     }
 
-    /// Returns cluster, token and namespace, and `!` or `?` for a doubt that warns or refuses.
+    /// Returns cluster, token and namespace, and `?` for a doubt.
     fn chosen(line: &str) -> String {
         let choice = choice(line);
-        let doubt = match choice.namespace_doubt.or(choice.cluster_doubt) {
-            None => "",
-            Some(UnclearTarget::Surprising(_)) => " !",
-            Some(UnclearTarget::Ambiguous(_)) => " ?",
-        };
+        let doubt = choice.namespace_doubt.or(choice.cluster_doubt).map_or("", |_| " ?");
         let [token, namespace] = [choice.connection.token(), choice.namespace].map(crate::output::or_dash);
         format!("{} {token} {namespace}{doubt}", choice.connection.endpoints()[0])
     }
@@ -425,7 +377,7 @@ mod tests {
             ("CONTEXT=prod NS=a TOKEN=b", "https://p:1/prod b a"),
             ("SERVER=x:1", "x:1 of-x -"),
             ("server=x:1 NS=a TOKEN=b", "x:1 b a"),
-            ("server=x:1 CONTEXT=test", "x:1 of-x - !"),
+            ("server=x:1 CONTEXT=test", "x:1 of-x -"),
             ("context=test SERVER=x:1", "t:1 - -"),
             ("context=test SERVER=", "t:1 - -"),
             ("context=test NS=a TOKEN=b", "t:1 b a"),
@@ -440,20 +392,17 @@ mod tests {
     fn a_token_stays_with_its_cluster_and_two_targets_are_a_doubt() {
         for (line, expected) in [
             ("context=prod server=https://q:1", "https://q:1/prod of-prod shop"),
-            ("context=prod server=q:1", "q:1/prod - shop !"),
+            ("context=prod server=q:1", "q:1/prod - shop ?"),
             (
                 "context=prod server=https://q:1,https://r:1",
-                "https://q:1/prod - shop !",
+                "https://q:1/prod - shop ?",
             ),
-            ("context=prod server=https://p:1/dev", "https://p:1/dev - shop !"),
-            ("context=prod prefix=/dev", "https://p:1/dev - shop !"),
-            ("context=", "https://p:1/prod of-prod shop ?"),
+            ("context=prod server=https://p:1/dev", "https://p:1/dev - shop ?"),
+            ("context=prod prefix=/dev", "https://p:1/dev - shop ?"),
             ("CONTEXT=", "https://p:1/prod of-prod shop"),
-            ("context= server=x:1", "x:1 of-x -"),
             ("prefix=/dev", "https://p:1/dev - shop"),
             ("server=x:1/dev", "x:1/dev - -"),
-            ("CONTEXT=test SERVER=x:1", "x:1 of-x - !"),
-            ("context= SERVER=x:1", "x:1 of-x - !"),
+            ("CONTEXT=test SERVER=x:1", "x:1 of-x - ?"),
             ("context=test SERVER=x:1 TOKEN=b", "t:1 - -"),
             (
                 "context=prod SERVER=https://p:1 TOKEN=b",
@@ -461,14 +410,14 @@ mod tests {
             ),
             ("context=test SERVER=t:1 TOKEN=b", "t:1 b -"),
             ("context=test SERVER=x:1 NS=a", "t:1 - - ?"),
-            ("context=prod NS=a", "https://p:1/prod of-prod a"),
+            ("context=prod NS=a", "https://p:1/prod of-prod a ?"),
             ("context=test CONTEXT=prod TOKEN=b", "t:1 - -"),
             ("context=test CONTEXT=prod NS=a", "t:1 - - ?"),
             ("context=test CONTEXT=dev TOKEN=b", "t:1 b -"),
             ("server=x:1 CONTEXT=dev", "x:1 of-x - ?"),
-            ("server=x:1 CONTEXT=dev ns=a", "x:1 of-x a !"),
+            ("server=x:1 CONTEXT=dev ns=a", "x:1 of-x a"),
             ("server=x:1 CONTEXT=prod ns=a", "x:1 of-x a ?"),
-            ("server=x:1/nacos CONTEXT=prod ns=a", "x:1 of-x a !"),
+            ("server=x:1/nacos CONTEXT=prod ns=a", "x:1 of-x a"),
             ("context=prod NS=shop", "https://p:1/prod of-prod shop"),
             ("server=x:1?namespace=b NS=a", "x:1 of-x b ?"),
         ] {

@@ -69,7 +69,7 @@ pub enum Command {
         #[command(flatten)]
         options: Options,
     },
-    /// Write the output of `muster export` into a cluster. What exists already is changed
+    /// Write the output of `muster export` into a cluster. Checks everything before it writes
     Import {
         #[command(flatten)]
         arguments: ImportArgs,
@@ -192,6 +192,17 @@ impl Command {
             | Command::Client { options, .. }
             | Command::Audit { options, .. }
             | Command::Access { options, .. } => options.clone(),
+        }
+    }
+
+    /// Whether it reads persistent data, which a node that is cut off can have in an old state (G3).
+    pub(crate) fn needs_majority(&self) -> bool {
+        match self {
+            Command::Config { command, .. } => !matches!(**command, ConfigCommand::Watch { .. }),
+            Command::Export { .. } | Command::Import { .. } | Command::Namespace { .. } => true,
+            Command::User { command, .. } => matches!(command, UserCommand::List),
+            Command::Role { .. } | Command::Permission { .. } | Command::Client { .. } => true,
+            _ => false,
         }
     }
 

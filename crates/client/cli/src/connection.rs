@@ -66,8 +66,6 @@ impl Source {
 #[derive(Clone, Copy)]
 pub(crate) struct Sources {
     pub(crate) cluster: Source,
-    /// `None` if the settings of no context count.
-    pub(crate) context: Option<Rank>,
     /// `None` without a login.
     pub(crate) login: Option<Source>,
     pub(crate) namespace: Source,
@@ -90,10 +88,31 @@ pub struct Connection {
     pub(crate) namespace: NamespaceId,
     pub(crate) is_namespace_from_context: bool,
     pub(crate) group: Option<GroupName>,
+    pub(crate) is_group_typed: bool,
+    /// Whether the command may read what one node has, in place of what the majority has.
+    pub without_leader: bool,
     pub output: Format,
 }
 
 impl Connection {
+    /// Whether the command line itself names the namespace, and not a variable or a context.
+    pub(crate) fn is_namespace_typed(&self) -> bool {
+        self.sources.namespace.rank == Rank::Typed && !self.is_namespace_from_context
+    }
+
+    /// Refuses the options that a command for the whole cluster would ignore.
+    ///
+    /// # Errors
+    /// The command line has `--namespace` or `--group`.
+    pub fn check_whole_cluster(&self) -> anyhow::Result<()> {
+        anyhow::ensure!(
+            !self.is_namespace_typed() && !self.is_group_typed,
+            "this command is for all namespaces and groups, so it takes no --namespace and no --group; `muster config export` and \
+             `muster config import` take them"
+        );
+        Ok(())
+    }
+
     /// Returns a client of the servers.
     ///
     /// # Errors

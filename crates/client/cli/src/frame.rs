@@ -1,13 +1,12 @@
 //! What happens before and after every command: it finds the cluster, says which one it changes, and explains a failure.
 
 use crate::advice::advice;
-use crate::choice::{Choice, UnclearTarget, Unlisted, choose, needs_contexts};
+use crate::choice::{choose, needs_contexts};
 use crate::connection::Connection;
 use crate::context_file::Contexts;
 use crate::namespace_ids;
 use crate::options::Options;
-use crate::output::{self, ask_or_warn, note};
-use crate::same_cluster::{Evidence, first_in_cluster};
+use crate::output::{self, note};
 use crate::tokens::Logins;
 use std::process::ExitCode;
 
@@ -56,21 +55,19 @@ pub async fn run_with(
 pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Connection> {
     if usage == Usage::Offline {
         let options = Options::only(options.output);
-        return Ok(choose(
-            &options,
-            &Contexts::default(),
-            &Logins::default(),
-            Unlisted::OtherCluster,
-        )?
-        .connection);
+        return Ok(choose(&options, &Contexts::default(), &Logins::default())?.connection);
     }
+    anyhow::ensure!(
+        !options.without_leader || matches!(usage, Usage::Reads | Usage::Examines),
+        "--without-leader is only for commands that read"
+    );
     let contexts = match needs_contexts(&options) {
         true => Contexts::load()?,
         false => Contexts::default(),
     };
     let logins = Logins::load_and_convert();
-    let choice = choose_with_servers(options, &contexts, &logins).await?;
-    // The namespace comes first, so that no question is followed by a refusal. A login uses none, but sends a password to its cluster.
+    let choice = choose(&options, &contexts, &logins)?;
+    // A login uses no namespace, but sends a password to its cluster.
     tell_doubt(choice.namespace_doubt, usage == Usage::Writes)?;
     tell_doubt(choice.cluster_doubt, !matches!(usage, Usage::Reads | Usage::Examines))?;
     let mut connection = choice.connection;
@@ -92,56 +89,10 @@ pub(crate) async fn connect(options: Options, usage: Usage) -> anyhow::Result<Co
     Ok(connection)
 }
 
-/// As [`choose`], but asks the servers if the options name both a context and servers that it does not list.
-async fn choose_with_servers(mut options: Options, contexts: &Contexts, logins: &Logins) -> anyhow::Result<Choice> {
-    let apart = choose(&options, contexts, logins, Unlisted::OtherCluster)?;
-    let Some(name) = apart.bypassed_context.clone().filter(|_| !options.server.is_empty()) else {
-        return Ok(apart);
-    };
-    let Some(of_context) = connection_of_context(name, &options, contexts, logins) else {
-        return Ok(apart);
-    };
-
-    // The prefix of the context can be that of a proxy, or that of the members themselves.
-    let with_context = choose(&options, contexts, logins, Unlisted::SameCluster)?;
-    let mut prefixes = vec![apart.connection.prefix.clone(), with_context.connection.prefix];
-    prefixes.dedup();
-    let mut together = Vec::new();
-    for prefix in prefixes {
-        options.prefix = Some(prefix);
-        together.push(choose(&options, contexts, logins, Unlisted::SameCluster)?);
-    }
-    // If the context needs a login and has none, `MUSTER_TOKEN` is its login. Every command without `--server` sends it there.
-    let variables = &options.variables;
-    let is_for_context = variables.context && variables.token && !variables.server;
-    let spare_token = options.token.filter(|_| is_for_context);
-    let has_equal_ranks = variables.context == variables.server;
-    Ok(match first_in_cluster(together, of_context, spare_token).await {
-        None => apart,
-        // Two clusters can have the same member names, and neither option overrides the other.
-        Some((choice, Evidence::MemberNames)) if has_equal_ranks => Choice {
-            cluster_doubt: apart.cluster_doubt,
-            ..choice
-        },
-        Some((choice, _)) => choice,
-    })
-}
-
-/// Leaves out the other options, because a token in them is meant for the named servers.
-fn connection_of_context(name: String, options: &Options, contexts: &Contexts, logins: &Logins) -> Option<Connection> {
-    let only_context = Options {
-        context: Some(name),
-        ..Options::only(options.output)
-    };
-    let choice = choose(&only_context, contexts, logins, Unlisted::OtherCluster).ok()?;
-    Some(choice.connection)
-}
-
-fn tell_doubt(doubt: Option<UnclearTarget>, is_at_stake: bool) -> anyhow::Result<()> {
+fn tell_doubt(doubt: Option<String>, is_at_stake: bool) -> anyhow::Result<()> {
     match doubt {
-        Some(UnclearTarget::Ambiguous(text)) if is_at_stake => anyhow::bail!("nothing is changed: {text}"),
-        Some(UnclearTarget::Surprising(text)) if is_at_stake => ask_or_warn(text)?,
-        Some(UnclearTarget::Ambiguous(text) | UnclearTarget::Surprising(text)) => note(text),
+        Some(text) if is_at_stake => anyhow::bail!("nothing is changed: {text}"),
+        Some(text) => note(text),
         None => {}
     }
     Ok(())

@@ -25,7 +25,6 @@ mod output;
 mod password;
 mod progress;
 mod rows;
-mod same_cluster;
 mod signals;
 mod spelling;
 mod tokens;
@@ -46,20 +45,26 @@ use commands::{
     access, accounts, changes, cluster, config, context, instance, migrate, namespace, oauth_clients, service, session,
     site, transfer,
 };
+use muster_sdk::Client;
 use output::Output;
+use std::io::IsTerminal;
 use std::process::ExitCode;
 
 /// Runs a command and returns its exit code.
 pub async fn run(command: Command, read_backup: ReadBackup) -> ExitCode {
-    let (options, usage) = (command.options(), command.usage());
+    let (options, usage, needs_majority) = (command.options(), command.usage(), command.needs_majority());
     run_with(options, usage, async |connection| {
-        execute(
-            command,
-            read_backup,
-            connection,
-            &mut Output::to_stdout(connection.output),
-        )
-        .await
+        let mut output = Output::to_stdout(connection.output);
+        output.hides_values = usage == Usage::Writes && !std::io::stdout().is_terminal();
+        let is_strong = needs_majority && !connection.without_leader;
+        let client = connection.client()?.with_strong_reads(is_strong);
+        let ended = execute(command, read_backup, connection, client, &mut output).await;
+        ended.map_err(|error| match error.downcast_ref() {
+            Some(muster_sdk::Error::Refused { status: 503 | 504, .. }) if is_strong && usage == Usage::Reads => {
+                anyhow::anyhow!("{error:#}; without a majority, --without-leader reads what one node has")
+            }
+            _ => error,
+        })
     })
     .await
 }
@@ -68,9 +73,12 @@ async fn execute(
     command: Command,
     read_backup: ReadBackup,
     connection: &Connection,
+    client: Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let client = connection.client()?;
+    if matches!(command, Command::Export { .. } | Command::Import { .. }) {
+        connection.check_whole_cluster()?;
+    }
     match command {
         Command::Service { command, .. } => service::run(command, connection, &client, output).await,
         Command::Instance { command, .. } => instance::run(command, connection, &client, output).await,

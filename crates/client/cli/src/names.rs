@@ -77,7 +77,9 @@ pub(crate) async fn service(
     let service = match &split[..] {
         [] => whole,
         // Releases have created the service `a/b`, whatever else exists.
-        [(Parts { namespace: None, .. }, other)] if intent == Intent::Create && *other.group() != default_group => {
+        [(Parts { namespace: None, .. }, other)]
+            if matches!(intent, Intent::Create(_)) && *other.group() != default_group =>
+        {
             note(format!(
                 "the slash counts as a part of the service's name; to name a group, write {}",
                 unambiguous(other)
@@ -177,7 +179,7 @@ async fn choose(
         let has_default_part = parts.namespace == Some("public") || *key.group() == GroupName::default_group();
         let is_plausible = has_default_part || or_absent(has_group(key, client).await)?;
         if is_plausible {
-            if intent == Intent::Create {
+            if matches!(intent, Intent::Create(_)) {
                 note(format!(
                     "this is the new service {}; if the slashes belong to its name, write {}",
                     unambiguous(key),

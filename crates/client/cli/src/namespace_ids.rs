@@ -1,15 +1,14 @@
 //! Checks the namespaces that commands name.
 //!
-//! Servers take every valid id, so a display name or a typo leads into a new, empty namespace. Scripts rely on that to fill new
-//! namespaces. So a command warns and continues, and only asks a person who is about to write under a display name.
+//! Servers take every valid id, so a display name or a typo leads into a new, empty namespace. So a write into an unknown
+//! namespace needs a consent, and other commands warn.
 
 use crate::connection::Connection;
-use crate::output::{agrees, note};
+use crate::output::{confirm, note};
 use crate::spelling::nearest;
-use anyhow::{bail, ensure};
+use anyhow::bail;
 use muster_model::NamespaceId;
 use muster_sdk::{Client, NamespaceSummary};
-use std::io::{self, IsTerminal};
 
 /// What a command does in a namespace.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -18,7 +17,14 @@ pub(crate) enum Intent {
     /// It changes or deletes what exists.
     Change,
     /// It can put the first service or configuration into the namespace.
-    Create,
+    Create(NewNamespace),
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, clap::Args)]
+pub struct NewNamespace {
+    /// Allow a namespace that does not exist yet
+    #[arg(long)]
+    new_namespace: bool,
 }
 
 /// Parses an id. A text that is no plain id is usually a display name, and then the error names the id.
@@ -35,34 +41,41 @@ pub(crate) async fn parse(text: &str, client: &Client) -> anyhow::Result<Namespa
     }
 }
 
-/// Warns if the namespace is probably not the one that is meant. Says nothing if the servers do not list their namespaces.
+/// Finds a namespace that is probably not the one that is meant. A login that may list no namespaces is left to its permissions.
 pub(crate) async fn check(
     id: &NamespaceId,
     intent: Intent,
     connection: &Connection,
     client: &Client,
 ) -> anyhow::Result<()> {
-    if *id == NamespaceId::public() {
-        return Ok(());
-    }
-    let Ok(all) = client.namespace_summaries().await else {
-        return Ok(());
+    let needs_consent = match intent {
+        Intent::Create(NewNamespace { new_namespace: true }) => return Ok(()),
+        _ if *id == NamespaceId::public() => return Ok(()),
+        Intent::Create(_) => true,
+        Intent::Read | Intent::Change => false,
+    };
+    let all = match client.namespace_summaries().await {
+        Ok(all) => all,
+        Err(error) if needs_consent && !error.is_denied() => return Err(error.into()),
+        Err(_) => return Ok(()),
     };
     let id = id.as_str();
     let Some(doubt) = doubt(id, &all, connection.token().is_some()) else {
         return Ok(());
     };
-    note(doubt);
-    if intent == Intent::Create && all.iter().all(|it| it.id != id) {
-        if with_name(id, &all).is_some() && io::stdin().is_terminal() && io::stderr().is_terminal() {
-            ensure!(
-                agrees(&format!("Write into a new namespace with the id {id}?")),
-                "nothing is changed"
-            );
-        } else {
-            note(format!("a write starts a new namespace with the id {id}"));
-        }
+    let is_listed = all.iter().any(|it| it.id == id);
+    if !is_listed
+        && client
+            .config_counts()
+            .await
+            .is_ok_and(|it| it.in_history.iter().any(|it| it == id))
+    {
+        return Ok(());
     }
+    if needs_consent && !is_listed {
+        return confirm(doubt, "--new-namespace");
+    }
+    note(doubt);
     Ok(())
 }
 

@@ -59,6 +59,9 @@ pub struct Options {
     /// The group of services and configurations whose name does not contain one
     #[arg(long, env = "MUSTER_GROUP", value_parser = GroupName::parse, global = true)]
     pub(crate) group: Option<GroupName>,
+    /// Read persistent data from a node that reaches no leader. The last changes may be missing
+    #[arg(long, global = true)]
+    pub(crate) without_leader: bool,
     /// The output format
     #[arg(long, short, env = "MUSTER_OUTPUT", value_enum, default_value_t, global = true)]
     pub output: Format,
@@ -87,6 +90,7 @@ pub(crate) struct Variables {
     pub(crate) client_certificate: bool,
     pub(crate) token: bool,
     pub(crate) namespace: bool,
+    pub(crate) group: bool,
     /// The name in `MUSTER_CONTEXT`, if `--context` overrides it.
     pub(crate) overridden_context: Option<String>,
 }
@@ -101,6 +105,7 @@ impl FromArgMatches for Variables {
             client_certificate: is_variable("client_certificate"),
             token: is_variable("token"),
             namespace: is_variable("namespace"),
+            group: is_variable("group"),
             overridden_context: context_in_environment().filter(|_| !is_variable("context")),
         })
     }
@@ -162,7 +167,11 @@ pub fn move_options(arguments: impl IntoIterator<Item = OsString>) -> Vec<OsStri
             ordered.push(argument);
             break;
         };
-        let value = if name == text { arguments.next() } else { None };
+        let value = if name == text && name != "--without-leader" {
+            arguments.next()
+        } else {
+            None
+        };
         moved.push(argument);
         moved.extend(value);
     }

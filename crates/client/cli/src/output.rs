@@ -22,6 +22,8 @@ pub(crate) struct Output {
     pub(crate) ends_with_reader: bool,
     /// Whether files and pipes get no control characters either.
     pub(crate) always_escapes: bool,
+    /// Whether a difference names only its keys. The output of a write without a terminal usually goes into the log of a job.
+    pub(crate) hides_values: bool,
     to: Box<dyn Write + Send>,
 }
 
@@ -31,6 +33,7 @@ impl Output {
             format,
             ends_with_reader: false,
             always_escapes: false,
+            hides_values: false,
             to: Box::new(io::stdout()),
         }
     }
@@ -167,11 +170,16 @@ pub(crate) fn agrees(question: &str) -> bool {
     io::stdin().read_line(&mut answer).is_ok() && answer.trim_start().starts_with(['y', 'Y'])
 }
 
-/// Says a doubt, and asks on a terminal whether to go on. A script only gets the warning, because it has worked without the question.
-pub(crate) fn ask_or_warn(doubt: impl Display) -> anyhow::Result<()> {
+/// Whether a person reads questions and can answer them.
+pub(crate) fn is_person() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Asks a person whether to go on in spite of a doubt. A script fails, and is told the `option` that settles it.
+pub(crate) fn confirm(doubt: impl Display, option: &str) -> anyhow::Result<()> {
+    anyhow::ensure!(is_person(), "nothing is changed: {doubt}; {option} allows that");
     note(doubt);
-    let is_person = io::stdin().is_terminal() && io::stderr().is_terminal();
-    anyhow::ensure!(!is_person || agrees("Go on?"), "nothing is changed");
+    anyhow::ensure!(agrees("Go on?"), "nothing is changed");
     Ok(())
 }
 
@@ -261,6 +269,7 @@ mod tests {
         for ends_with_reader in [false, true] {
             let mut output = Output {
                 always_escapes: false,
+                hides_values: false,
                 format: Format::Table,
                 ends_with_reader,
                 to: Box::new(Closed),
@@ -278,6 +287,7 @@ mod tests {
                 format,
                 ends_with_reader: false,
                 always_escapes: false,
+                hides_values: false,
                 to: Box::new(Closed),
             };
             let error = output.secret(&"x", "the secret is x").unwrap_err();

@@ -52,9 +52,9 @@ impl Client {
         self.get(PROPOSALS, &[("ended", with_ended.to_string())]).await?.json()
     }
 
-    /// Returns a proposal with its contents. The read sees every acknowledged write, and needs a leader.
+    /// Returns a proposal with its contents.
     pub async fn proposal(&self, id: &str) -> Result<ProposalDetail, Error> {
-        let parameters = [("proposal", id.to_owned()), ("consistency", "strong".to_owned())];
+        let parameters = [("proposal", id.to_owned())];
         self.get(PROPOSAL, &parameters).await?.json()
     }
 

@@ -5,6 +5,7 @@ use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat, Servers};
 use bytes::Bytes;
 use hyper::Method;
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,6 +30,7 @@ use std::time::Duration;
 pub struct Client {
     pub(crate) servers: Arc<Servers>,
     pub(crate) timeout: Duration,
+    is_strong: bool,
 }
 
 impl Client {
@@ -40,11 +42,26 @@ impl Client {
         Ok(Self {
             servers: Arc::new(Servers::new(config)?),
             timeout: config.timeout,
+            is_strong: false,
         })
     }
 
+    /// Returns a client whose reads see every acknowledged persistent write. They fail at a server that reaches no majority, and then go
+    /// to the next one.
+    #[must_use]
+    pub fn with_strong_reads(&self, is_strong: bool) -> Self {
+        Self {
+            is_strong,
+            ..self.clone()
+        }
+    }
+
     pub(crate) async fn get(&self, path: &str, parameters: &[(&str, String)]) -> Result<Answer, Error> {
-        self.call(Method::GET, path, parameters, Repeat::Harmless).await
+        let mut parameters = Cow::Borrowed(parameters);
+        if self.is_strong {
+            parameters.to_mut().push(("consistency", "strong".to_owned()));
+        }
+        self.call(Method::GET, path, &parameters, Repeat::Harmless).await
     }
 
     pub(crate) async fn call(

@@ -177,7 +177,9 @@ impl Servers {
                 }
                 Attempt::Answered(status, body) => {
                     let refusal = refusal(server, status, &body);
-                    if !try_next(status, call.repeat) {
+                    // A leader that is cut off does not know that yet, and lets a strong read time out.
+                    let is_late_read = status == StatusCode::GATEWAY_TIMEOUT && call.method == Method::GET;
+                    if !try_next(status, call.repeat) && !is_late_read {
                         return Err(refusal);
                     }
                     last_refusal = Some(refusal);

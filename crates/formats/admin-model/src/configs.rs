@@ -85,6 +85,9 @@ pub struct ServedConfig {
 pub struct ConfigCounts {
     /// The number of configurations in each namespace that has any.
     pub namespaces: BTreeMap<String, u64>,
+    /// The namespaces that have a history, also of deleted configurations.
+    #[serde(default)]
+    pub in_history: Vec<String>,
 }
 
 /// Some settings of `config_store` at the node that answers.
@@ -94,7 +97,7 @@ pub struct ConfigCounts {
 pub struct ConfigLimits {
     pub content_bytes_max: u64,
     pub history_bytes_max: u64,
-    /// The most that an import can replace now, so that the history keeps all of it.
+    /// The most that an import into a new namespace could replace now, so that the history keeps all of it.
     pub history_room: u64,
     /// The id of the cluster, by which an export knows where it is from. A new cluster has one before its first write.
     pub cluster: Option<String>,
@@ -114,6 +117,9 @@ pub struct ConfigLimits {
 pub struct ConfigHistory {
     /// Always true. The command line of the previous release reads it.
     pub is_kept: bool,
+    /// Whether the history has dropped older versions to make room.
+    #[serde(default)]
+    pub has_dropped_versions: bool,
     /// The newest first, without contents.
     pub writes: Vec<ConfigWrite>,
 }

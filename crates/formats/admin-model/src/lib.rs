@@ -12,6 +12,7 @@ pub mod drains;
 pub mod envelopes;
 pub mod logins;
 pub mod migration;
+pub mod plans;
 pub mod pods;
 pub mod pushes;
 pub mod refusals;

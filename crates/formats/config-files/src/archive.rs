@@ -4,6 +4,7 @@ use crate::baseline::BASELINE_FILE;
 use crate::bundle::{Bundle, CONTENT_BYTES_MAX, Collector, Error, Item, Limits, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
 use crate::paths::{decoded, in_zip};
+use crate::stamp::stamped_namespace;
 use muster_model::ErrorKind;
 use std::borrow::Borrow;
 use std::fmt::Display;
@@ -78,7 +79,10 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
             ErrorKind::EntryMissing.with(format!("{NEW_FILE} lists it, but the zip has no such file")),
         );
     }
-    collector.finish()
+    Ok(Bundle {
+        origin: stamped_namespace(file),
+        ..collector.finish()?
+    })
 }
 
 /// Returns the paths and bytes of all files, except those that macOS and Windows add.
@@ -147,7 +151,7 @@ fn damaged(error: impl Display) -> Error {
     Error::Unreadable(ErrorKind::ZipDamaged.with(format!("the zip file cannot be read: {error}")))
 }
 
-/// Writes an export that Nacos imports. It has no namespaces and no tags. Only one item at a time needs to be in memory.
+/// Writes an export that Nacos imports. It has no namespaces. Only one item at a time needs to be in memory.
 ///
 /// # Errors
 /// Fails if two items have the same group and id.

@@ -75,9 +75,9 @@ impl Baseline {
         self.configs.insert(key, Agreed { file, stored, revision });
     }
 
-    /// The revision and the fingerprint of the version that the cluster had.
-    pub fn version_of(&self, key: &ConfigKey) -> Option<(u64, Fingerprint)> {
-        self.configs.get(key).map(|agreed| (agreed.revision, agreed.stored))
+    /// The revision of the version that was exported.
+    pub fn revision_of(&self, key: &ConfigKey) -> Option<u64> {
+        self.configs.get(key).map(|agreed| agreed.revision)
     }
 
     pub fn keys(&self) -> impl Iterator<Item = &ConfigKey> {

@@ -19,11 +19,12 @@ pub struct Bundle {
     pub items: Vec<Item>,
     /// The entries that cannot be imported.
     pub skipped: Vec<Skipped>,
-    /// The paths of the items that the tool which wrote the dump may have damaged: they have `?` where other characters may have been, and
-    /// not the MD5 of their row.
-    pub garbled: Vec<String>,
-    /// The paths of the other items that do not have the MD5 of their row. Usually somebody has edited them with SQL.
+    /// The paths of the items that do not have the MD5 of their row. Usually somebody has edited them with SQL.
     pub with_stale_md5: Vec<String>,
+    /// The namespace from which it was exported, if its items do not name it.
+    pub origin: Option<NamespaceId>,
+    /// Whether it is a folder without subfolders, whose files name no group.
+    pub is_flat: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -107,6 +108,11 @@ impl Bundle {
     /// Whether the source says to which namespaces its configurations belong.
     pub fn names_namespaces(&self) -> bool {
         !self.namespaces.is_empty() || self.items.iter().any(|item| item.namespace.is_some())
+    }
+
+    /// Counts the entries that are meant as configurations, and cannot be imported.
+    pub fn unreadable(&self) -> usize {
+        self.skipped.iter().filter(|it| it.is_configuration()).count()
     }
 
     /// Adds a configuration, or leaves it out if [no node accepts its name](Skipped::for_name).
@@ -206,7 +212,7 @@ impl Item {
     }
 
     /// `GROUP/id`, or `NAMESPACE/GROUP/id`.
-    pub(crate) fn path(&self, with_namespace: bool) -> String {
+    pub fn path(&self, with_namespace: bool) -> String {
         match with_namespace {
             true => self.key(&NamespaceId::public()).to_string(),
             false => format!("{}/{}", self.group, self.id),

@@ -17,6 +17,9 @@ const VALUES_PER_ENTRY: usize = 48;
 const WAY_OUT: &str = "correct or remove that statement, or load the file into a database and import a new dump of it";
 
 /// The order of the columns differs between versions, so a dump must name them.
+const GARBLED: &str =
+    "it has lost characters, and lacks the MD5 of its row; dump again with --default-character-set=utf8mb4";
+
 const fn table(name: &'static str, required: &'static [&'static str]) -> Table {
     Table {
         name,
@@ -87,7 +90,13 @@ fn collect(rows: &Rows) -> Result<Collector, Problem> {
             data_key: detail("encrypted_data_key")?,
             ..ConfigDraft::default()
         };
-        note_wrong_md5(row, &mut collector.bundle)?;
+        if let Some(path) = path_with_wrong_md5(row)? {
+            if is_garbled(&draft.content) {
+                collector.skip(&path, ErrorKind::EntryGarbled.with(GARBLED));
+                continue;
+            }
+            collector.bundle.with_stale_md5.push(path);
+        }
         collector.add(Some(or_empty(row, "tenant_id")?), row.text("group_id")?, id, draft);
     }
     for table in GRAY_TABLES.iter().filter(|it| rows.other_tables.contains_key(**it)) {
@@ -99,26 +108,24 @@ fn collect(rows: &Rows) -> Result<Collector, Problem> {
     Ok(collector)
 }
 
-/// A dump in a character set without Chinese has `?` for each such character, and only the MD5 tells.
-fn note_wrong_md5(row: &Row, bundle: &mut Bundle) -> Result<(), Problem> {
+fn path_with_wrong_md5(row: &Row) -> Result<Option<String>, Problem> {
     // A script can leave the column out, or compute it.
     let has_md5 = row.text("md5").is_ok_and(|md5| !md5.is_empty());
     if !has_md5 || has_right_md5(row) {
-        return Ok(());
+        return Ok(None);
     }
     let namespace = match or_empty(row, "tenant_id")? {
         "" => "public",
         id => id,
     };
     let path = format!("{namespace}/{}/{}", row.text("group_id")?, row.text("data_id")?);
-    let content = row.text("content")?;
-    // A single question mark is in each URL with parameters.
-    let paths = match content.contains("??") || content.contains(char::REPLACEMENT_CHARACTER) {
-        true => &mut bundle.garbled,
-        false => &mut bundle.with_stale_md5,
-    };
-    paths.push(path.chars().take(PATH_CHARS_MAX).collect());
-    Ok(())
+    Ok(Some(path.chars().take(PATH_CHARS_MAX).collect()))
+}
+
+/// A dump in a character set without Chinese has `?` for each such character, and only the MD5 tells. A single question mark is in each
+/// URL with parameters.
+fn is_garbled(content: &str) -> bool {
+    content.contains("??") || content.contains(char::REPLACEMENT_CHARACTER)
 }
 
 fn or_empty<'a>(row: &'a Row, column: &str) -> Result<&'a str, Problem> {
@@ -140,15 +147,15 @@ mod tests {
     }
 
     #[test]
-    fn a_content_that_lacks_the_md5_of_its_row_is_imported_and_named() {
+    fn a_content_that_lacks_the_md5_of_its_row_is_named_and_left_out_if_it_is_garbled() {
         for (written, md5_of, garbled, stale) in [
             ("a: ??", "a: \u{914d}\u{7f6e}", 1, 0),
             ("a: ??", "a: ??", 0, 0),
             ("a: b?c", "edited", 0, 1),
         ] {
             let bundle = read(neutral(written, md5_of).as_bytes(), Limits::UPLOAD).unwrap();
-            assert_eq!(bundle.items[0].draft.content, written);
-            assert_eq!(bundle.garbled, vec!["public/G/a"; garbled]);
+            let contents = Vec::from_iter(bundle.items.iter().map(|it| &*it.draft.content));
+            assert_eq!((contents, bundle.unreadable()), (vec![written; 1 - garbled], garbled));
             assert_eq!(bundle.with_stale_md5, vec!["public/G/a"; stale]);
         }
     }

@@ -62,7 +62,10 @@ pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
             Err(reason) => collector.skip(path, reason),
         }
     }
-    collector.finish()
+    Ok(Bundle {
+        is_flat,
+        ..collector.finish()?
+    })
 }
 
 fn read_metadata(folder: &Path, limits: Limits) -> Result<Metadata, Error> {
@@ -186,14 +189,14 @@ pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
     write_if_changed(folder, NEW_FILE, &metadata::write_for_folder(bundle))
 }
 
-/// An unchanged file keeps its time of modification.
+/// An unchanged file keeps its time of modification. Only its owner can read a written file, because contents have passwords.
 fn write_if_changed(folder: &Path, path: &str, text: &str) -> Result<(), Error> {
     let file = folder.join(path);
     if fs::read(&file).is_ok_and(|held| held == text.as_bytes()) {
         return Ok(());
     }
     fs::create_dir_all(file.parent().unwrap_or(folder)).map_err(|error| unwritable(&file, error))?;
-    files::write(&file, text.as_bytes(), Existing::Replace, Readers::Usual).map_err(|error| unwritable(&file, error))
+    files::write(&file, text.as_bytes(), Existing::Discard, Readers::Owner).map_err(|error| unwritable(&file, error))
 }
 
 fn remove_if_present(file: &Path) -> Result<(), Error> {

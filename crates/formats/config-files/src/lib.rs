@@ -8,11 +8,11 @@
 //! - A [`KeyComparison`] lists the keys of two contents in YAML or properties, and brings chosen keys from one into the other.
 //!   [`Profiles`] pairs files such as `pay-dev.yml` and `pay-prod.yml`.
 //! - [`merge`] combines two edits of the same content (a three-way merge).
-//! - [`plan_rollback`] finds the versions that a rollback publishes and ends.
 
 mod archive;
 mod baseline;
 mod bundle;
+mod changed_keys;
 mod checksum;
 mod difference;
 mod dump;
@@ -26,7 +26,6 @@ mod partners;
 mod pasted_mask;
 mod paths;
 mod profiles;
-mod rollback;
 mod secrets;
 mod stages;
 mod stamp;
@@ -35,6 +34,7 @@ mod syntax;
 pub use archive::{ZipFormat, read_zip, write_zip};
 pub use baseline::{BASELINE_FILE, Baseline, Fingerprint};
 pub use bundle::{Bundle, CONTENT_BYTES_MAX, Error, Item, Limits, Namespace, Skipped};
+pub use changed_keys::changed_keys;
 pub use checksum::{md5_of, md5_of_parts};
 pub use difference::{Change, Diff, Line, Secrets, diff, unified_diff};
 pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
@@ -48,11 +48,8 @@ pub use metadata::NEW_FILE as METADATA_FILE;
 pub use muster_text::tables::Dialect;
 pub use neighbours::{Layer, Neighbours};
 pub use partners::{Partner, likely_partners};
-pub use pasted_mask::{PastedMask, check_masks, has_mask};
+pub use pasted_mask::{PastedMask, check_masks};
 pub use profiles::{ProfileError, Profiles};
-pub use rollback::{
-    HistoryRow, Retraction, RollbackError, RollbackStep, RollbackTarget, has_dropped_versions, plan_rollback,
-};
 pub use secrets::mask;
 pub use stamp::{has_stamp, stamped};
 pub use syntax::{SyntaxError, SyntaxFault, check_syntax, format_of, repeated_keys};

@@ -172,13 +172,13 @@ pub(crate) fn old_line(item: &Item) -> String {
     })
 }
 
-/// Returns the element of the list `metadata`, with only the fields that Nacos knows, because it refuses others.
+/// Returns the element of the list `metadata`. Nacos ignores the fields that it does not know.
 pub(crate) fn new_element(item: &Item) -> String {
     let is_said = |(key, value): &(&str, Option<&str>)| CLEARABLE.contains(key) || *value != Some("");
-    element(nacos_fields(item).into_iter().filter(is_said).collect())
+    element(fields_of(item).into_iter().filter(is_said).collect())
 }
 
-/// Also writes tags, keys of encrypted contents and namespaces.
+/// Also writes namespaces.
 pub(crate) fn write_for_folder(bundle: &Bundle) -> String {
     let namespaces = bundle.namespaces.iter().map(|namespace| {
         vec![
@@ -189,9 +189,7 @@ pub(crate) fn write_for_folder(bundle: &Bundle) -> String {
     });
     let items = bundle.items.iter().map(|item| {
         let namespace = item.namespace.as_ref().filter(|_| !bundle.namespaces.is_empty());
-        let mut fields = nacos_fields(item);
-        fields.push(("configTags", item.draft.tags.as_deref()));
-        fields.push(("encryptedDataKey", item.draft.data_key.as_deref()));
+        let mut fields = fields_of(item);
         fields.push(("namespace", namespace.map(|namespace| namespace.as_str())));
         fields
     });
@@ -200,7 +198,7 @@ pub(crate) fn write_for_folder(bundle: &Bundle) -> String {
 
 type Element<'a> = Vec<(&'static str, Option<&'a str>)>;
 
-fn nacos_fields(item: &Item) -> Element<'_> {
+fn fields_of(item: &Item) -> Element<'_> {
     let draft = &item.draft;
     vec![
         ("dataId", Some(item.id.as_str())),
@@ -208,6 +206,8 @@ fn nacos_fields(item: &Item) -> Element<'_> {
         ("type", Some(draft.format.as_deref().unwrap_or("text"))),
         ("appName", draft.app.as_deref()),
         ("desc", draft.description.as_deref()),
+        ("configTags", draft.tags.as_deref()),
+        ("encryptedDataKey", draft.data_key.as_deref()),
     ]
 }
 

@@ -10,20 +10,17 @@ const PROBE: &str = "MaskProbe0";
 #[error("line {line} has the mask {MASK} in place of a secret")]
 pub struct PastedMask {
     pub line: usize,
-    /// Whether the old content has a secret under this name, which would be lost. Only that is a reason to refuse: other stars can be
-    /// the content's own text, as in a rule that masks logs.
-    pub replaces_secret: bool,
 }
 
 /// Whether the text has exactly the stars of a mask. Longer rows of stars are decoration.
-pub fn has_mask(text: &str) -> bool {
+fn has_mask(text: &str) -> bool {
     text.contains(MASK) && text.split(|it| it != '*').any(|stars| stars == MASK)
 }
 
 /// Checks a content that is to replace `old`, which is empty for a new configuration. Stars that `old` has already may stay.
 ///
 /// # Errors
-/// Names the first line whose mask replaces a secret, or else the first one with new stars in the place of a secret.
+/// Names the first line with new stars in the place of a secret.
 pub fn check_masks(old: &str, new: &str) -> Result<(), PastedMask> {
     if !has_mask(new) {
         return Ok(());
@@ -32,7 +29,6 @@ pub fn check_masks(old: &str, new: &str) -> Result<(), PastedMask> {
     let masks_of_lost_lines = masks_of_lost_lines(old, new);
     let mut stored = lines_with_masks(old);
     let probed = mask(&new.replace(MASK, PROBE));
-    let mut doubtful = None;
     for (line, (text, probed)) in (1..).zip(new.lines().map(str::trim).zip(probed.lines())) {
         if !has_mask(text) {
             continue;
@@ -45,15 +41,11 @@ pub fn check_masks(old: &str, new: &str) -> Result<(), PastedMask> {
         let is_lost = |name: String| secrets_after.get(&name) < secrets_before.get(&name);
         // The counts miss a loss if the same edit adds another secret of that name.
         let replaces_secret = masks_of_lost_lines.contains(text) || names_of_masks(text).any(is_lost);
-        let found = PastedMask { line, replaces_secret };
-        if replaces_secret {
-            return Err(found);
-        }
-        if stands_for_secret(text, probed) {
-            doubtful.get_or_insert(found);
+        if replaces_secret || stands_for_secret(text, probed) {
+            return Err(PastedMask { line });
         }
     }
-    doubtful.map_or(Ok(()), Err)
+    Ok(())
 }
 
 /// Counts how often the content has each line with a mask, whatever its indentation.
@@ -110,8 +102,8 @@ fn stands_for_secret(line: &str, probed: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn found(line: usize, replaces_secret: bool) -> Result<(), PastedMask> {
-        Err(PastedMask { line, replaces_secret })
+    fn found(line: usize) -> Result<(), PastedMask> {
+        Err(PastedMask { line })
     }
 
     #[test]
@@ -126,31 +118,23 @@ mod tests {
             "-----BEGIN RSA PRIVATE KEY-----\nhunter2\n-----END RSA PRIVATE KEY-----",
         ] {
             let pasted = format!("added: 1\n{}", mask(old));
-            assert_eq!(check_masks(old, &pasted), found(2, true), "{old}");
-            assert_eq!(check_masks("", &pasted), found(2, false), "{old}");
+            assert_eq!(check_masks(old, &pasted), found(2), "{old}");
+            assert_eq!(check_masks("", &pasted), found(2), "{old}");
         }
         let old = "a:\n  password: '******'\nb:\n  password: 'hunter2'";
-        assert_eq!(check_masks(old, &mask(old)), found(4, true));
+        assert_eq!(check_masks(old, &mask(old)), found(4));
     }
 
     #[test]
-    fn stars_replace_a_secret_only_if_one_of_their_name_is_lost() {
+    fn stars_under_the_name_of_a_secret_are_found_whatever_is_stored() {
         for (old, new, expected) in [
-            ("db:\n  password: a", "db.password=\"******\"", found(1, true)),
-            ("password: a", "mask-token: '******'\npassword: ******", found(2, true)),
-            (
-                "password: a",
-                "password: a\nlog:\n  password: '******'",
-                found(3, false),
-            ),
-            (
-                "password: a",
-                "password: b\nlog:\n  password: '******'",
-                found(3, false),
-            ),
-            ("db.password=a", "db.password=******\nredis.password=b", found(1, true)),
-            ("password: a", "mask-token: '******'", found(1, false)),
-            ("port: 1", "port: 1\npassword: '******'", found(2, false)),
+            ("db:\n  password: a", "db.password=\"******\"", found(1)),
+            ("password: a", "mask-token: '******'\npassword: ******", found(1)),
+            ("password: a", "password: a\nlog:\n  password: '******'", found(3)),
+            ("password: a", "password: b\nlog:\n  password: '******'", found(3)),
+            ("db.password=a", "db.password=******\nredis.password=b", found(1)),
+            ("password: a", "mask-token: '******'", found(1)),
+            ("port: 1", "port: 1\npassword: '******'", found(2)),
         ] {
             assert_eq!(check_masks(old, new), expected, "{new}");
         }

@@ -8,6 +8,7 @@
 //! query, search, history  ──> table                                                                   └──> gRPC pushes, long polls
 //! ```
 //! - [`Store`] is the handle. It checks all permissions, and records all changes in the audit. The APIs do neither.
+//! - An operator's [`Intent`] has a [`Plan`]. A [`Caution`] in it stops the write until the operator accepts it.
 //! - [`Gray`] says which clients get a version instead of the main content.
 //! - [`Promotion`] merges a gray version with the main content.
 //! - [`Rollback`] says which clients get which earlier version.
@@ -38,7 +39,6 @@ mod writing;
 #[cfg(test)]
 mod tests;
 
-pub use approval::caution::Caution;
 pub use approval::proposal_events::ProposalEvents;
 pub use approval::proposal_records::ProposalEnd;
 pub use approval::proposals::{Proposal, ProposalState};
@@ -46,14 +46,14 @@ pub use approval::proposed_change::ProposedChange;
 pub use approval::rebase::{LaterChange, RebasedFile};
 pub use approval::undoing::{FileUndo, UndoEffect};
 pub use approval_error::ApprovalError;
+pub use content::caution::Caution;
 pub use content::change::Expect;
 pub use content::current::{Current, ServedVersion};
-pub use content::entry::{Cause, Content, Entry, known_format};
+pub use content::entry::{Cause, Content, Entry, effective_format, known_format};
 pub use content::gray::{BETA, Client, Gray, Labels, ROLLOUT, Rule};
 pub use content::rules::check_key;
 pub use error::{Error, MergeObstacle};
 pub use homes::{ConfigPattern, Follow};
-pub use muster_config_files::RollbackTarget;
 pub use options::{NOTE_CHARS_MAX, WriteMode, WriteOptions};
 pub use protection::gaps::ProtectionGap;
 pub use protection::privilege::Privilege;
@@ -68,7 +68,11 @@ pub use state::barriers::Barrier;
 pub use state::listeners::ListenerInfo;
 pub use state::usage::Limits;
 pub use store::Store;
-pub use writing::import::{Effect, Plan, Policy, Step};
+pub use writing::folder_rule::FolderFile;
+pub use writing::import::{Import, Policy};
+pub use writing::plan::Intent;
 pub use writing::promotion::Promotion;
 pub use writing::rollback::{Rollback, RollbackChange};
+pub use writing::rollback_rule::RollbackTarget;
+pub use writing::steps::{Effect, Plan, Step};
 pub use writing::writes::Publication;

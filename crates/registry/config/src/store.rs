@@ -172,6 +172,10 @@ impl Store {
         self.options().map_or(WriteMode::Publish, |options| options.mode)
     }
 
+    pub(crate) fn ends_grays(&self) -> bool {
+        self.options().is_some_and(|options| options.ends_grays)
+    }
+
     pub(crate) fn note(&self) -> &str {
         self.options().map_or("", |options| &options.note)
     }

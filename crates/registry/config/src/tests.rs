@@ -4,6 +4,7 @@ mod after_proposals;
 mod approval;
 mod approval_model;
 mod changes;
+mod folders;
 mod going_back;
 mod incidents;
 mod model;
@@ -12,7 +13,9 @@ mod rollbacks;
 mod team;
 
 use crate::state::cache;
-use crate::{Client, Effect, Error, Expect, Gray, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store};
+use crate::{
+    Client, Effect, Error, Expect, Gray, Intent, Limits, Listener, Operation, Policy, ROLLOUT, Rule, Search, Store,
+};
 use bytes::Bytes;
 use muster_access::Context;
 use muster_consensus::ProposeError;
@@ -586,10 +589,10 @@ async fn a_gray_version_is_not_promoted_ended_or_widened_after_somebody_changed_
         store.grays(&context, &a).unwrap().remove(0)
     };
     rig.publish("a", "seen", None).await.unwrap();
-    let seen = gray("seen gray").await;
-    let promotion = store.promotion(&context, &a, ROLLOUT).unwrap();
+    let (seen, promotion) = (gray("seen gray").await, Intent::Promote(&a, ROLLOUT));
+    let planned = store.plan(&context, &promotion).await.unwrap().versions();
     let unseen = gray("unseen gray").await;
-    let promoted = store.promote_as(&context, &a, &promotion).await;
+    let promoted = store.apply(&context, &promotion, &planned).await;
     assert!(matches!(promoted, Err(Error::Changed)));
     assert!(matches!(
         store.end_gray_if(&context, &a, &seen).await,
@@ -597,9 +600,9 @@ async fn a_gray_version_is_not_promoted_ended_or_widened_after_somebody_changed_
     ));
     let widened = store.set_rule_of(&context, &a, &seen, Rule::Share(100)).await;
     assert!(matches!(widened, Err(Error::Changed)));
-    let promotion = store.promotion(&context, &a, ROLLOUT).unwrap();
+    let planned = store.plan(&context, &promotion).await.unwrap().versions();
     rig.publish("a", "unseen", None).await.unwrap();
-    let promoted = store.promote_as(&context, &a, &promotion).await;
+    let promoted = store.apply(&context, &promotion, &planned).await;
     assert!(matches!(promoted, Err(Error::Changed)));
     assert_eq!(rig.content("a").as_deref(), Some("unseen"));
     assert_eq!(store.grays(&context, &a).unwrap()[0].revision, unseen.revision);

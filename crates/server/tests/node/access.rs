@@ -529,7 +529,7 @@ fn a_node_accepts_tokens_of_another_cluster_only_if_its_settings_say_so() {
     };
     // The token names the address in the header `Host` of the request as its issuer.
     let trusted = format!(
-        r#"access.issuers=[{{url="http://muster",keys="http://{}/oauth/jwks",roles=["sub=orders -> ROLE_ADMIN"]}}]"#,
+        r#"access.issuers=[{{url="http://localhost",keys="http://{}/oauth/jwks",roles=["sub=orders -> ROLE_ADMIN"]}}]"#,
         issuer.http
     );
     let node = Process::start(&["--set", "access.mode=enforced", "--set", &trusted].map(str::to_owned));

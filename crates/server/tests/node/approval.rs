@@ -215,7 +215,7 @@ async fn in_the_mode_open_reviewers_and_exempt_programs_keep_their_roles() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rollback_fails_if_all_clients_keep_the_content_and_names_the_step_that_is_left() {
+async fn a_rollback_takes_an_approved_release_back_from_all_clients_and_only_once() {
     let node = node();
     let [_, ann, bob] = &team(&node);
     let client = Naming::builder()
@@ -223,54 +223,31 @@ async fn a_rollback_fails_if_all_clients_keep_the_content_and_names_the_step_tha
         .password("ann", "secret")
         .build()
         .unwrap();
-    let _watch = client.configs().watch("a.properties").await.unwrap();
-    let release = |audience: &str| {
-        let id = proposes(ann, &format!("config set a.properties --content a=bad {audience}"));
-        says(bob, &format!("config proposal approve {id}"), 0, "approved");
-    };
-    for (audience, options, code, shows_difference) in [
-        ("--percent 100", " --wait", 1, false),
-        ("--percent 100", "", 0, false),
-        ("--beta 127.0.0.1", " --wait", 1, true),
-        ("--beta 10.0.0.1", " --wait", 0, true),
-        ("--percent 10", "", 0, true),
-    ] {
-        release(audience);
-        says(ann, "config promote a.properties", 0, "");
-        let said = says(
+    let watch = client.configs().watch("a.properties").await.unwrap();
+    let (promote, spread) = ("config promote a.properties", "config rollout a.properties 100");
+    let releases: [(&str, &[&str], &str); 7] = [
+        ("--percent 100", &[promote], ""),
+        ("--beta 127.0.0.1", &[promote], ""),
+        ("--beta 10.0.0.1", &[promote], ""),
+        ("--percent 10", &[promote], ""),
+        ("--percent 10", &[spread, promote], ""),
+        ("--percent 10", &[spread], " --end-gray"),
+        ("--percent 10", &[spread, promote], " --end-gray"),
+    ];
+    for (number, (audience, steps, options)) in releases.into_iter().enumerate() {
+        let id = proposes(
             ann,
-            &format!("config rollback a.properties{options}"),
-            code,
-            "keep what is rolled back; `",
+            &format!("config set a.properties --content bad={number} {audience}"),
         );
-        assert_eq!(said.contains("-a=bad"), shows_difference, "{said}");
-        let (_, advised) = said.rsplit_once("`muster ").unwrap();
-        says(ann, advised.split_once(" --server").expect(&said).0, 0, "ended");
-        says(ann, "config get a.properties", 0, "hush1");
-    }
-    release("--percent 10");
-    says(ann, "config rollout a.properties 100", 0, "");
-    let said = says(ann, "config rollback a.properties", 0, "-a=bad");
-    assert!(said.contains("rollout (10 %) keep their content"), "{said}");
-    assert!(!said.contains("was a rollback"), "{said}");
-    let doubt = "brings back what that has taken away; to end rollout (10 %) instead, run `muster config end";
-    says(ann, "config rollback a.properties --dry-run", 0, doubt);
-    for is_rolled_back in [true, false] {
-        if !is_rolled_back {
-            says(ann, "config rollout a.properties 100", 0, "");
+        says(bob, &format!("config proposal approve {id}"), 0, "approved");
+        for step in steps {
+            says(ann, step, 0, "");
         }
-        let said = says(ann, "config rollback a.properties --end-gray --wait", 0, "-a=bad");
-        assert!(
-            said.contains("ended the gray releases") && !said.contains("was a rollback"),
-            "{said}"
-        );
+        says(ann, &format!("config rollback a.properties --wait{options}"), 0, "-bad");
+        assert_eq!(*watch.current().unwrap(), "password=hush1", "{audience} {steps:?}");
         says(ann, "config end a.properties", 1, "no gray version");
-        release("--percent 10");
+        says(ann, "config rollback a.properties", 1, "name a version");
     }
-    says(ann, "config rollout a.properties 100", 0, "");
-    says(ann, "config promote a.properties", 0, "");
-    says(ann, "config rollback a.properties --end-gray --wait", 0, "-a=bad");
-    says(ann, "config end a.properties", 1, "no gray version");
 }
 
 #[test]
@@ -288,14 +265,17 @@ fn each_command_that_writes_is_refused_and_can_be_proposed() {
         (Some(unreviewed), "config rollout a.properties 50"),
         (None, "config rollback a.properties 1 --end-gray"),
         (
-            Some("config set a.properties --content b=1 --namespace test"),
+            Some("config set a.properties --content b=1 --namespace test --new-namespace"),
             "config clone --namespace test --to-namespace public --policy add-keys --yes",
         ),
         (
             None,
             "config clone --namespace test --to-namespace public --policy overwrite",
         ),
-        (None, &format!("config import {} --policy overwrite", folder.display())),
+        (
+            None,
+            &format!("config import {} --policy overwrite --revert", folder.display()),
+        ),
         (None, "config delete a.properties"),
     ] {
         if let Some(before) = before {
@@ -330,7 +310,7 @@ fn the_keys_of_a_test_cluster_are_proposed_in_another_context() {
     let said = String::from_utf8(ended.stdout).unwrap();
     let (_, advised) = said.trim_end().rsplit_once(": muster ").expect(&said);
     assert!(said.contains("another person with the role leads"), "{said}");
-    says(bob, advised, 0, "+pool=5");
+    says(bob, advised, 0, "+pool");
     says(bob, "config get a.properties", 0, "password=hush1\npool=5");
 }
 
@@ -391,13 +371,8 @@ fn a_reviewer_sees_hidden_effects_and_a_writer_learns_which_way_back_is_free() {
     says(ann, "config rollout a.properties 100", 1, "is protected");
     says(ann, "config promote a.properties --force --dry-run", 0, "would fail");
     says(ann, "config end a.properties", 0, "ended");
-    says(ann, "config rollback a.properties --dry-run", 0, "would fail");
-    says(
-        ann,
-        "config rollback a.properties --keep-gray",
-        0,
-        "published version 1",
-    );
+    says(ann, "config rollback a.properties", 1, "name a version");
+    says(ann, "config rollback a.properties 1", 0, "published version 1");
     let id = proposes(ann, "config delete a.properties");
     says(bob, &format!("config proposal approve {id}"), 0, "and deleted");
 }

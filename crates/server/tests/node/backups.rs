@@ -44,7 +44,7 @@ fn a_new_cluster_with_the_same_settings_keeps_the_backup_of_the_lost_one_and_res
         "a --content one",
         "a --content gray --percent 5",
         "b --content two",
-        "a --content three --namespace dev",
+        "a --content three --namespace dev --new-namespace",
     ] {
         run(&lost, &format!("config set {what}"), true);
     }

@@ -43,8 +43,8 @@ fn an_import_replaces_only_versions_that_its_folder_has_had_and_leaves_the_basel
             }
         }
         let has_conflict = (0..2).any(|place| files[place] != agreed[place] && stored[place] != agreed[place]);
-        let is_futile = files == agreed && stored != files;
-        run(&node, IMPORT, !has_conflict && !is_futile);
+        let skips = (0..2).any(|place| files[place] == agreed[place] && stored[place] != files[place]);
+        run(&node, IMPORT, !has_conflict && !skips);
         assert_eq!(baseline(), exported_baseline);
         for (place, id) in ids.into_iter().enumerate() {
             if !has_conflict && files[place] != agreed[place] {
@@ -73,13 +73,13 @@ fn an_unedited_file_undoes_no_deletion_and_no_change_of_details() {
         &[
             ("config delete pay", true, ""),
             ("config set orders --content exported --type html", true, ""),
-            (IMPORT, false, "--revert goes back to the files"),
-            (&format!("{IMPORT} -o json"), false, "\"written\": false"),
-            (IMPORT, false, "pay: deleted in the cluster"),
+            (IMPORT, false, "--revert replaces them"),
+            (&format!("{IMPORT} -o json"), false, "\"effect\": \"skip\""),
+            (IMPORT, false, "pay: others have changed it"),
             (
                 "config import git --policy skip --dry-run",
                 true,
-                "its file creates it again",
+                "create    public/DEFAULT_GROUP/pay",
             ),
             (&format!("{IMPORT} --revert"), true, "1 created, 1 updated"),
         ],
@@ -87,15 +87,21 @@ fn an_unedited_file_undoes_no_deletion_and_no_change_of_details() {
 }
 
 #[test]
-fn an_export_of_the_same_versions_is_equal_and_overwrites_in_other_clusters_and_namespaces() {
+fn an_export_of_the_same_versions_is_equal_and_needs_revert_in_other_clusters_and_namespaces() {
     let (node, other) = (exported(), exported());
     let folder = node.data_dir().join("git");
     let before = fs::read(folder.join(".baseline")).unwrap();
     run(&node, "config export git", true);
     for (node, namespace) in [(&other, "public"), (&node, "test")] {
-        set(node, &format!("{namespace}/DEFAULT_GROUP/pay"), "own");
+        set(node, &format!("{namespace}/DEFAULT_GROUP/pay"), "own --new-namespace");
         let import = format!("config import {} --policy overwrite -n {namespace}", folder.display());
-        expect(node, &[(&import, true, "1 updated")]);
+        expect(
+            node,
+            &[
+                (&import, false, "conflict"),
+                (&format!("{import} --revert"), true, "1 updated"),
+            ],
+        );
     }
     assert_eq!(fs::read(folder.join(".baseline")).unwrap(), before);
 }
@@ -110,15 +116,16 @@ fn a_pipeline_imports_each_commit_and_undoes_no_rollback() {
     for content in ["first", "second", "exported", "first", "bad"] {
         import(content, true, "1 updated");
     }
-    expect(&node, &[("config rollback orders", true, "+first")]);
-    import("bad", false, "1 to skip");
+    run(&node, "config rollback orders", true);
+    import("bad", false, "1 skipped");
+    import("fixed", false, "conflict");
+    run(&node, "config export git --overwrite", true);
     import("fixed", true, "1 updated");
     set(&node, "orders", "rotated");
-    import("exported", false, "conflict");
+    import("exported", false, "1 skipped");
     import("both", false, "conflict");
     run(&node, "config set orders git/DEFAULT_GROUP/orders", true);
     import("both", true, "2 unchanged");
-    import("next", true, "1 updated");
     set(&node, "orders", "rotated");
     run(&node, "config export git", true);
     edit(&node, "orders", "merged");
@@ -137,41 +144,38 @@ fn an_unedited_file_undoes_neither_a_rollback_nor_the_import_of_another_folder()
         &node,
         &[
             ("config import other --policy overwrite", true, "1 updated"),
-            ("config rollback pay", true, "+exported"),
-            (IMPORT, false, "2 to skip"),
+            ("config rollback pay", true, "version 1"),
+            (IMPORT, false, "2 skipped"),
         ],
     );
 }
 
 #[test]
 fn the_namespace_of_a_context_moves_only_files_that_name_none() {
-    const UNCLEAR: &str = "the files are from the namespace public";
+    const OWN: &str = "using the namespace public, from which";
     let node = exported();
     run(&node, "config export all -A", true);
     run(&node, "config export one.zip", true);
-    run(&node, "config export of-a-release -A", true);
-    fs::remove_file(node.data_dir().join("of-a-release/.baseline")).unwrap();
-    fs::write(node.data_dir().join("all/public/DEFAULT_GROUP/pay"), "edited").unwrap();
+    run(&node, "config export without-baseline -A", true);
+    run(&node, "namespace create shop", true);
+    fs::remove_file(node.data_dir().join("without-baseline/.baseline")).unwrap();
     for (command, part) in [
         (&*format!("context add shop -n shop --server {}", node.http), ""),
         ("context use shop", ""),
+        ("config import all", "2 unchanged"),
+        ("config import git", OWN),
+        ("config import all/public", OWN),
+        ("config import without-baseline/public", OWN),
+        ("config import one.zip", OWN),
         (
-            "config import all --policy overwrite",
-            "update    public/DEFAULT_GROUP/pay",
+            "config import git --context shop --policy add-keys --dry-run",
+            "create    shop/",
         ),
         (
             "config import all -n shop --dry-run",
             "create    shop/DEFAULT_GROUP/pay",
         ),
-        ("config import git --dry-run", UNCLEAR),
-        ("config import all/public --dry-run", UNCLEAR),
-        ("config import of-a-release/public --dry-run", UNCLEAR),
-        ("config import git --context shop", "create    shop/DEFAULT_GROUP/pay"),
-        ("config import one.zip", "2 unchanged"),
-        ("config set pay --content own", ""),
-        ("config export both -A", ""),
-        ("config import both/public -n shop --policy overwrite", "1 updated"),
-        ("config import both --policy skip", "1 skipped"),
+        ("config import all/public -n shop", "2 created"),
     ] {
         let mut muster = muster();
         muster.args(command.split(' ')).current_dir(node.data_dir());
@@ -186,7 +190,7 @@ fn the_namespace_of_a_context_moves_only_files_that_name_none() {
             output.status.success() && printed.contains(part),
             "{command}: {printed}"
         );
-        assert_eq!(printed.contains(UNCLEAR), part == UNCLEAR, "{command}: {printed}");
+        assert_eq!(printed.contains(OWN), part == OWN, "{command}: {printed}");
     }
 }
 
@@ -198,14 +202,15 @@ fn an_unedited_export_is_replaced_although_the_history_has_dropped_its_contents(
     run(&node, "config export old", true);
     fs::remove_file(node.data_dir().join("old/.baseline")).unwrap();
     let zip = fs::read(node.data_dir().join("nightly.zip")).unwrap();
+    let stamp = "muster export 2  public".len() + 32 + 2;
     fs::write(
         node.data_dir().join("old.zip"),
-        [&zip[..zip.len() - 50], &[0, 0]].concat(),
+        [&zip[..zip.len() - stamp], &[0, 0]].concat(),
     )
     .unwrap();
     fs::write(
         node.data_dir().join("edited.zip"),
-        [&zip[..zip.len() - 50], &[1, 0, b'x']].concat(),
+        [&zip[..zip.len() - stamp], &[1, 0, b'x']].concat(),
     )
     .unwrap();
     for letter in ["a", "b", "c"] {
@@ -236,8 +241,12 @@ fn a_mask_replaces_a_secret_only_on_request() {
     expect(
         &node,
         &[
-            ("config import git -n empty", true, "line 2 has the mask"),
-            ("config set orders git/DEFAULT_GROUP/pay", true, "line 2 has the mask"),
+            (
+                "config import git -n empty --new-namespace",
+                false,
+                "line 2 has the mask",
+            ),
+            ("config set orders git/DEFAULT_GROUP/pay", false, "line 2 has the mask"),
             (IMPORT, false, "line 2 has the mask"),
             (
                 "config set pay git/DEFAULT_GROUP/pay --no-check",
@@ -256,24 +265,6 @@ fn a_mask_replaces_a_secret_only_on_request() {
 }
 
 #[test]
-fn a_copy_of_stored_stars_is_imported_with_a_warning() {
-    let node = exported();
-    set(&node, "pay", "password=****** --allow-mask");
-    run(&node, "config export copy.zip", true);
-    fs::write(node.data_dir().join("copy.jsonl"), run(&node, "export", true)).unwrap();
-    for import in ["config import copy.zip --policy overwrite", "import copy.jsonl"] {
-        set(&node, "pay", "password=real");
-        expect(
-            &node,
-            &[
-                (import, true, "line 1 has the mask"),
-                ("config get pay", true, "******"),
-            ],
-        );
-    }
-}
-
-#[test]
 fn neither_a_subfolder_nor_other_line_endings_revert_a_change() {
     let node = exported();
     set(&node, "pay", "a\nb");
@@ -281,14 +272,20 @@ fn neither_a_subfolder_nor_other_line_endings_revert_a_change() {
     set(&node, "pay", "rotated");
     expect(
         &node,
-        &[("config import git/DEFAULT_GROUP --policy overwrite", false, "1 to skip")],
+        &[("config import git/DEFAULT_GROUP --policy overwrite", false, "1 skipped")],
     );
     edit(&node, "pay", "a\r\nb");
-    expect(&node, &[(IMPORT, false, "1 to skip")]);
+    expect(&node, &[(IMPORT, false, "1 skipped")]);
     edit(&node, "orders", "c\nd");
-    run(&node, IMPORT, true);
+    expect(&node, &[(IMPORT, false, "1 updated")]);
     edit(&node, "orders", "c\r\nd");
-    expect(&node, &[(IMPORT, true, "0 updated")]);
+    expect(&node, &[(IMPORT, false, "0 updated")]);
     fs::remove_file(node.data_dir().join("git/.baseline")).unwrap();
-    expect(&node, &[(IMPORT, true, "git has no .baseline")]);
+    expect(
+        &node,
+        &[
+            (IMPORT, false, "conflict"),
+            (&format!("{IMPORT} --revert"), true, "2 updated"),
+        ],
+    );
 }

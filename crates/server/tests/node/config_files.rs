@@ -81,7 +81,9 @@ fn a_watcher_counts_as_having_a_version_only_when_its_command_has_accepted_the_f
     fs::write(&out, "0").unwrap();
     fs::set_permissions(&out, fs::Permissions::from_mode(0o640)).unwrap();
     assert!(config(&node, "set a --content 1").0);
-    let watcher = Watcher::start(&node, folder.path(), &[]);
+    Watcher::start(&node, folder.path(), &[]).says("has never had its content");
+    assert_eq!(read("out"), "0");
+    let watcher = Watcher::start(&node, folder.path(), &["--overwrite"]);
     watcher.says("is written to");
 
     let (is_done, printed) = config(&node, "set a --content 2 --wait");
@@ -109,6 +111,7 @@ fn a_watcher_counts_as_having_a_version_only_when_its_command_has_accepted_the_f
 fn a_file_gets_its_previous_content_back_if_the_command_refuses_the_new_one() {
     let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
     fs::write(folder.path().join("out"), "good").unwrap();
+    assert!(config(&node, "set a --content good").0);
     assert!(config(&node, "set a --content bad").0);
     let watcher = Watcher::start(&node, folder.path(), &[]);
     watcher.says("keeps its previous content");
@@ -138,6 +141,7 @@ fn a_watcher_trusts_neither_the_file_that_it_finds_nor_one_that_was_edited() {
 fn a_watcher_that_is_stopped_during_its_command_leaves_no_refused_content() {
     let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
     fs::write(folder.path().join("out"), "good").unwrap();
+    assert!(config(&node, "set a --content good").0);
     assert!(config(&node, "set a --content bad").0);
     let mut watcher = Watcher::with_command("kill $PPID; sleep 0.3; false", &node, folder.path(), &[]);
     assert!(watcher.child.wait().unwrap().success());
@@ -193,6 +197,7 @@ fn a_watcher_that_is_killed_during_its_command_gets_the_accepted_content_back() 
     let (node, folder) = (Process::start(&[]), tempfile::tempdir().unwrap());
     let read = || fs::read_to_string(folder.path().join("out")).unwrap();
     fs::write(folder.path().join("out"), "good").unwrap();
+    assert!(config(&node, "set a --content good").0);
     assert!(config(&node, "set a --content bad").0);
     let mut killed = Watcher::with_command("kill -9 $PPID", &node, folder.path(), &[]);
     assert!(!killed.child.wait().unwrap().success());

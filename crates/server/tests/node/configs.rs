@@ -33,7 +33,7 @@ fn a_configuration_is_checked_changed_rolled_out_and_restored() {
             (
                 "config set a.toml --content pwd='2' --wait",
                 true,
-                "-pwd='******'\n+pwd='******'",
+                "lines: 1 added, 1 removed",
             ),
             (
                 "config set a.toml --content pwd='3' --if-version 1",
@@ -88,7 +88,7 @@ fn an_import_writes_all_or_nothing_and_a_second_one_changes_nothing() {
             ("config set G/b --content other", true, "published"),
             ("config import dump.sql", false, "conflict  public/G/b"),
             (
-                "config import dump.sql --policy overwrite --dry-run",
+                "config import dump.sql --policy overwrite --dry-run --show-secrets",
                 true,
                 "-other\n+2",
             ),
@@ -119,13 +119,17 @@ fn an_import_into_a_namespace_replaces_nothing_in_others_unasked() {
     let dump = "INSERT INTO config_info (data_id, group_id, tenant_id, content)\n\
                 VALUES ('a','G','public','dumped'), ('a','G','prod','dumped');";
     fs::write(node.data_dir().join("dump.sql"), dump).unwrap();
-    let import = "config import dump.sql --namespace trial --policy overwrite";
+    let import = "config import dump.sql --namespace trial --new-namespace --policy overwrite";
     expect(
         &node,
         &[
             ("config set G/a --content live", true, "published"),
-            ("config set G/a --content live --namespace prod", true, "published"),
-            (import, false, "in other namespaces: prod;"),
+            (
+                "config set G/a --content live --namespace prod --new-namespace",
+                true,
+                "published",
+            ),
+            (import, false, "prod/G/a: the source would also replace this"),
             ("config get G/a --namespace prod", true, "live"),
             ("config get G/a --namespace trial", false, "there is no configuration"),
             (&format!("{import} --all-namespaces"), true, "1 created, 1 updated"),
@@ -136,14 +140,18 @@ fn an_import_into_a_namespace_replaces_nothing_in_others_unasked() {
                 true,
                 "rollout",
             ),
-            (&format!("{import} --end-gray"), false, "in other namespaces: prod;"),
+            (
+                &format!("{import} --end-gray"),
+                false,
+                "prod/G/a: the source would also replace this",
+            ),
             ("config end G/a --namespace prod", true, ""),
         ],
     );
 }
 
 #[test]
-fn the_import_of_an_export_names_what_it_replaces_and_the_line_that_it_cannot_write() {
+fn the_import_of_an_export_replaces_only_on_request_and_writes_all_or_nothing() {
     let node = Process::start(&[]);
     for id in ["a", "b", "c"] {
         run(&node, &format!("config set {id} --content monday-{id}"), true);
@@ -151,18 +159,44 @@ fn the_import_of_an_export_names_what_it_replaces_and_the_line_that_it_cannot_wr
     let export = run(&node, "export", true);
     fs::write(node.data_dir().join("export"), &export).unwrap();
     fs::write(node.data_dir().join("blank"), export.replace("monday-b", "")).unwrap();
+    fs::write(node.data_dir().join("cut"), export.replace("{\"type\":\"end\"}\n", "")).unwrap();
     let number = export.lines().position(|line| line.contains("monday-b")).unwrap() + 1;
     expect(
         &node,
         &[
             ("config set a --content friday", true, "published"),
             ("config set c --content gray --percent 10", true, "rollout"),
-            ("import export --dry-run", true, "would replace public/DEFAULT_GROUP/a"),
-            ("import export", true, "replaced public/DEFAULT_GROUP/a"),
-            ("import export", true, "do not get public/DEFAULT_GROUP/c"),
-            ("config rollback a", true, "+friday"),
-            ("import blank", false, &format!("--from-line {number}")),
-            ("config get a", true, "monday-a"),
+            ("import export", false, "public/DEFAULT_GROUP/a differs"),
+            ("import export --policy skip", true, "skipped 1 line"),
+            ("config get a", true, "friday"),
+            ("import cut --policy overwrite", false, "the last line is missing"),
+            (
+                "import export --policy overwrite --dry-run",
+                true,
+                "would replace public/DEFAULT_GROUP/a",
+            ),
+            (
+                "import export --policy overwrite",
+                true,
+                "replaced public/DEFAULT_GROUP/a",
+            ),
+            (
+                "import export --end-gray --dry-run",
+                true,
+                "would end the gray version rollout",
+            ),
+            ("config rollback a 2 --show-secrets", true, "+friday"),
+            (
+                "import blank --policy overwrite",
+                false,
+                "DEFAULT_GROUP/b: the content is blank",
+            ),
+            ("config get a", true, "friday"),
+            (
+                &format!("import blank --from-line {}", number + 1),
+                true,
+                "1 configuration",
+            ),
         ],
     );
 }
@@ -212,11 +246,7 @@ fn an_import_replaces_more_than_the_history_keeps_only_if_asked() {
         &node,
         &[
             ("config import 1", true, "20 created"),
-            (
-                "config import 2 --policy overwrite",
-                false,
-                "more than the history keeps",
-            ),
+            ("config import 2 --policy overwrite", false, "--exceed-history"),
             (
                 "config import 2 --policy overwrite --exceed-history",
                 true,
@@ -235,8 +265,11 @@ fn an_id_that_is_no_longer_accepted_is_left_out_of_an_import() {
     let export = export.replace(line, &format!("{dots}\n{line}"));
     fs::write(node.data_dir().join("export"), export).unwrap();
     for (command, result) in [
-        ("import export --dry-run", "configurations: 1 would be added"),
-        ("import export", "1 configuration\n"),
+        (
+            "import export --dry-run --skip-unreadable",
+            "configurations: 1 would be added",
+        ),
+        ("import export --skip-unreadable", "1 configuration\n"),
     ] {
         let printed = run(&node, command, true);
         assert!(printed.contains("left out") && printed.contains(result), "{printed}");
@@ -276,17 +309,21 @@ fn a_promotion_merges_or_shows_the_conflict_and_the_history_says_what_happened()
                 true,
                 "`muster config end DEFAULT_GROUP/a rollout",
             ),
-            ("config promote a", true, " pool=99\n-wait=1\n+wait=2\nmerged"),
+            (
+                "config promote a --show-secrets",
+                true,
+                " pool=99\n-wait=1\n+wait=2\nmerged",
+            ),
             ("config set a --content pool=1\nwait=2 --percent 10", true, "gray"),
             ("config set a --content pool=2\nwait=2", true, "published"),
             (
-                "config promote a",
+                "config promote a --show-secrets",
                 false,
                 "the gray version since version 5:\n@@ -1,2 +1,2 @@\n-pool=99\n+pool=1",
             ),
             ("config get a", true, "pool=2"),
-            ("config promote a --force", true, "-pool=2\n+pool=1"),
-            ("config rollback a 3 --note too-slow", true, "+pool=99"),
+            ("config promote a --force --show-secrets", true, "-pool=2\n+pool=1"),
+            ("config rollback a 3 --note too-slow --show-secrets", true, "+pool=99"),
             ("config delete a --note unused", true, "deleted"),
             ("config set a --content x --note two\nlines", false, "one line"),
         ],
@@ -318,14 +355,14 @@ async fn a_wait_fails_while_a_client_keeps_a_gray_version() {
                 true,
                 "1 the content of rollout",
             ),
-            ("config rollback a 1 --wait", false, "0 of 1 clients have it"),
+            ("config rollback a 1 --wait", false, "no client would get this"),
             (
-                "config rollback a 1",
+                "config rollback a 1 --keep-gray",
                 true,
                 "rollout (100 %) do not get it (1 of 1: 127.0.0.1",
             ),
             (
-                "config set a --content good --dry-run",
+                "config set a --content good --dry-run --keep-gray",
                 true,
                 "rollout (100 %) do not get",
             ),
@@ -336,7 +373,7 @@ async fn a_wait_fails_while_a_client_keeps_a_gray_version() {
             ),
             ("config set b --content good", true, "published"),
             ("config export git a", true, "exported"),
-            ("config import git", true, "rollout (100 %) do not get"),
+            ("config import git", true, "1 unchanged"),
             (
                 "config set a --content beta --beta 127.0.0.1 --wait",
                 true,
@@ -406,7 +443,7 @@ fn a_rollback_undoes_the_last_change_for_the_clients_that_got_it() {
             ("config rollback a 3 --to-all", true, "rollout (5 %) ends"),
             ("config get a", true, "canary"),
             ("config set a --content bad --percent 10", true, "published"),
-            ("config rollback a", true, "-bad\n+canary"),
+            ("config rollback a --show-secrets", true, "-bad\n+canary"),
             ("config end a", false, "no gray version"),
             ("config get a", true, "canary"),
         ],
@@ -459,7 +496,7 @@ fn neither_a_restore_nor_muster_import_replaces_more_than_the_history_keeps_unas
             ),
             ("snapshot restore backup --overwrite", false, "--exceed-history"),
             ("config get 0", true, "222"),
-            ("import export", false, "--exceed-history"),
+            ("import export --policy overwrite", false, "--exceed-history"),
             ("config get 9", true, "222"),
             ("snapshot restore backup --overwrite --exceed-history", true, "restored"),
             ("config get 9", true, "111"),
@@ -481,7 +518,7 @@ fn a_rollback_ends_no_gray_version_that_it_is_to_keep_and_deletes_only_on_reques
             ("config status a", true, "tag_t"),
             ("config delete a", true, ""),
             ("config set a --content again", true, ""),
-            ("config rollback a", true, "-again\n+good"),
+            ("config rollback a --show-secrets", true, "-again\n+good"),
             ("config rollback a --delete", false, "nothing is changed"),
             ("config get a", true, "good"),
             ("config delete a", true, ""),
@@ -500,11 +537,13 @@ fn a_rollback_after_a_deletion_undoes_something_or_fails() {
             ("config set a --content same", true, ""),
             ("config delete a", true, ""),
             ("config set a --content same", true, ""),
-            ("config rollback a", false, "--delete"),
+            ("config rollback a", false, "name a version"),
             ("config delete a", true, ""),
-            ("config rollback a", true, "+same"),
-            ("config rollback a", true, "get nothing"),
-            ("config get a", false, "there is no configuration"),
+            ("config rollback a", false, "name a version"),
+            ("config rollback a 3 --show-secrets", true, "+same"),
+            ("config rollback a", false, "name a version"),
+            ("config rollback a --delete", false, "name a version"),
+            ("config get a", true, "same"),
         ],
     );
 }
@@ -518,16 +557,20 @@ fn a_promotion_shows_its_result_first_and_takes_only_the_version_that_was_shown(
             ("config set a --content pool=10\nwait=2 --percent 10", true, ""),
             ("config set a --content pool=99\nwait=1", true, ""),
             (
-                "config promote a --dry-run",
+                "config promote a --dry-run --show-secrets",
                 true,
                 " pool=99\n-wait=1\n+wait=2\ndry run: nothing is published; --if-version 2",
             ),
             ("config set a --content pool=0\nwait=2 --percent 10", true, ""),
             ("config promote a --if-version 2 --force", false, "has version 4, not 2"),
             ("config promote a --dry-run", false, "conflicting changes"),
-            ("config promote a --dry-run --force", true, "+pool=0"),
+            ("config promote a --dry-run --force --show-secrets", true, "+pool=0"),
             ("config get a", true, "pool=99\nwait=1"),
-            ("config promote a --if-version 4 --force", true, "+pool=0"),
+            (
+                "config promote a --if-version 4 --force --show-secrets",
+                true,
+                "+pool=0",
+            ),
         ],
     );
 }

@@ -131,7 +131,7 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
             &format!("whoami --server {b} --context ann"),
             true,
             "anonymous",
-            "replaces the servers and the login",
+            "is not in the context ann",
         ),
         ("whoami --context nope", false, "", "there is no context \"nope\", only"),
         ("context set -n public", true, "namespace public", ""),
@@ -169,7 +169,7 @@ fn commands_follow_the_login_and_the_context_unless_they_name_a_server() {
 }
 
 #[test]
-fn a_typed_context_beats_the_variables_and_a_write_warns_of_two_clusters() {
+fn a_typed_context_beats_the_variables_and_a_write_to_two_clusters_is_refused() {
     let (prod, test) = (Process::start(&[]), Process::start(&[]));
     let mut user = User::at(&prod.http);
     user.expect(&[
@@ -185,15 +185,16 @@ fn a_typed_context_beats_the_variables_and_a_write_warns_of_two_clusters() {
         ("config delete a --context test", true, "", "context test"),
         (
             &format!("config --server {} set b --content b --context test", prod.http),
-            true,
-            "published",
-            "name only one cluster",
+            false,
+            "",
+            "name only one of them",
         ),
+        ("config get b", false, "", "no configuration"),
         ("config get a", true, "live", ""),
         ("whoami", true, "cluster: MUSTER_SERVER", ""),
     ]);
     user.variables.push(("MUSTER_CONTEXT", "test".to_owned()));
-    user.expect(&[("config delete b", true, "deleted", "name only one cluster")]);
+    user.expect(&[("config delete a", false, "", "name only one of them")]);
     user.variables = vec![("MUSTER_CONTEXT", "prod".to_owned())];
     user.expect(&[
         (
@@ -362,7 +363,7 @@ fn a_wrong_port_or_path_is_named() {
 }
 
 #[test]
-fn a_display_name_or_a_typo_of_a_namespace_is_named_and_scripts_still_fill_new_namespaces() {
+fn a_display_name_or_a_typo_of_a_namespace_is_named_and_needs_an_option_for_a_write() {
     let node = Process::start(&[]);
     let user = User::at(&node.http);
     let is_name = "is the name of the namespace with the id 7f3a";
@@ -373,12 +374,18 @@ fn a_display_name_or_a_typo_of_a_namespace_is_named_and_scripts_still_fill_new_n
         ("config set a --content 1 -n prod", true, "published prod/", ""),
         ("service list -n dev", true, "SERVICE", is_name),
         ("config get a -n Pr.od", false, "", "with the id prod"),
-        ("config clone -n prod --to-namespace dev --dry-run", true, "", is_name),
+        ("config clone -n prod --to-namespace dev", false, "", is_name),
         (
             "config set b --content 1 -n prdo",
+            false,
+            "",
+            "there is no namespace prdo; did you mean prod,",
+        ),
+        (
+            "config set b --content 1 -n prdo --new-namespace",
             true,
             "published prdo/",
-            "there is no namespace prdo; did you mean prod,",
+            "",
         ),
         ("config set b --content 2 -n prdo", true, "published prdo/", ""),
         (

@@ -66,7 +66,7 @@ impl Desk {
 
     fn set(&self, name: &str, content: &str) {
         fs::write(self.home.path().join("content"), content).unwrap();
-        self.run(&format!("config set {name} content"), 0);
+        self.run(&format!("config set {name} content --new-namespace"), 0);
     }
 
     fn get(&self, name: &str) -> String {
@@ -77,7 +77,7 @@ impl Desk {
 #[test]
 fn a_new_key_is_added_once_and_the_target_keeps_its_own() {
     let desk = Desk::with("url: test\npool: 5\n", "url: prod\na.b: 1\na.bc: 2\n");
-    desk.says(&format!("{ADD} --dry-run"), 0, "+pool: 5");
+    desk.says(&format!("{ADD} --dry-run"), 0, "+pool");
     desk.says(ADD, 1, "add --yes");
     desk.says(&format!("{ADD} --yes"), 0, "0 created, 1 updated");
     assert_eq!(desk.get("prod/G/a.yaml"), "url: prod\npool: 5\na.b: 1\na.bc: 2\n");
@@ -123,7 +123,7 @@ fn a_new_secret_stops_the_run_until_an_option_names_it_and_is_never_shown() {
 fn an_edit_after_the_preview_survives_and_the_command_fails() {
     // The preview is longer than a pipe, so the command waits in the middle of it.
     let desk = Desk::with(&format!("long: {}\n", "x".repeat(200_000)), "url: prod\n");
-    let mut command = desk.command(&format!("{ADD} --yes"));
+    let mut command = desk.command(&format!("{ADD} --yes --show-secrets"));
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     child.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
     desk.set("prod/G/a.yaml", "url: edited\n");
@@ -156,7 +156,7 @@ fn forty_files_reach_another_cluster_by_context_and_by_zip_or_none_does() {
         ("zipped", "config import test.zip --context prod -n zipped"),
     ] {
         let there = format!("--context prod -n {namespace}");
-        desk.run(&format!("config import prod {there}"), 0);
+        desk.run(&format!("config import prod {there} --new-namespace"), 0);
         desk.says(
             &format!("{command} --policy add-keys --yes"),
             1,
@@ -238,8 +238,8 @@ fn a_file_that_the_login_may_not_read_is_neither_missing_nor_replaced() {
     for command in [
         "user first-admin",
         "login nacos",
-        "config set test/G/a.properties --content a=1",
-        "config set prod/G/a.properties --content b=1",
+        "config set test/G/a.properties --content a=1 --new-namespace",
+        "config set prod/G/a.properties --content b=1 --new-namespace",
         "config set prod/G/open --content 1",
         "config set test/G/a-prod.properties --content b=2",
         "user create ann",
@@ -273,11 +273,7 @@ fn a_slip_in_the_options_changes_nothing() {
     let clone = "config clone -n test --policy add-keys --yes";
     for (options, code, said) in [
         ("--to-namespace test --remove password", 1, "both source and target"),
-        (
-            "--to-namespace prdo --take password",
-            1,
-            "the target has no namespace prdo",
-        ),
+        ("--to-namespace prdo --take password", 1, "there is no namespace prdo"),
         (
             "--to-namespace prod --leave test/G/b.yaml/*",
             1,
@@ -430,7 +426,7 @@ fn a_pattern_names_a_pair_by_either_file() {
     desk.set("prod/G/job-prod.yml", "b: 1\n");
     for pattern in ["job-dev.yml", "job-prod.yml", "*-prod.yml"] {
         desk.says(&format!("{COMPARE} {pattern} {PAIR} --check"), 2, "missing  a");
-        desk.says(&format!("{ADD} {pattern} {PAIR} --dry-run"), 0, "+a: 1");
+        desk.says(&format!("{ADD} {pattern} {PAIR} --dry-run"), 0, "+a");
     }
 }
 

@@ -3,6 +3,7 @@
 mod access;
 mod approval;
 mod backups;
+mod cautions;
 mod commands;
 mod config_exports;
 mod config_files;

@@ -125,7 +125,8 @@ fn an_exported_folder_keeps_relaxed_namespaces_and_an_import_without_the_setting
     for namespace in namespaces {
         run(&relaxed, &["config", "get", "G/a", "--namespace", namespace], true);
     }
-    let report = run(&plain, &["config", "import", &folder], true);
+    assert!(run(&plain, &["config", "import", &folder], false).contains("--skip-unreadable"));
+    let report = run(&plain, &["config", "import", &folder, "--skip-unreadable"], true);
     assert!(report.contains("1 created") && report.contains(SETTING), "{report}");
 }
 

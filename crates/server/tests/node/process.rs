@@ -121,7 +121,7 @@ impl Process {
         let mut stream = TcpStream::connect(&self.http).unwrap();
         write!(
             stream,
-            "{method} {target} HTTP/1.1\r\nHost: muster\r\nContent-Length: {}\r\nConnection: close\r\n{headers}\r\n{body}",
+            "{method} {target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\nConnection: close\r\n{headers}\r\n{body}",
             body.len()
         )
         .unwrap();

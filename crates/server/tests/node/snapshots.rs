@@ -31,10 +31,10 @@ fn a_restore_replaces_a_configuration_only_if_asked_and_keeps_it_in_the_history(
             ("config history a", true, "restored from a snapshot"),
             ("snapshot diff backup", true, "the cluster has everything"),
             ("config end a", true, ""),
-            ("config rollback a 2", true, "+friday"),
+            ("config rollback a 2 --show-secrets", true, "+friday"),
             ("config delete a", true, "deleted"),
             ("snapshot restore backup --only-missing", true, "and 1 configuration or"),
-            ("config rollback a 2", true, "+friday"),
+            ("config rollback a 2 --show-secrets", true, "+friday"),
         ],
     );
 }

@@ -1,6 +1,8 @@
 //! Configurations: what the command line needs beyond Nacos's routes.
 
 mod extract;
+mod options;
+mod plans;
 mod proposals;
 mod protections;
 mod reads;
@@ -22,6 +24,7 @@ const VERDICT: &str = "/v3/admin/muster/config/verdict";
 pub(crate) fn routes() -> Routes<Admin> {
     direct_routes()
         .merge(proposing_routes())
+        .merge(plan_routes())
         .merge(proposals::routes())
         .merge(protections::routes())
         .meet_protections(|it| it.verb != Verb::Get || it.path == VERDICT)
@@ -73,6 +76,7 @@ fn direct_routes() -> Routes<Admin> {
                 )
                 .reads(BodyKind::Bytes)
                 .body_up_to(BODY_BYTES)
+                .budgeted(Work::Edit)
                 .fails_with(&[409, 504]),
         )
         .route(
@@ -155,6 +159,62 @@ fn direct_routes() -> Routes<Admin> {
         )
 }
 
+fn plan_routes() -> Routes<Admin> {
+    Routes::new()
+        .route(
+            Endpoint::post("/v3/admin/muster/configs/plan", WRITE, plans::change::<false, false>)
+                .named(
+                    "admin_configs_plan",
+                    "Says what the change in the body would do, and what speaks against it",
+                )
+                .reads(BodyKind::Bytes)
+                .body_up_to(BODY_BYTES)
+                .within(IMPORT_WAIT)
+                .fails_with(&[404, 409, 504]),
+        )
+        .route(
+            Endpoint::post("/v3/admin/muster/configs/apply", WRITE, plans::change::<false, true>)
+                .named(
+                    "admin_configs_apply",
+                    "Makes the change in the body, if it is still as planned",
+                )
+                .reads(BodyKind::Bytes)
+                .body_up_to(BODY_BYTES)
+                .within(IMPORT_WAIT)
+                .fails_with(&[404, 409, 504]),
+        )
+        .route(
+            Endpoint::post(
+                "/v3/admin/muster/proposed/configs/plan",
+                READ,
+                plans::change::<true, false>,
+            )
+            .named(
+                "admin_propose_plan",
+                "Says what a proposal of the change in the body would contain",
+            )
+            .reads(BodyKind::Bytes)
+            .body_up_to(BODY_BYTES)
+            .within(IMPORT_WAIT)
+            .fails_with(&[404, 409, 504]),
+        )
+        .route(
+            Endpoint::post(
+                "/v3/admin/muster/proposed/configs/apply",
+                READ,
+                plans::change::<true, true>,
+            )
+            .named(
+                "admin_propose_apply",
+                "Proposes the change in the body, if it is still as planned",
+            )
+            .reads(BodyKind::Bytes)
+            .body_up_to(BODY_BYTES)
+            .within(IMPORT_WAIT)
+            .fails_with(&[404, 409, 504]),
+        )
+}
+
 /// These are routes of their own, because a proposal needs only the permission to read.
 fn proposing_routes() -> Routes<Admin> {
     Routes::new()
@@ -166,6 +226,7 @@ fn proposing_routes() -> Routes<Admin> {
                 )
                 .reads(BodyKind::Bytes)
                 .body_up_to(BODY_BYTES)
+                .budgeted(Work::Edit)
                 .fails_with(&[409, 504]),
         )
         .route(

@@ -83,9 +83,8 @@ async fn list(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Params(Listing { ended }): Params<Listing>,
-    Params(freshness): Params<Freshness>,
+    _: Params<Freshness>,
 ) -> Result<Json<answers::ProposalList>, Failure> {
-    freshness.catch_up(&admin.naming, &caller).await?;
     let mut proposals = admin.configs.proposals(&caller)?;
     proposals.retain(|it| ended || it.state.end().is_none());
     let mut answer = answers::ProposalList::default();
@@ -97,9 +96,8 @@ async fn show(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Params(id): Params<Id>,
-    Params(freshness): Params<Freshness>,
+    _: Params<Freshness>,
 ) -> Result<Json<answers::ProposalDetail>, Failure> {
-    freshness.catch_up(&admin.naming, &caller).await?;
     let (proposal, changes) = admin.configs.proposal(&caller, &id.proposal)?;
     let mut answer = answers::ProposalDetail::default();
     answer.proposal = proposal_of(proposal);

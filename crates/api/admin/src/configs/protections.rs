@@ -65,9 +65,8 @@ struct Protect {
 async fn list(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
-    Params(freshness): Params<Freshness>,
+    _: Params<Freshness>,
 ) -> Result<Json<answers::ProtectionList>, Failure> {
-    freshness.catch_up(&admin.naming, &caller).await?;
     let protections = admin.configs.protections(&caller)?;
     let mut answer = answers::ProtectionList::default();
     answer.protections = protections.into_iter().map(|it| admin.protection_row(it)).collect();

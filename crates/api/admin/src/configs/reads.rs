@@ -53,6 +53,8 @@ pub(crate) struct Filter {
     count: Option<usize>,
     /// also return the contents; the page then ends after about 4 MiB
     contents: bool,
+    /// also list the configurations that have only gray versions, each with the first of these
+    gray_only: bool,
 }
 
 pub(crate) async fn list(
@@ -67,6 +69,7 @@ pub(crate) async fn list(
         content: filter.content.unwrap_or_default(),
         app: filter.app_name.unwrap_or_default(),
         tags: filter.tags.unwrap_or_default(),
+        with_gray_only: filter.gray_only,
         ..Search::all(v1::namespace(&form)?)
     };
     if search.group.chars().count() > GROUP_CHARS_MAX {
@@ -95,6 +98,12 @@ pub(crate) async fn counts(State(admin): State<Arc<Admin>>, caller: Caller) -> R
     let counts = admin.configs.namespaces(&caller).into_iter();
     Ok(Json(ConfigCounts {
         namespaces: counts.map(|(id, count)| (id.to_string(), count as u64)).collect(),
+        in_history: admin
+            .configs
+            .namespaces_in_history(&caller)
+            .iter()
+            .map(ToString::to_string)
+            .collect(),
     }))
 }
 
@@ -102,7 +111,7 @@ pub(crate) async fn limits(State(admin): State<Arc<Admin>>) -> Result<Json<Confi
     let (own, mut limits) = (admin.configs.limits(), ConfigLimits::default());
     limits.content_bytes_max = own.content_bytes_max as u64;
     limits.history_bytes_max = own.history_bytes_max as u64;
-    limits.history_room = admin.configs.history_room();
+    limits.history_room = admin.configs.history_room("");
     limits.relaxed_names = own.relaxed_names;
     limits.level_allows_relaxed_names = true;
     limits.cluster = admin.configs.cluster_id();
@@ -113,9 +122,8 @@ pub(crate) async fn served(
     State(admin): State<Arc<Admin>>,
     caller: Caller,
     Key(key): Key,
-    Params(freshness): Params<Freshness>,
+    _: Params<Freshness>,
 ) -> Result<Json<ServedConfig>, Failure> {
-    freshness.catch_up(&admin.naming, &caller).await?;
     let (store, version) = (&admin.configs, |entry: &Entry| version_of(&key, entry, true));
     Ok(Json(ServedConfig {
         main: store.query(&caller, &key)?.as_ref().map(version),
@@ -155,6 +163,7 @@ pub(crate) async fn history(
     };
     Ok(Json(ConfigHistory {
         is_kept: true,
+        has_dropped_versions: Store::has_dropped_versions(&versions),
         writes: versions.iter().map(write).collect(),
     }))
 }
@@ -249,7 +258,7 @@ pub(super) fn release_of(gray: &Gray) -> GrayRelease {
     }
 }
 
-fn version_of(key: &ConfigKey, entry: &Entry, with_content: bool) -> ConfigVersion {
+pub(super) fn version_of(key: &ConfigKey, entry: &Entry, with_content: bool) -> ConfigVersion {
     let detail = |text: &String| Some(text.clone());
     ConfigVersion {
         group: key.group.to_string(),

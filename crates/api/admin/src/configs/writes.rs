@@ -1,25 +1,26 @@
 //! Publishing, rollback, gray releases and imports. Each handler has a second route, on which it `PROPOSES` its write.
 
 use super::extract::{Key, parse_body, parse_key};
+use super::options::{NewContent, Note, Publishing, is_previous_release};
 use super::reads::{Number, release_of};
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
-use hyper::header::{HeaderMap, USER_AGENT};
+use hyper::header::HeaderMap;
 use muster_admin_model::approval::ProtectionVerdict;
 use muster_admin_model::configs::{
     BATCH_MAX, ConfigOutcome, ConfigPublication, ConfigValue, ImportEffect, ImportPolicy, ImportReport, ImportStep,
     PromotionPlan,
 };
 use muster_config::{
-    Effect, Expect, Gray, Policy, Publication, ROLLOUT, RollbackTarget, Rule, Step, Store, WriteMode, WriteOptions,
+    Effect, Expect, Gray, Import, Intent, Policy, Promotion, Publication, ROLLOUT, RollbackTarget, Rule, Step, Store,
+    WriteMode, WriteOptions,
 };
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
-use muster_model::{ConfigKey, Release, Resource};
+use muster_model::{ConfigKey, Consent, Resource};
 use muster_wire::Refusal;
-use muster_wire::releases::release_of_sdk;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
@@ -44,73 +45,17 @@ async fn published(store: &Store, caller: &Caller, publication: Publication) -> 
     Ok(Json(response))
 }
 
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default)]
-pub(crate) struct Note {
-    /// one line for the history, 256 characters at most
-    note: String,
-    /// write in spite of protections; needs an administrator and a note
-    emergency: bool,
-}
-
-impl Note {
-    async fn store<const PROPOSES: bool>(
-        self,
-        admin: &Admin,
-        caller: &mut Caller,
-        options: impl Into<WriteOptions>,
-    ) -> Result<Store, Failure> {
-        let Self { note, emergency } = self;
-        let mode = match (PROPOSES, emergency) {
-            (false, false) => WriteMode::Publish,
-            (false, true) => WriteMode::Emergency,
-            (true, false) => WriteMode::Propose,
-            (true, true) => return Err(Refusal::Text("a proposal cannot be an emergency".to_owned()).into()),
-        };
-        // The store refuses all but administrators.
-        if emergency && admin.configs.has_protections() {
-            caller.identify_sender(&admin.auth).await?;
-        }
-        Ok(admin.configs.with_options(WriteOptions {
-            mode,
-            note,
-            ..options.into()
-        })?)
-    }
-}
-
-#[derive(Default, Deserialize, JsonSchema)]
-#[serde(default, rename_all = "camelCase")]
-pub(crate) struct Consent {
-    /// also end the gray versions whose clients would not get it
-    end_gray: bool,
-    /// allow plain text to replace a cipher text
-    plain_text: bool,
-}
-
-impl From<Consent> for WriteOptions {
-    fn from(consent: Consent) -> Self {
-        Self {
-            ends_grays: consent.end_gray,
-            allows_plain_text: consent.plain_text,
-            ..Self::default()
-        }
-    }
-}
-
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct Condition {
     /// write only if the version that is replaced has this revision; 0 if there must be none
     revision: Option<u64>,
 }
 
-impl From<Condition> for Expect {
-    fn from(condition: Condition) -> Self {
-        match condition.revision {
-            None => Expect::Any,
-            Some(0) => Expect::Absent,
-            Some(revision) => Expect::Revision(revision),
-        }
+pub(super) fn expect_of(revision: Option<u64>) -> Expect {
+    match revision {
+        None => Expect::Any,
+        Some(0) => Expect::Absent,
+        Some(revision) => Expect::Revision(revision),
     }
 }
 
@@ -127,30 +72,39 @@ pub(crate) struct Audience {
 
 impl Audience {
     fn gray(self, store: &Store, key: &ConfigKey) -> Result<Option<Gray>, Failure> {
-        let (rule, expression) = match (self.rule, self.expression, &self.gray_name) {
-            (Some(rule), Some(expression), _) => (rule, expression),
-            (None, None, None) => return Ok(None),
-            _ => return Err(Refusal::Text("a gray version needs rule and expression".to_owned()).into()),
-        };
-        Ok(Some(match Rule::parse(&rule, &expression)? {
-            Rule::Addresses(_) => Gray::beta(&expression)?,
-            Rule::Tag(tag) => Gray::tag(&tag)?,
-            Rule::Share(percent) => Gray::rollout(percent),
-            labels @ Rule::Labels(_) => {
-                let name = self.gray_name.unwrap_or(rule);
-                let priority = store.priority_of(key, &name).unwrap_or(0);
-                Gray {
-                    name,
-                    priority,
-                    rule: labels,
-                }
-            }
-        }))
+        match (self.rule, self.expression, self.gray_name) {
+            (Some(rule), Some(expression), name) => gray_of(store, key, &rule, &expression, name).map(Some),
+            (None, None, None) => Ok(None),
+            _ => Err(Refusal::Text("a gray version needs rule and expression".to_owned()).into()),
+        }
     }
 }
 
+/// Only a version for labels takes its `name` from the caller.
+pub(super) fn gray_of(
+    store: &Store,
+    key: &ConfigKey,
+    rule: &str,
+    expression: &str,
+    name: Option<String>,
+) -> Result<Gray, Failure> {
+    Ok(match Rule::parse(rule, expression)? {
+        Rule::Addresses(_) => Gray::beta(expression)?,
+        Rule::Tag(tag) => Gray::tag(&tag)?,
+        Rule::Share(percent) => Gray::rollout(percent),
+        labels @ Rule::Labels(_) => {
+            let name = name.unwrap_or_else(|| rule.to_owned());
+            Gray {
+                priority: store.priority_of(key, &name).unwrap_or(0),
+                name,
+                rule: labels,
+            }
+        }
+    })
+}
+
 /// Keeps callers without any permission from having a large body parsed.
-fn check_before_parsing<const PROPOSES: bool>(
+pub(super) fn check_before_parsing<const PROPOSES: bool>(
     admin: &Admin,
     caller: &Caller,
     resource: Resource<'_>,
@@ -171,13 +125,13 @@ pub(crate) async fn publish<const PROPOSES: bool>(
     Params(condition): Params<Condition>,
     Params(audience): Params<Audience>,
     Params(note): Params<Note>,
-    Params(consent): Params<Consent>,
+    NewContent(options): NewContent,
     body: Bytes,
 ) -> PublishResponse {
     check_before_parsing::<PROPOSES>(&admin, &caller, Resource::Anything)?;
     let draft = parse_body::<ConfigValue>(&body, r#"{"content": "a: 1", "format": "yaml"}"#)?.into();
-    let store = note.store::<PROPOSES>(&admin, &mut caller, consent).await?;
-    let (context, expect) = (&caller, condition.into());
+    let store = note.store::<PROPOSES>(&admin, &mut caller, options).await?;
+    let (context, expect) = (&caller, expect_of(condition.revision));
     let publication = match audience.gray(&store, &key)? {
         Some(gray) => store.publish_gray(context, &key, &gray, &draft, expect).await?,
         None => store.publish(context, &key, &draft, expect).await?,
@@ -185,15 +139,34 @@ pub(crate) async fn publish<const PROPOSES: bool>(
     published(&store, &caller, publication).await
 }
 
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Removal {
+    /// delete although the history cannot keep it beside what was deleted in the last 24 hours
+    exceed_history: bool,
+}
+
 pub(crate) async fn remove<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
     mut caller: Caller,
     Key(key): Key,
+    Params(removal): Params<Removal>,
     Params(note): Params<Note>,
+    headers: HeaderMap,
 ) -> ChangeResponse {
-    let store = note.store::<PROPOSES>(&admin, &mut caller, Consent::default()).await?;
+    // That command line has no such option.
+    let may_exceed = removal.exceed_history || is_previous_release(&headers);
+    let options = WriteOptions::default().accepting(Consent::ExceedHistory, may_exceed);
+    let store = note.store::<PROPOSES>(&admin, &mut caller, options).await?;
     let has_existed = store.remove_if(&caller, &key, Expect::Any).await?;
     changed(&store, &caller, has_existed).await
+}
+
+#[derive(Default, Deserialize, JsonSchema)]
+#[serde(default, rename_all = "camelCase")]
+pub(crate) struct Hidden {
+    /// publish although a gray version with a share of 100 % hides the content from all clients
+    keep_gray: bool,
 }
 
 pub(crate) async fn rollback<const PROPOSES: bool>(
@@ -203,11 +176,19 @@ pub(crate) async fn rollback<const PROPOSES: bool>(
     Params(Number { version }): Params<Number>,
     Params(condition): Params<Condition>,
     Params(note): Params<Note>,
-    Params(consent): Params<Consent>,
+    Params(publishing): Params<Publishing>,
+    Params(hidden): Params<Hidden>,
 ) -> PublishResponse {
-    let store = note.store::<PROPOSES>(&admin, &mut caller, consent).await?;
+    let options = publishing.options().accepting(Consent::KeepGray, hidden.keep_gray);
+    let store = note.store::<PROPOSES>(&admin, &mut caller, options).await?;
     let publication = store
-        .rollback(&caller, &key, RollbackTarget::Version(version), condition.into(), None)
+        .rollback(
+            &caller,
+            &key,
+            RollbackTarget::Version(version),
+            expect_of(condition.revision),
+            None,
+        )
         .await?;
     published(&store, &caller, publication).await
 }
@@ -229,19 +210,24 @@ pub(crate) struct Undo {
 
 impl Undo {
     fn target(&self) -> Result<RollbackTarget, Refusal> {
-        if self.keep_gray && self.to_all {
-            return Err(Refusal::Text("keepGray and toAll exclude each other".to_owned()));
-        }
-        if self.keep_gray {
-            return Ok(RollbackTarget::PreviousMain);
-        }
-        match (self.version, self.to_all) {
-            (None, false) if self.delete => Ok(RollbackTarget::LastChange),
-            (None, false) => Ok(RollbackTarget::LastChangeWithoutDeletion),
-            (None, true) => Err(Refusal::Required("version")),
-            (Some(number), false) => Ok(RollbackTarget::Version(number)),
-            (Some(number), true) => Ok(RollbackTarget::VersionToAll(number)),
-        }
+        rollback_target(self.version, self.to_all, self.delete, self.keep_gray)
+    }
+}
+
+pub(super) fn rollback_target(
+    version: Option<u64>,
+    to_all: bool,
+    delete: bool,
+    is_only_main: bool,
+) -> Result<RollbackTarget, Refusal> {
+    match (version, to_all) {
+        (_, true) if is_only_main => Err(Refusal::Text("keepGray and toAll exclude each other".to_owned())),
+        _ if is_only_main => Ok(RollbackTarget::PreviousMain),
+        (None, false) if delete => Ok(RollbackTarget::LastChange),
+        (None, false) => Ok(RollbackTarget::LastChangeWithoutDeletion),
+        (None, true) => Err(Refusal::Required("version")),
+        (Some(number), false) => Ok(RollbackTarget::Version(number)),
+        (Some(number), true) => Ok(RollbackTarget::VersionToAll(number)),
     }
 }
 
@@ -262,7 +248,7 @@ pub(crate) async fn verdict(
     // It only collects, and is never submitted.
     let store = admin.configs.with_options(WriteOptions {
         mode: WriteMode::Propose,
-        allows_plain_text: true,
+        consents: Consent::ALL.into(),
         forces_promotion: true,
         ..WriteOptions::default()
     })?;
@@ -287,9 +273,12 @@ pub(crate) async fn undo<const PROPOSES: bool>(
     Key(key): Key,
     Params(undo): Params<Undo>,
     Params(note): Params<Note>,
-    Params(consent): Params<Consent>,
+    Params(publishing): Params<Publishing>,
+    headers: HeaderMap,
 ) -> PublishResponse {
-    let store = note.store::<PROPOSES>(&admin, &mut caller, consent).await?;
+    let keeps_gray = undo.keep_gray || is_previous_release(&headers);
+    let options = publishing.options().accepting(Consent::KeepGray, keeps_gray);
+    let store = note.store::<PROPOSES>(&admin, &mut caller, options).await?;
     store.check_write(&caller, &key)?;
     let target = undo.target()?;
     let publication = store.rollback(&caller, &key, target, Expect::Any, undo.newest).await?;
@@ -310,7 +299,9 @@ pub(crate) async fn set_share<const PROPOSES: bool>(
     Params(note): Params<Note>,
 ) -> ChangeResponse {
     let rule = Rule::parse("share", &percent.to_string())?;
-    let store = note.store::<PROPOSES>(&admin, &mut caller, Consent::default()).await?;
+    let store = note
+        .store::<PROPOSES>(&admin, &mut caller, WriteOptions::default())
+        .await?;
     store.set_rule(&caller, &key, ROLLOUT, rule).await?;
     changed(&store, &caller, !PROPOSES).await
 }
@@ -340,13 +331,17 @@ pub(crate) async fn promotion(
     Params(named): Params<GrayParams>,
 ) -> Result<Json<PromotionPlan>, Failure> {
     let promotion = admin.configs.promotion(&caller, &key, &named.gray_name)?;
+    Ok(Json(promotion_of(promotion)))
+}
+
+pub(super) fn promotion_of(promotion: Promotion) -> PromotionPlan {
     let mut plan = PromotionPlan::default();
     plan.merged = promotion.is_merged();
     plan.gray_revision = promotion.gray.revision;
     plan.main_revision = promotion.main_revision();
     plan.obstacle = promotion.obstacle.map(|obstacle| obstacle.to_string());
     plan.content = promotion.draft.content;
-    Ok(Json(plan))
+    plan
 }
 
 pub(crate) async fn promote<const PROPOSES: bool>(
@@ -356,11 +351,11 @@ pub(crate) async fn promote<const PROPOSES: bool>(
     Params(named): Params<GrayParams>,
     Params(promote): Params<Promote>,
     Params(note): Params<Note>,
-    Params(consent): Params<Consent>,
+    NewContent(options): NewContent,
 ) -> PublishResponse {
     let options = WriteOptions {
         forces_promotion: promote.force,
-        ..consent.into()
+        ..options
     };
     let store = note.store::<PROPOSES>(&admin, &mut caller, options).await?;
     let publication = store
@@ -382,14 +377,16 @@ pub(crate) async fn end_gray<const PROPOSES: bool>(
     Params(named): Params<GrayParams>,
     Params(note): Params<Note>,
 ) -> ChangeResponse {
-    let store = note.store::<PROPOSES>(&admin, &mut caller, Consent::default()).await?;
+    let store = note
+        .store::<PROPOSES>(&admin, &mut caller, WriteOptions::default())
+        .await?;
     let has_existed = store.end_gray(&caller, &key, &named.gray_name).await?;
     changed(&store, &caller, has_existed).await
 }
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase")]
-pub(crate) struct Import {
+pub(crate) struct Importing {
     /// for configurations that exist and differ
     policy: ImportPolicy,
     /// only return the plan; an item of the real import can name its revision from the plan in the field revision
@@ -400,12 +397,10 @@ pub(crate) struct Import {
     history_bytes_used: Option<u64>,
 }
 
-impl Import {
+impl Importing {
     /// The command line of the previous release sends `--exceed-history` by leaving out `historyBytesUsed`.
     fn may_exceed_history(&self, headers: &HeaderMap) -> bool {
-        let agent = headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok());
-        let is_previous_release = agent.and_then(release_of_sdk) == Some(Release::PREVIOUS);
-        self.exceed_history || is_previous_release && self.history_bytes_used.is_none()
+        self.exceed_history || is_previous_release(headers) && self.history_bytes_used.is_none()
     }
 }
 
@@ -426,9 +421,9 @@ struct ImportItem {
 pub(crate) async fn import<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
     mut caller: Caller,
-    Params(import): Params<Import>,
+    Params(import): Params<Importing>,
     Params(note): Params<Note>,
-    Params(consent): Params<Consent>,
+    NewContent(options): NewContent,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Json<ImportReport>, Failure> {
@@ -441,21 +436,26 @@ pub(crate) async fn import<const PROPOSES: bool>(
     let revisions: Vec<_> = items.iter().map(|item| item.revision).collect();
     let parse = |it: ImportItem| Ok((parse_key(&it.namespace, &it.group, &it.id)?, it.value.into()));
     let items = items.into_iter().map(parse).collect::<Result<Vec<_>, Refusal>>()?;
-    let policy = match import.policy {
-        ImportPolicy::Abort => Policy::Abort,
-        ImportPolicy::Skip => Policy::Skip,
-        ImportPolicy::Overwrite => Policy::Overwrite,
-    };
     let options = WriteOptions {
-        exceeds_history: import.may_exceed_history(&headers),
         history_bytes_used: import.history_bytes_used.unwrap_or(0),
-        ..consent.into()
+        ..options
     };
+    let options = options.accepting(Consent::ExceedHistory, import.may_exceed_history(&headers));
     let store = note.store::<PROPOSES>(&admin, &mut caller, options).await?;
-    let plan = match import.dry_run {
-        true => store.plan(&caller, &items, policy).await?,
-        false => store.import_if(&caller, &items, policy, &revisions).await?,
+    let intent = Intent::Import(Import {
+        revisions: &revisions,
+        ..Import::of(&items, policy_of(import.policy))
+    });
+    let mut plan = match import.dry_run {
+        true => store.plan(&caller, &intent).await?,
+        false => store.apply(&caller, &intent, &[]).await?,
     };
+    // This report has no cautions, and its dry run must still show what would be refused.
+    for (key, caution) in plan.cautions.iter().filter(|(_, caution)| !store.accepts(caution)) {
+        for step in plan.steps.iter_mut().filter(|step| Some(&step.key) == key.as_ref()) {
+            step.effect = Effect::Invalid(caution.refusal(None));
+        }
+    }
     let mut report = ImportReport::default();
     report.history_bytes = plan.history_bytes;
     report.proposal = store.submit(&caller).await?;
@@ -470,12 +470,20 @@ pub(crate) async fn import<const PROPOSES: bool>(
     Ok(Json(report))
 }
 
+pub(super) fn policy_of(policy: ImportPolicy) -> Policy {
+    match policy {
+        ImportPolicy::Abort => Policy::Abort,
+        ImportPolicy::Skip => Policy::Skip,
+        ImportPolicy::Overwrite => Policy::Overwrite,
+    }
+}
+
 fn step_of(step: Step) -> ImportStep {
     let (effect, reason) = match step.effect {
         Effect::Create => (ImportEffect::Create, None),
-        Effect::Update => (ImportEffect::Update, None),
+        Effect::Update | Effect::Delete => (ImportEffect::Update, None),
         Effect::Unchanged => (ImportEffect::Unchanged, None),
-        Effect::Skip => (ImportEffect::Skip, None),
+        Effect::Skip | Effect::Outdated => (ImportEffect::Skip, None),
         Effect::Conflict => (ImportEffect::Conflict, None),
         Effect::Invalid(reason) => (ImportEffect::Invalid, Some(reason.text)),
     };

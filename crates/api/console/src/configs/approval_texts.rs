@@ -111,8 +111,6 @@ sentences! {
     lacks_reviewers_role(role: &str) "To approve it, you need the role {role}." "批准需要 {role} 角色。"
     proposes_end_of(name: &str) "Ends the gray release {name}. Its clients get the main version." "停止灰度 {name}，其客户端将使用正式版本。"
     described_gray(clients: &str, name: &str, priority: i32) "{clients} ({name}, priority {priority})" "{clients}（{name}，优先级 {priority}）"
-    has_syntax_error(line: usize) "The proposed text has a syntax error in line {line}." "申请的内容在第 {line} 行有语法错误。"
-    proposes_mask(line: usize) "Line {line} has the stars of a mask in place of a secret." "第 {line} 行的敏感值被写成了掩码星号。"
     proposes_masked_change(line: usize) "A mask hides a part of the change, first in line {line}. Show the secrets to review it." "部分变更被掩码遮盖，最早在第 {line} 行。请显示敏感值后再审核。"
     proposal_overridden_by(name: &str) "The clients of the gray release {name} do not get this change." "灰度 {name} 的客户端不会收到此变更。"
     proposes_priority(from: i32, to: i32) "The priority changes from {from} to {to}." "优先级由 {from} 变为 {to}。"

@@ -2,7 +2,7 @@
 
 use super::difference::{difference, draft_of, reveal_button};
 use super::line_ends::restored;
-use super::options::{SideEffects, WriteParams};
+use super::options::WriteParams;
 use super::parts::{
     ConfigParams, audience, author, code, editor_script, find_gray, frame, gray_named, link_in, link_to, page, path,
     rule_kinds,
@@ -18,8 +18,8 @@ use crate::request::key::namespace;
 use crate::request::visit::{Visit, options};
 use hyper::StatusCode;
 use maud::{Html, html};
-use muster_config::{Entry, Expect, Gray, RebasedFile, Rule};
-use muster_config_files::{PastedMask, SyntaxError, check_masks, check_syntax, format_of};
+use muster_config::{Caution, Entry, Expect, Gray, Intent, Plan, RebasedFile, Rule, effective_format};
+use muster_config_files::{SyntaxError, check_syntax, format_of};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
@@ -55,6 +55,8 @@ pub(crate) struct EditorForm {
     /// The digest of the review that the visitor confirms.
     seen: Option<String>,
     secrets: bool,
+    /// The revision of a colleague's version that the visitor agrees to replace. 0 stands for a deletion.
+    overtaken: Option<u64>,
     #[serde(skip)]
     options: WriteParams,
 }
@@ -69,10 +71,7 @@ struct Review {
     /// The version that the visitor has opened, as it is now.
     edited: Option<Entry>,
     expect: Expect,
-    mistake: Option<SyntaxError>,
-    /// Unlike a syntax error, one that replaces a secret cannot be published anyway.
-    pasted_mask: Option<PastedMask>,
-    effects: SideEffects,
+    plan: Plan,
     outcome: Outcome,
 }
 
@@ -169,7 +168,7 @@ impl EditorForm {
         Some(())
     }
 
-    fn review(&self, call: &Visit, names: &ConfigParams) -> Result<Review, Failure> {
+    async fn review(&self, call: &Visit, names: &ConfigParams) -> Result<Review, Failure> {
         let key = names.key()?;
         let (main, gray) = (call.configs.query(&call.context, &key)?, self.release(call, &key)?);
         let replaced = match &gray {
@@ -188,25 +187,20 @@ impl EditorForm {
             tags: Some(self.tags.clone()),
             ..ConfigDraft::default()
         };
-        if draft.content.len() > call.configs.limits().content_bytes_max {
-            // Before the work that grows with the content.
-            call.configs.check_draft(&call.context, &key, &draft)?;
-        }
-        let mistake = long_work(|| check_syntax(format, &draft.content)).err();
-        let old = base.as_ref().map_or("", |base| base.content.as_str());
-        let pasted_mask = long_work(|| check_masks(old, &draft.content)).err();
-        Ok(Review {
-            pasted_mask,
+        let mut review = Review {
             outcome: Outcome::of(call, [&key]),
-            effects: SideEffects::of(call, &key, gray.as_ref(), &draft)?,
             key,
             draft,
             gray,
             base,
             edited,
             expect,
-            mistake,
-        })
+            plan: Plan::default(),
+        };
+        review.plan = WriteParams::dry_run_store(call)?
+            .plan(&call.context, &review.intent())
+            .await?;
+        Ok(review)
     }
 
     fn render(
@@ -227,7 +221,7 @@ impl EditorForm {
             |key| link_to("config", key, &[]),
         );
         let basis = self.basis.map_or_else(String::new, |basis| basis.to_string());
-        let mistake = review.and_then(|review| review.mistake.as_ref());
+        let mistake = review.and_then(Review::mistake);
         let place = mistake.map(|mistake| format!("{}:{}", mistake.line, mistake.column));
         let grays = key
             .as_ref()
@@ -311,6 +305,28 @@ impl EditorForm {
 }
 
 impl Review {
+    fn intent(&self) -> Intent<'_> {
+        Intent::Publish {
+            key: &self.key,
+            draft: &self.draft,
+            gray: self.gray.as_ref(),
+            expect: self.expect.clone(),
+        }
+    }
+
+    fn mistake(&self) -> Option<&SyntaxError> {
+        self.plan.cautions.iter().find_map(|(_, caution)| match caution {
+            Caution::SyntaxError { error, .. } => Some(error),
+            _ => None,
+        })
+    }
+
+    /// Whether somebody else has published since the visitor began, and the visitor has not ticked that this is to be replaced. A button
+    /// would not do: the second half of a double click would press it.
+    fn replaces_unseen_change(&self, typed: &EditorForm) -> bool {
+        self.revision() != typed.basis && typed.overtaken != Some(self.revision().unwrap_or(0))
+    }
+
     fn revision(&self) -> Option<u64> {
         self.edited.as_ref().map(|edited| edited.revision)
     }
@@ -331,7 +347,7 @@ impl Review {
                 &self.key,
                 self.revision(),
                 self.base.as_ref().map(|base| base.revision),
-                self.effects.revisions(),
+                self.plan.versions(),
                 gray,
                 content,
                 [format, description, app, tags],
@@ -340,22 +356,17 @@ impl Review {
     }
 
     async fn publish(&self, call: &Visit, options: &WriteParams) -> Result<Reply, Failure> {
-        let (store, context, expect) = (options.store(call, &self.outcome)?, &call.context, self.expect.clone());
-        match &self.gray {
-            Some(gray) => {
-                store
-                    .publish_gray(context, &self.key, gray, &self.draft, expect)
-                    .await?
-            }
-            None => store.publish(context, &self.key, &self.draft, expect).await?,
-        };
+        let store = options.store(call, &self.outcome)?;
+        store
+            .apply(&call.context, &self.intent(), &self.plan.versions())
+            .await?;
         options.finish(call, &store, &link_to("config", &self.key, &[])).await
     }
 
     fn render(&self, call: &Visit, texts: Texts, typed: &EditorForm) -> Html {
         let (reveal, base) = (reveal_button(texts, typed.secrets), draft_of(self.base.as_ref()));
         let is_overtaken = self.revision() != typed.basis;
-        let is_risky = is_overtaken || self.mistake.is_some();
+        let is_risky = is_overtaken || !self.plan.cautions.is_empty();
         let heading = if self.outcome.is_proposal() {
             texts.your_proposal()
         } else {
@@ -385,10 +396,12 @@ impl Review {
                 p.note.warn { (texts.replaces_gray(&audience(texts, &running.rule))) }
             }
             h2.part { (heading) @if let Some(gray) = &self.gray { " · " (audience(texts, &gray.rule)) } }
-            @if let Some(it) = &self.mistake { p.note.ill role="alert" { (texts.syntax_error(it.line, it.column, &texts.mistake_of(it))) } }
-            @if let Some(mask) = self.pasted_mask { p.note.warn role="alert" { (texts.pasted_mask(mask.line)) } }
-            (self.effects.render(texts, &self.key, &typed.options))
+            (typed.options.cautions(texts, &self.plan))
             (difference(texts, &base, &self.draft, reveal.as_ref()))
+            @if is_overtaken { div.choices { label {
+                input type="checkbox" name="overtaken" value=(self.revision().unwrap_or(0)) checked[!self.replaces_unseen_change(typed)];
+                (texts.replace_theirs())
+            } } }
             (self.outcome.notice(texts))
             div.acts.first.wraps {
                 (call.label_or_address().in_confirmation(texts))
@@ -431,7 +444,7 @@ pub(crate) async fn check(
         let content = restored(call.form.verbatim("content").unwrap_or_default(), "");
         // The review says that a content is too long.
         let is_short = content.len() <= call.configs.limits().content_bytes_max;
-        is_short.then(|| check_syntax(typed.format(names.id.trim()), &content))
+        is_short.then(|| check_syntax(effective_format(names.id.trim(), Some(&typed.format)), &content))
     });
     let texts = options(&call.headers).texts;
     let mistake = found.and_then(Result::err).map(|it| {
@@ -458,18 +471,8 @@ pub(crate) async fn send(
         (status, FormError::Failed(reason).note(texts))
     };
     let seen = typed.options.confirmed(typed.seen.as_deref());
-    let (review, (status, note)) = match (typed.review(&call, &names), seen) {
+    let (review, (status, note)) = match (typed.review(&call, &names).await, seen) {
         (Err(failure), _) => (None, failed(&failure)),
-        (
-            Ok(Review {
-                pasted_mask: Some(mask),
-                ..
-            }),
-            _,
-        ) if mask.replaces_secret => {
-            let note = html! { p.note.ill role="alert" { (texts.pasted_mask(mask.line)) } };
-            (None, (StatusCode::BAD_REQUEST, note))
-        }
         (Ok(review), None) => (Some(review), (StatusCode::OK, html! {})),
         (Ok(review), Some(seen)) if seen != review.digest() => (
             Some(review),
@@ -478,10 +481,13 @@ pub(crate) async fn send(
                 html! { p.note.warn role="alert" { (texts.review_again()) } },
             ),
         ),
+        (Ok(review), Some(_)) if review.replaces_unseen_change(&typed) => {
+            (Some(review), (StatusCode::CONFLICT, html! {}))
+        }
         (Ok(review), Some(_)) => match review.publish(&call, &typed.options).await {
             Ok(reply) => return Ok(reply),
             // Again, because somebody else may have been faster.
-            Err(failure) => (typed.review(&call, &names).ok(), failed(&failure)),
+            Err(failure) => (typed.review(&call, &names).await.ok(), failed(&failure)),
         },
     };
     Ok(typed.render(&call, &names, review.as_ref(), &note)?.with_status(status))

@@ -4,7 +4,7 @@ use super::selection::selected;
 use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use hyper::header::{self, HeaderValue};
-use muster_config_files::{Item, ZipFormat, write_zip};
+use muster_config_files::{Item, ZipFormat, stamped, write_zip};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::HasKind;
@@ -16,7 +16,8 @@ pub(crate) async fn zip(call: Visit) -> Result<Reply, Failure> {
         let items = selected(&call, &namespace)?
             .into_iter()
             .map(|(key, entry)| Item::new(key, entry.draft()));
-        Ok(write_zip(items, ZipFormat::New).map_err(|error| Refusal::Rule(error.to_message()))?)
+        let zip = write_zip(items, ZipFormat::New).map_err(|error| Refusal::Rule(error.to_message()))?;
+        Ok(stamped(zip, &call.configs.cluster_id().unwrap_or_default(), &namespace))
     };
     let zip = call.server.budget.export(&call.context, pack).await?;
     let name: String = namespace

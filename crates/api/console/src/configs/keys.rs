@@ -145,7 +145,6 @@ impl KeyPage {
         };
         let unread = bundle.skipped.iter().filter(|it| it.is_configuration());
         notes.extend(unread.map(|it| texts.about_file(&it.name, &texts.reason_of(&it.reason))));
-        notes.extend(bundle.garbled.iter().map(|path| texts.garbled(path)));
 
         let key_of = |item: &Item| item.key(&NamespaceId::public());
         let namespaces: BTreeSet<_> = bundle.items.iter().map(|item| key_of(item).namespace).collect();

@@ -5,24 +5,29 @@ use super::proposing::{Outcome, may_withdraw};
 use crate::html::Texts;
 use crate::request::visit::{Visit, see_other};
 use maud::{Html, html};
-use muster_config::{Gray, NOTE_CHARS_MAX, Proposal, Rollback, Store, WriteMode, WriteOptions};
+use muster_config::{Caution, NOTE_CHARS_MAX, Plan, Proposal, Store, WriteMode, WriteOptions};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
-use muster_model::{ConfigDraft, ConfigKey};
+use muster_model::Consent;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use std::collections::BTreeSet;
 
-/// The gray releases that a form names.
+/// The gray releases and the cautions that a form names.
 const NAMED_MAX: usize = 50;
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
 pub(crate) struct WriteParams {
     note: String,
-    pub(super) end_gray: bool,
+    end_gray: bool,
+    no_check: bool,
+    allow_mask: bool,
     plain_text: bool,
+    keep_gray: bool,
+    exceed_history: bool,
+    skip_unreadable: bool,
     force: bool,
-    pub(super) exceed_history: bool,
     /// The button has said that it proposes. So nothing is published, even if the protection was removed since.
     propose: bool,
     /// The digest that an administrator confirms as an emergency. It takes the place of `seen`.
@@ -94,19 +99,41 @@ impl WriteParams {
             mode: self.mode(outcome),
             note: self.note.clone(),
             ends_grays: self.end_gray,
-            allows_plain_text: self.plain_text,
+            consents: Consent::ALL.into_iter().filter(|it| self.field_of(*it).1).collect(),
             forces_promotion: self.force,
-            exceeds_history: self.exceed_history,
-            history_bytes_used: 0,
+            ..WriteOptions::default()
         })?)
     }
 
+    /// The name of the checkbox for a consent, and whether it is ticked.
+    fn field_of(&self, consent: Consent) -> (&'static str, bool) {
+        match consent {
+            Consent::SyntaxError => ("no_check", self.no_check),
+            Consent::Mask => ("allow_mask", self.allow_mask),
+            Consent::PlainText => ("plain_text", self.plain_text),
+            Consent::KeepGray => ("keep_gray", self.keep_gray),
+            Consent::ExceedHistory => ("exceed_history", self.exceed_history),
+            Consent::SkipUnreadable => ("skip_unreadable", self.skip_unreadable),
+            // The preview of an import names each namespace.
+            Consent::AllNamespaces => ("", true),
+        }
+    }
+
+    /// For a page that writes the contents of a proposal. Its author has accepted them, and its page shows their cautions.
+    pub(super) fn of_reviewed_contents(self) -> Self {
+        Self {
+            no_check: true,
+            allow_mask: true,
+            keep_gray: true,
+            ..self
+        }
+    }
+
     /// Returns a store that only collects, as if the visitor had given each consent that the form asks for.
-    pub(super) fn dry_run_store(&self, call: &Visit) -> Result<Store, Failure> {
+    pub(super) fn dry_run_store(call: &Visit) -> Result<Store, Failure> {
         Ok(call.configs.with_options(WriteOptions {
             mode: WriteMode::Propose,
-            ends_grays: self.end_gray,
-            allows_plain_text: true,
+            consents: Consent::ALL.into(),
             forces_promotion: true,
             ..WriteOptions::default()
         })?)
@@ -116,8 +143,32 @@ impl WriteParams {
         html! { label { b { (texts.write_note()) } input name="note" value=(self.note) maxlength=(NOTE_CHARS_MAX) autocomplete="off"; } }
     }
 
+    /// Shows what speaks against a plan, and a checkbox for each consent that it needs.
+    pub(super) fn cautions(&self, texts: Texts, plan: &Plan) -> Html {
+        let consents: BTreeSet<_> = plan.cautions.iter().filter_map(|(_, it)| it.consent()).collect();
+        html! {
+            @for (key, caution) in plan.cautions.iter().take(NAMED_MAX) {
+                p.note.ill.long role="alert" {
+                    @if let Some(key) = key.as_ref().filter(|_| plan.steps.len() > 1) { b { (key.id) } " " }
+                    (sentence_of(texts, caution))
+                }
+            }
+            @if plan.cautions.len() > NAMED_MAX { p.dim { (texts.left_out(&(plan.cautions.len() - NAMED_MAX).to_string())) } }
+            (self.gray_warning(texts, plan))
+            @for consent in consents {
+                @let (name, is_ticked) = self.field_of(consent);
+                (checkbox(name, is_ticked, label_of(texts, consent)))
+            }
+        }
+    }
+
     /// Names the gray releases whose clients do not get a publication, and offers to end them.
-    pub(super) fn gray_warning(&self, texts: Texts, grays: &[(&ConfigKey, &Gray)]) -> Html {
+    fn gray_warning(&self, texts: Texts, plan: &Plan) -> Html {
+        let grays = plan
+            .steps
+            .iter()
+            .flat_map(|step| step.overridden_by.iter().map(|gray| (&step.key, gray)));
+        let grays: Vec<_> = grays.collect();
         html! { @if !grays.is_empty() {
             p.note.warn { (texts.grays_come_first()) }
             ul.facts {
@@ -135,13 +186,6 @@ impl WriteParams {
         } }
     }
 
-    pub(super) fn history_warning(&self, texts: Texts) -> Html {
-        html! {
-            p.note.ill role="alert" { (texts.history_too_small()) }
-            (checkbox("exceed_history", self.exceed_history, texts.exceed_history()))
-        }
-    }
-
     pub(super) fn force_field(&self, texts: Texts) -> Html {
         checkbox("force", self.force, texts.force_promotion())
     }
@@ -151,58 +195,32 @@ fn checkbox(name: &str, is_checked: bool, label: &str) -> Html {
     html! { div.choices { label { input type="checkbox" name=(name) value="true" checked[is_checked]; (label) } } }
 }
 
-/// What a publication does besides its difference.
-#[derive(Default)]
-pub(super) struct SideEffects {
-    /// The gray releases that come first, each with its revision.
-    grays: Vec<(Gray, u64)>,
-    replaces_cipher_text: bool,
+fn label_of(texts: Texts, consent: Consent) -> &'static str {
+    match consent {
+        Consent::SyntaxError => texts.allow_syntax_error(),
+        Consent::Mask => texts.allow_mask(),
+        Consent::PlainText => texts.allow_plain_text(),
+        Consent::KeepGray => texts.keep_grays(),
+        Consent::ExceedHistory | Consent::AllNamespaces => texts.exceed_history(),
+        Consent::SkipUnreadable => texts.skip_unreadable(),
+    }
 }
 
-impl SideEffects {
-    /// Those of publishing `draft` as the main content or as `gray`.
-    pub(super) fn of(call: &Visit, key: &ConfigKey, gray: Option<&Gray>, draft: &ConfigDraft) -> Result<Self, Failure> {
-        let first = call.configs.current(&call.context, key)?.overriding(gray).into_iter();
-        Ok(Self {
-            grays: first.filter_map(|entry| Some((entry.gray?, entry.revision))).collect(),
-            replaces_cipher_text: call.configs.replaces_cipher_text(&call.context, key, gray, draft)?,
-        })
-    }
-
-    /// Those of a rollback. The gray releases that it changes itself are not in its way.
-    pub(super) fn of_rollback(call: &Visit, key: &ConfigKey, rollback: &Rollback) -> Result<Self, Failure> {
-        let mut all = Self::default();
-        for (step, to) in rollback.steps.iter().filter_map(|step| Some((step, step.to.as_ref()?))) {
-            let one = Self::of(call, key, to.gray.as_ref().filter(|_| step.is_gray), &to.draft())?;
-            all.replaces_cipher_text |= one.replaces_cipher_text;
-            all.grays.extend(one.grays.into_iter().filter(|_| !step.is_gray));
-        }
-        let changed = rollback
-            .steps
-            .iter()
-            .filter_map(|step| step.from.as_ref()?.gray.as_ref());
-        Ok(changed.fold(all, |all, gray| all.without(&gray.name)))
-    }
-
-    /// Leaves out a gray release that the publication ends anyway.
-    pub(super) fn without(mut self, name: &str) -> Self {
-        self.grays.retain(|(gray, _)| gray.name != name);
-        self
-    }
-
-    /// For a form that asks about the gray releases in its own way.
-    pub(super) fn without_grays(mut self) -> Self {
-        self.grays.clear();
-        self
-    }
-
-    /// For the digest of a review, so that no gray release is ended or overlooked that the visitor has not seen.
-    pub(super) fn revisions(&self) -> Vec<u64> {
-        self.grays.iter().map(|(_, revision)| *revision).collect()
-    }
-
-    pub(super) fn render(&self, texts: Texts, key: &ConfigKey, params: &WriteParams) -> Html {
-        let grays: Vec<_> = self.grays.iter().map(|(gray, _)| (key, gray)).collect();
-        html! { (params.gray_warning(texts, &grays)) (params.cipher_warning(texts, self.replaces_cipher_text)) }
+/// Says a caution to a writer or a reviewer.
+pub(super) fn sentence_of(texts: Texts, caution: &Caution) -> String {
+    match caution {
+        Caution::SyntaxError { error, .. } => texts.syntax_error(error.line, error.column, &texts.mistake_of(error)),
+        Caution::PastedMask { line } => texts.pasted_mask(*line),
+        Caution::DropsEncryption => texts.is_encrypted().to_owned(),
+        Caution::ReachesNobody { .. } => texts.reaches_nobody().to_owned(),
+        Caution::ExceedsHistory { .. } => texts.history_too_small().to_owned(),
+        Caution::OtherNamespace => texts.reason_of(&caution.refusal(None)),
+        Caution::Unreadable { count } => texts.some_unreadable(*count),
+        Caution::MaskedChange { line } => texts.proposes_masked_change(*line),
+        Caution::TestAddress { line } => texts.test_address_in_line(*line),
+        Caution::OverriddenBy { gray } => texts.proposal_overridden_by(gray),
+        Caution::PriorityChanges { from, to } => texts.proposes_priority(*from, *to),
+        Caution::FreePromotion => texts.approved_gray_is_free().to_owned(),
+        Caution::RejectedBefore { by, .. } => texts.rejected_before(by),
     }
 }

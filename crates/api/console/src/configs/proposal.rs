@@ -2,6 +2,7 @@
 
 use super::decisions;
 use super::difference::{difference, draft_of, reveal_link};
+use super::options::sentence_of;
 use super::parts::{audience, file_heading, link_to, link_to_proposal, page};
 use super::proposals::{frame_of, path_to, state_badge, subject};
 use super::proposing::may_change;
@@ -165,18 +166,10 @@ fn effect(texts: Texts, change: &ProposedChange) -> Html {
 }
 
 fn render_caution(texts: Texts, caution: &Caution) -> Html {
-    match caution {
-        Caution::SyntaxError { line } => html! { p.note.ill { (texts.has_syntax_error(*line)) } },
-        Caution::PastedMask { line } => html! { p.note.ill { (texts.proposes_mask(*line)) } },
-        Caution::MaskedChange { line } => html! { p.note.warn { (texts.proposes_masked_change(*line)) } },
-        Caution::TestAddress { line } => html! { p.note.warn { (texts.test_address_in_line(*line)) } },
-        Caution::OverriddenBy { gray } => html! { p.note.warn { (texts.proposal_overridden_by(gray)) } },
-        Caution::PriorityChanges { from, to } => html! { p.note.warn { (texts.proposes_priority(*from, *to)) } },
-        Caution::RejectedBefore { proposal, by } => html! { p.note.warn {
-            (texts.rejected_before(by)) " " a href=(link_to_proposal(proposal)) { (texts.show_proposal()) }
-        } },
-        Caution::FreePromotion => html! { p.note.warn { (texts.approved_gray_is_free()) } },
-    }
+    html! { p.note.(if caution.consent().is_some() { "ill" } else { "warn" }) {
+        (sentence_of(texts, caution))
+        @if let Caution::RejectedBefore { proposal, .. } = caution { " " a href=(link_to_proposal(proposal)) { (texts.show_proposal()) } }
+    } }
 }
 
 /// The details that only programs set. A difference leaves them out, but a reviewer approves them too.

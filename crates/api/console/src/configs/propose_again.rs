@@ -164,7 +164,7 @@ pub(crate) async fn answer(
     Params(form): Params<AgainForm>,
     Params(options): Params<WriteParams>,
 ) -> Result<Reply, Failure> {
-    let again = AgainPage::read(&call, form, Some(options))?;
+    let again = AgainPage::read(&call, form, Some(options.of_reviewed_contents()))?;
     let texts = frame_of(&call, &again.proposal).texts();
     let is_undecided = again.files.iter().any(|file| is_included(&call, file).is_none());
     let included = again.files.iter().filter(|file| is_included(&call, file) == Some(true));

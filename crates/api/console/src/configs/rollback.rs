@@ -8,15 +8,6 @@ use crate::request::visit::Visit;
 use maud::{Html, html};
 use muster_config::{Entry, Review, Rollback, RollbackChange};
 
-/// `main` is the main content before the rollback.
-pub(super) fn plan(texts: Texts, rollback: &Rollback, main: Option<&Entry>, reveal: Option<&Html>) -> Html {
-    html! {
-        @if rollback.reaches_nobody() { p.note.ill role="alert" { (texts.rollback_reaches_nobody()) } }
-        @else { @for gray in &rollback.kept_by { p.note.warn { (texts.rollback_is_kept_by(&audience(texts, &gray.rule))) } } }
-        (steps(texts, &rollback.steps, main, reveal))
-    }
-}
-
 /// Leads to the undo of all its files, if the rollback takes back a part of a proposal.
 pub(super) fn whole_proposal(call: &Visit, texts: Texts, rollback: &Rollback) -> Option<Html> {
     let review = rollback

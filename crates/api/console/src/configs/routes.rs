@@ -1,8 +1,8 @@
 //! The routes of the pages in this folder, with their permissions. A form that only proposes needs no permission to write.
 
 use super::{
-    acts, compare, decisions, editor, environments, export, list, listening, one, proposal, proposals, propose_again,
-    protect, transfer, undo_proposal,
+    acts, compare, decisions, deletion, editor, environments, export, list, listening, one, proposal, proposals,
+    propose_again, protect, transfer, undo_proposal,
 };
 use crate::request::state::Console;
 use muster_http::budget::Work::{Edit, Inspection};
@@ -93,11 +93,11 @@ fn config_routes() -> Routes<Console> {
                 .budgeted(Edit),
         )
         .route(
-            Endpoint::get("/ui/delete-configs", WRITE, acts::ask_delete)
+            Endpoint::get("/ui/delete-configs", WRITE, deletion::ask)
                 .named("ui_configs_delete_ask", "Asks whether to delete configurations"),
         )
         .route(
-            Endpoint::post("/ui/delete-configs", WRITE, acts::delete)
+            Endpoint::post("/ui/delete-configs", WRITE, deletion::answer)
                 .named("ui_configs_delete", "Deletes configurations"),
         )
         .route(

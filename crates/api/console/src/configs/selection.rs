@@ -17,6 +17,7 @@ pub(super) struct ConfigSearch {
 impl ConfigSearch {
     pub(super) fn parse(namespace: &NamespaceId, typed: &str) -> Self {
         let (mut filters, mut words) = (Search::all(namespace.clone()), Vec::new());
+        filters.with_gray_only = true;
         for word in typed.split_whitespace() {
             match word.split_once(':') {
                 Some(("group", value)) if !value.is_empty() => value.clone_into(&mut filters.group),
@@ -81,7 +82,10 @@ pub(super) fn selected(call: &Visit, namespace: &NamespaceId) -> Result<Vec<(Con
     let keys = selected_keys(call, namespace)?;
     if keys.is_empty() {
         let wanted = ConfigSearch::parse(namespace, &call.form.parse::<ListForm>()?.q);
-        return Ok(wanted.find(call, 0, usize::MAX)?.entries);
+        let mut found = wanted.find(call, 0, usize::MAX)?.entries;
+        // A copy of a gray version would reach all clients.
+        found.retain(|(_, entry)| entry.gray.is_none());
+        return Ok(found);
     }
     let mut found = Vec::new();
     for key in keys {

@@ -1,16 +1,15 @@
 //! Imports and clones configurations. Both show their plan before they write.
 
-use super::difference::{difference, draft_of, reveal_button};
 use super::keys::{KeyPage, link_to_export_keys};
 use super::options::WriteParams;
 use super::pairs::partner_warnings;
 use super::parts::{frame, link_in, namespaces, page, path};
 use super::proposing::{ConfirmButton, Outcome, check_may_change};
 use super::selection::{selected, selected_keys, selector};
+use super::transfer_preview::{Batch, Preview};
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
 use crate::html::notice::FormError;
-use crate::html::number::grouped;
 use crate::html::switcher::options;
 use crate::html::{Texts, bytes_in};
 use crate::request::forms::ListForm;
@@ -19,24 +18,19 @@ use crate::request::visit::{Visit, may};
 use bytes::Bytes;
 use hyper::StatusCode;
 use maud::{Html, html};
-use muster_config::{Effect, Error, Plan, Policy, Step, Store};
-use muster_config_files::{Bundle, Dialect, Item, Limits, Namespace, Skipped, check_masks, read_as};
+use muster_config::{Error, Import, Intent, Plan, Policy, Store};
+use muster_config_files::{Bundle, Dialect, Item, Limits, Namespace, read_as};
 use muster_http::budget::Work;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::nacos_error::sentence;
 use muster_http::reply::Reply;
-use muster_model::{ConfigDraft, ConfigKey, HasKind, NamespaceId, NamespaceInfo, Resource};
+use muster_model::{ConfigKey, HasKind, NamespaceId, NamespaceInfo, Resource};
 use muster_runtime::long_work;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
 use serde::Deserialize;
-
-const ROWS_MAX: usize = 500;
-/// A plan shows the differences of this many configurations, if they are not longer than this.
-const DIFFERENCES_MAX: usize = 50;
-const COMPARED_BYTES_MAX: usize = 50_000;
 
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
@@ -54,29 +48,6 @@ pub(crate) struct TransferParams {
     secrets: bool,
     #[serde(skip)]
     options: WriteParams,
-}
-
-/// What is to be written.
-struct Batch {
-    items: Vec<(ConfigKey, ConfigDraft)>,
-    /// The namespaces that get a name.
-    namespaces: Vec<Namespace>,
-    skipped: Vec<Skipped>,
-    garbled: Vec<String>,
-    with_stale_md5: usize,
-}
-
-impl From<Bundle> for Batch {
-    fn from(bundle: Bundle) -> Self {
-        let keyed = |item: Item| (item.key(&NamespaceId::public()), item.draft);
-        Self {
-            items: bundle.items.into_iter().map(keyed).collect(),
-            namespaces: bundle.namespaces,
-            skipped: bundle.skipped,
-            garbled: bundle.garbled,
-            with_stale_md5: bundle.with_stale_md5.len(),
-        }
-    }
 }
 
 #[derive(Clone, Copy)]
@@ -227,17 +198,23 @@ impl TransferParams {
         }
 
         let digest = long_work(|| digest(&batch, &plan, self.overwrite));
-        let exceeds_history = plan.history_bytes > store.history_room();
-        let lacks_consent = exceeds_history && !self.options.exceed_history;
-        if self.confirmed() != Some(&*digest) || plan.is_refused() || lacks_consent {
+        if self.confirmed() != Some(&*digest) || plan.is_refused() {
             let texts = frame(call).texts();
-            let partners = long_work(|| self.partner_warnings(call, texts, source, &batch))?;
             let shown = html! {
-                @if exceeds_history { (self.options.history_warning(texts)) }
-                (partners)
-                (long_work(|| self.plan(call, texts, source, &batch, &plan, &digest)))
+                @if self.confirmed().is_some() { p.note.warn role="alert" { (texts.review_again()) } }
+                (long_work(|| self.partner_warnings(call, texts, source, &batch))?)
+                (long_work(|| self.preview(call, source, &batch, &plan, &digest)))
             };
             return Ok(self.render(call, source, &shown)?.with_status(self.status_of_plan()));
+        }
+        // The preview comes again, because it has the checkboxes. No namespace is created before.
+        let confirmed = store.plan(context, &self.intent(&batch)).await?;
+        if let Err(refusal) = store.check_consents(&confirmed.cautions) {
+            let shown = html! {
+                (FormError::Failed(refusal.to_message()).note(frame(call).texts()))
+                (long_work(|| self.preview(call, source, &batch, &plan, &digest)))
+            };
+            return Ok(self.render(call, source, &shown)?.with_status(StatusCode::BAD_REQUEST));
         }
         self.write(call, &store, batch, &plan).await
     }
@@ -262,12 +239,16 @@ impl TransferParams {
         }
     }
 
-    fn policy(&self) -> Policy {
-        if self.overwrite {
+    fn intent<'b>(&self, batch: &'b Batch) -> Intent<'b> {
+        let policy = if self.overwrite {
             Policy::Overwrite
         } else {
             Policy::Skip
-        }
+        };
+        Intent::Import(Import {
+            unreadable: batch.unreadable,
+            ..Import::of(&batch.items, policy)
+        })
     }
 
     fn batch(&self, call: &Visit, source: Source<'_>, file: &[u8]) -> Result<Batch, Failure> {
@@ -286,7 +267,7 @@ impl TransferParams {
         // To a store that publishes, a protected item is invalid.
         let of_all_items = long_work(|| Outcome::of(call, batch.items.iter().map(|(key, _)| key)));
         let planner = self.options.store(call, &of_all_items)?;
-        let plan = planner.plan(&call.context, &batch.items, self.policy()).await?;
+        let plan = planner.plan(&call.context, &self.intent(batch)).await?;
         // The new content was made from that revision, and would undo a later one.
         if let Source::Keys(keys) = source
             && plan
@@ -303,17 +284,16 @@ impl TransferParams {
     /// Writes or proposes `batch`, if its configurations are still as `plan` has shown them.
     async fn write(&self, call: &Visit, store: &Store, batch: Batch, plan: &Plan) -> Result<Reply, Failure> {
         let context = &call.context;
-        for Namespace { id, name, description } in batch.namespaces {
+        for Namespace { id, name, description } in batch.namespaces.clone() {
             call.naming
                 .create_namespace(context, &id, NamespaceInfo { name, description })
                 .await?;
         }
-        let shown: Vec<_> = plan.steps.iter().map(|step| Some(step.revision)).collect();
-        let done = store.import_if(context, &batch.items, self.policy(), &shown).await?;
+        let done = store.apply(context, &self.intent(&batch), &plan.versions()).await?;
         if done.is_refused() {
             return Err(Error::Changed.into());
         }
-        let written: Vec<_> = done.steps.iter().filter(|step| writes(step)).collect();
+        let written: Vec<_> = done.steps.iter().filter(|step| step.effect.writes()).collect();
         let into = written
             .first()
             .map_or(self.namespace(call)?, |step| step.key.namespace.clone());
@@ -381,128 +361,38 @@ impl TransferParams {
         Ok(page(frame.around(&title, &content)))
     }
 
-    fn plan(&self, call: &Visit, texts: Texts, source: Source<'_>, batch: &Batch, plan: &Plan, digest: &str) -> Html {
-        let reveal = reveal_button(texts, self.secrets);
-        let is_by_key = matches!(source, Source::Keys(..));
-        let mut rows: Vec<_> = plan
-            .steps
-            .iter()
-            .zip(&batch.items)
-            .map(|(step, (_, draft))| (look(texts, &step.effect), step, draft))
-            .collect();
-        rows.sort_by_key(|((rank, ..), ..)| *rank);
-        let has_difference = |place: usize, step: &Step, draft: &ConfigDraft| {
-            let bytes = step.before.as_ref().map_or(0, |before| before.content.len()) + draft.content.len();
-            place < DIFFERENCES_MAX && bytes <= COMPARED_BYTES_MAX && step.effect != Effect::Unchanged
-        };
-        let names: Vec<_> = batch.namespaces.iter().map(|namespace| &*namespace.name).collect();
-        let grays = plan
-            .steps
-            .iter()
-            .flat_map(|step| step.overridden_by.iter().map(|gray| (&step.key, gray)));
-        let grays: Vec<_> = grays.collect();
-        let outcome = outcome_of(call, plan);
-        let verb = match source {
-            Source::File => texts.import(),
-            Source::Namespace => texts.clone_verb(),
-            Source::Keys(..) => texts.publish(),
-        };
+    fn preview(&self, call: &Visit, source: Source<'_>, batch: &Batch, plan: &Plan, digest: &str) -> Html {
+        let texts = frame(call).texts();
         let button = ConfirmButton {
-            verb,
+            verb: match source {
+                Source::File => texts.import(),
+                Source::Namespace => texts.clone_verb(),
+                Source::Keys(..) => texts.publish(),
+            },
             digest,
             is_risky: false,
             has_focus: false,
         };
-        let left_out = rows.len().saturating_sub(ROWS_MAX) + batch.skipped.len().saturating_sub(ROWS_MAX);
-        html! {
-            @if self.confirmed().is_some() { p.note.warn role="alert" { (texts.review_again()) } }
-            h2.part { (texts.preview()) }
-            @if !is_by_key { p.sum.add {
-                @for same in rows.chunk_by(|one, other| one.0 == other.0) { span.(same[0].0.1) { (same[0].0.2) " " b { (grouped(same.len())) } } }
-                @if !batch.skipped.is_empty() { span.warn { (texts.not_read()) " " b { (grouped(batch.skipped.len())) } } }
-            } }
-            @if !names.is_empty() { p.add { (texts.new_namespaces(&names.join(", "))) } }
-            @for path in batch.garbled.iter().take(ROWS_MAX) { p.note.warn { (texts.garbled(path)) } }
-            @if batch.with_stale_md5 > 0 { p.add { (texts.with_stale_md5(batch.with_stale_md5)) } }
-            ul.facts.plan {
-                @for skipped in batch.skipped.iter().take(ROWS_MAX) {
-                    li { span.warn { (texts.not_read()) } div.long { b { (skipped.name) } " " (texts.reason_of(&skipped.reason)) } }
-                }
-                @for (place, ((_, tone, word), step, draft)) in rows.iter().enumerate().take(ROWS_MAX) { li {
-                    // "Overwritten" would say that the target loses its own values.
-                    @if !is_by_key { span.(tone) { (word) } }
-                    @let name = html! { b { (step.key.id) } " " small { (step.key.namespace) " / " (step.key.group) } };
-                    @if let Effect::Invalid(reason) = &step.effect { div.long { (name) " " (texts.reason_of(reason)) } }
-                    @else if is_by_key { div.long { (name) (difference(texts, &draft_of(step.before.as_ref()), draft, reveal.as_ref())) } }
-                    @else if has_difference(place, step, draft) {
-                        details.more.long { summary { (name) } (difference(texts, &draft_of(step.before.as_ref()), draft, reveal.as_ref())) }
-                    } @else { div.long { (name) } }
-                } }
-            }
-            @if left_out > 0 { p.centre.dim { (texts.left_out(&grouped(left_out))) } }
-            (mask_warnings(texts, batch, plan))
-            (self.options.gray_warning(texts, &grays))
-            (self.options.cipher_warning(texts, plan.steps.iter().any(|step| step.replaces_cipher_text)))
-            (outcome.notice(texts))
-            div.acts.first.wraps {
-                (call.label_or_address().in_confirmation(texts))
-                @if plan.is_refused() { p.ill role="alert" { (texts.some_invalid()) } }
-                @else if !plan.steps.iter().any(writes) && grays.is_empty() { p.dim { (texts.nothing_to_write()) } }
-                @else {
-                    @if matches!(source, Source::File) { small.no-script { (texts.file_again()) } }
-                    (outcome.draft_button(texts, digest))
-                    (outcome.buttons(call, texts, &button))
-                }
-            }
-        }
-    }
-}
-
-/// Names the contents with a mask in place of a secret. They are not refused, because a cluster can really store these stars.
-fn mask_warnings(texts: Texts, batch: &Batch, plan: &Plan) -> Html {
-    let written = plan.steps.iter().zip(&batch.items).filter(|(step, _)| writes(step));
-    let masked = written.filter_map(|(step, (key, draft))| {
-        let old = step.before.as_ref().map_or("", |before| before.content.as_str());
-        Some((key.to_string(), check_masks(old, &draft.content).err()?))
-    });
-    html! {
-        @for (name, mask) in masked.take(ROWS_MAX) { p.note.warn.long role="alert" { b { (name) } " " (texts.pasted_mask(mask.line)) } }
+        let preview = Preview {
+            batch,
+            plan,
+            options: &self.options,
+            is_by_key: matches!(source, Source::Keys(..)),
+            is_of_file: matches!(source, Source::File),
+            secrets: self.secrets,
+        };
+        preview.render(call, texts, &outcome_of(call, plan), &button)
     }
 }
 
 /// A protected configuration that stays as it is needs no proposal.
 fn outcome_of(call: &Visit, plan: &Plan) -> Outcome {
-    let written = plan.steps.iter().filter(|step| writes(step));
+    let written = plan.steps.iter().filter(|step| step.effect.writes());
     Outcome::of(call, written.map(|step| &step.key))
-}
-
-fn writes(step: &Step) -> bool {
-    matches!(step.effect, Effect::Create | Effect::Update)
-}
-
-/// The rank of an effect in a plan, its colour and its name.
-fn look(texts: Texts, effect: &Effect) -> (u8, &'static str, &'static str) {
-    match effect {
-        Effect::Invalid(_) | Effect::Conflict => (0, "ill", texts.is_invalid()),
-        Effect::Update => (1, "warn", texts.will_update()),
-        Effect::Skip => (2, "off", texts.will_keep()),
-        Effect::Create => (3, "well", texts.will_create()),
-        Effect::Unchanged => (4, "off", texts.will_stay()),
-    }
 }
 
 /// Changes with what a plan writes and replaces.
 fn digest(batch: &Batch, plan: &Plan, overwrites: bool) -> String {
-    let steps = plan.steps.iter().zip(&batch.items);
-    let steps = steps.map(|(step, (key, draft))| {
-        let grays = step.overridden_by.iter();
-        let grays: Vec<_> = grays.map(|gray| (&gray.name, gray.rule.expression())).collect();
-        (
-            key,
-            &draft.content,
-            step.before.as_ref().map(|before| before.revision),
-            grays,
-        )
-    });
-    short_id('b', &(overwrites, steps.collect::<Vec<_>>()))
+    let contents: Vec<_> = batch.items.iter().map(|(key, draft)| (key, &draft.content)).collect();
+    short_id('b', &(overwrites, contents, plan.versions()))
 }

@@ -51,7 +51,8 @@ impl UndoPage {
     async fn read(call: &Visit, form: UndoForm, options: WriteParams) -> Result<Self, Failure> {
         let (proposal, _) = call.configs.proposal(&call.context, &form.id)?;
         let files = call.configs.undo_plan(&call.context, &form.id, form.delete)?;
-        let store = options.dry_run_store(call)?;
+        let options = options.of_reviewed_contents();
+        let store = WriteParams::dry_run_store(call)?;
         let dry_run = store.undo(&call.context, &files);
         let outcome = Outcome::of_way_back(call, &written_keys(&files), &store, dry_run).await;
         Ok(Self {

@@ -66,7 +66,7 @@ impl Finder {
             div #finder .finder {
                 form #scope action=(self.list) {
                     label.dim for="ns" { (texts.namespace()) }
-                    select #ns name="ns" { (options(&self.namespaces, &self.namespace)) }
+                    select #ns name="ns" autocomplete="off" { (options(&self.namespaces, &self.namespace)) }
                     (hidden_fields(&[("q", &self.search)])) (hidden_fields(&filters))
                     button.no-script { (texts.view()) }
                     @if self.has_link { a href="namespaces" { (texts.manage()) } }

@@ -135,6 +135,7 @@ pub(super) fn search(call: &Call<'_>) -> Result<Search, Refusal> {
         found.unwrap_or_default().to_owned()
     };
     Ok(Search {
+        with_gray_only: false,
         namespace: namespace(call)?,
         group: text(&["groupName", "group"]),
         id: text(&["dataId"]),

@@ -5,7 +5,7 @@ use super::version::Version;
 use super::writer::writer;
 use crate::state::Call;
 use hyper::header::{CONTENT_DISPOSITION, HeaderValue};
-use muster_config::{Effect, Plan, Policy};
+use muster_config::{Effect, Import, Intent, Plan, Policy};
 use muster_config_files::{Item, Limits, ZipFormat, read_zip, write_zip};
 use muster_http::budget::Work;
 use muster_http::code::Code;
@@ -232,7 +232,7 @@ async fn write(call: &Call<'_>, mut items: Items) -> Result<Value, Failure> {
     };
     let mut end = items.len();
     if aborts {
-        let plan = valid(store.plan(context, &items, policy).await?)?;
+        let plan = valid(store.plan(context, &Intent::Import(Import::of(&items, policy))).await?)?;
         end = plan
             .steps
             .iter()

@@ -1,6 +1,6 @@
 //! `muster site`: reads the instances and configurations of other sites.
 
-use crate::commands::config::{MaskArgs, show_diff};
+use crate::commands::config::{MaskArgs, key_format, show_diff};
 use crate::names::Parts;
 use crate::output::{Format, Output, Table, agrees, counted, note, or_dash};
 use crate::password;
@@ -304,7 +304,7 @@ fn preview(
         output.line(&format!("{} will be replaced by that of {site}", it.name))?;
         match contents {
             Some((here, home)) if here == home => output.line("only its details differ, such as the format")?,
-            Some((here, home)) => drop(show_diff(&here, &home, *masking, output)?),
+            Some((here, home)) => drop(show_diff(key_format(&it.name, None), &here, &home, *masking, output)?),
             None => {}
         }
     }

@@ -1,6 +1,5 @@
 //! Proposals: how they are made, stored, shown and decided.
 
-pub(crate) mod caution;
 pub(crate) mod decisions;
 pub(crate) mod proposal_events;
 pub(crate) mod proposal_records;

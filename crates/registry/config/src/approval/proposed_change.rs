@@ -1,12 +1,11 @@
 //! One change of a proposal, as its reviewer sees it.
 
-use crate::approval::caution::{Caution, first_masked_change};
+use crate::content::caution::{Caution, content_cautions, first_masked_change};
 use crate::content::entry::draft_of;
 use crate::protection::gray_approval::lasting_review;
 use crate::reading::history::versions;
-use crate::writing::promotion::effective_format;
 use crate::{Entry, Gray, Review, Version};
-use muster_config_files::{check_masks, check_syntax, lines_with_test_addresses};
+use muster_config_files::lines_with_test_addresses;
 use muster_model::{ConfigDraft, ConfigKey};
 use muster_persistent::{ConfigChange, KeyValues, ProposalBase, VersionMark};
 
@@ -147,14 +146,15 @@ fn cautions_of(change: &ProposedChange, staying: &[&Gray]) -> Vec<Caution> {
         return cautions;
     };
 
-    let format = effective_format(&change.key, after.format.as_deref());
-    if let Err(error) = check_syntax(format, &after.content) {
-        cautions.push(Caution::SyntaxError { line: error.line });
-    }
     let before = change.before.as_ref().map_or("", |before| &before.content);
-    if let Err(mask) = check_masks(before, &after.content) {
-        cautions.push(Caution::PastedMask { line: mask.line });
-    } else if let Some(line) = first_masked_change(before, &after.content) {
+    cautions.extend(content_cautions(
+        &change.key,
+        after.format.as_deref(),
+        before,
+        &after.content,
+    ));
+    let has_mask = cautions.iter().any(|it| matches!(it, Caution::PastedMask { .. }));
+    if !has_mask && let Some(line) = first_masked_change(before, &after.content) {
         cautions.push(Caution::MaskedChange { line });
     }
     let addresses = lines_with_test_addresses(before, &after.content).take(ADDRESSES_MAX);

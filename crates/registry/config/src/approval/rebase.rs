@@ -6,9 +6,10 @@ use crate::approval::proposal_records::base_in;
 use crate::approval::proposals::damaged;
 use crate::approval::proposed_change::{Base, MAIN};
 use crate::content::change::Change;
+use crate::content::entry::effective_format;
 use crate::protection::write_facts::{act_of, result_of};
 use crate::protection::write_rule::Act;
-use crate::writing::promotion::{effective_format, has_mistake_of_merge, merged};
+use crate::writing::promotion::{has_mistake_of_merge, merged};
 use crate::{Current, Entry, Error, Expect, MergeObstacle, ProposedChange, Store};
 use muster_access::Context;
 use muster_config_files::{merge_keeping_additions, merge_preferring_theirs};
@@ -55,7 +56,7 @@ fn combined(key: &ConfigKey, later: &LaterChange, proposed: &Entry) -> (ConfigDr
         Ok(draft) => (draft, true),
         Err(MergeObstacle::Conflict(_)) => {
             let mut draft = proposed.draft();
-            let format = effective_format(key, draft.format.as_deref());
+            let format = effective_format(key.id.as_str(), draft.format.as_deref());
             if let Some(content) = resolved(format, &from.content, &to.content, &proposed.content) {
                 draft.content = content;
             }

@@ -5,7 +5,7 @@
 
 use crate::approval::proposals::damaged;
 use crate::approval::proposed_change::{Base, MAIN};
-use crate::content::change::Intent;
+use crate::content::change::Purpose;
 use crate::content::entry::draft_of;
 use crate::{Current, Decision, Entry, Error, RollbackChange, Store};
 use muster_access::Context;
@@ -166,12 +166,12 @@ impl Store {
         for file in plan {
             for step in file.steps() {
                 self.check_write(context, &file.key)?;
-                let intent = if step.is_gray {
-                    Intent::Undo { newest: file.newest }
+                let purpose = if step.is_gray {
+                    Purpose::Undo { newest: file.newest }
                 } else {
-                    Intent::UndoOfMain
+                    Purpose::UndoOfMain
                 };
-                changes.push(self.change_of(context, &file.key, step)?.meant_as(intent));
+                changes.push(self.change_of(context, &file.key, step)?.meant_as(purpose));
             }
         }
         if !changes.is_empty() {

@@ -26,7 +26,7 @@ impl Expect {
 
 /// What a change is meant as, where its content does not show that.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Intent {
+pub(crate) enum Purpose {
     Edit,
     /// It undoes the write that has made the version `newest`.
     Undo {
@@ -39,11 +39,12 @@ pub(crate) enum Intent {
 }
 
 /// A change of one version, with its name in the audit.
+#[derive(Clone)]
 pub(crate) struct Change<'k> {
     pub(crate) audited_as: AuditAction,
     pub(crate) key: &'k ConfigKey,
     pub(crate) stored: ConfigChange,
-    pub(crate) intent: Intent,
+    pub(crate) purpose: Purpose,
 }
 
 impl<'k> Change<'k> {
@@ -70,7 +71,7 @@ impl<'k> Change<'k> {
             audited_as,
             key,
             stored,
-            intent: Intent::Edit,
+            purpose: Purpose::Edit,
         }
     }
 
@@ -86,12 +87,12 @@ impl<'k> Change<'k> {
             audited_as,
             key,
             stored,
-            intent: Intent::Edit,
+            purpose: Purpose::Edit,
         }
     }
 
-    pub(crate) fn meant_as(self, intent: Intent) -> Self {
-        Self { intent, ..self }
+    pub(crate) fn meant_as(self, purpose: Purpose) -> Self {
+        Self { purpose, ..self }
     }
 
     pub(crate) fn of_gray(mut self, gray: GrayRecord) -> Self {

@@ -4,6 +4,7 @@ use crate::content::digest::digest;
 use crate::content::gray::{BETA, Gray};
 use crate::review::Review;
 use bytes::Bytes;
+use muster_config_files::format_of;
 use muster_model::ConfigDraft;
 use muster_persistent::{ConfigAnnotation, ConfigBase, ConfigPut, StoredConfig};
 use std::fmt;
@@ -59,6 +60,14 @@ pub enum Cause {
 }
 
 impl Cause {
+    /// The name of the gray version that was promoted.
+    pub(crate) fn promoted(&self) -> Option<&str> {
+        match self {
+            Self::Promoted(name) => Some(name),
+            Self::Published | Self::RolledBack(_) => None,
+        }
+    }
+
     fn of(annotation: &ConfigAnnotation) -> Self {
         match (&*annotation.promoted, annotation.rolled_back_to) {
             ("", 0) => Self::Published,
@@ -174,6 +183,13 @@ impl Entry {
 pub fn known_format(format: &str) -> &'static str {
     let found = FORMATS.into_iter().find(|known| known.eq_ignore_ascii_case(format));
     found.unwrap_or(FORMATS[0])
+}
+
+/// The format as which a content is checked. Clients that publish without a type get `text`, and applications go by the extension.
+pub fn effective_format<'f>(id: &str, format: Option<&'f str>) -> &'f str {
+    format
+        .filter(|format| !matches!(*format, "" | "text"))
+        .unwrap_or(format_of(id))
 }
 
 /// Converts a draft to the form that the log has.

@@ -109,6 +109,15 @@ fn is_word(text: &str) -> bool {
 }
 
 impl Rule {
+    /// Whether it certainly selects all clients that `other` selects.
+    pub(crate) fn covers(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Share(own), Self::Share(other)) => own >= other,
+            (Self::Addresses(own), Self::Addresses(other)) => other.iter().all(|it| own.contains(it)),
+            _ => self == other,
+        }
+    }
+
     /// Parses what [`Rule::kind`] and [`Rule::expression`] return.
     ///
     /// # Errors

@@ -1,5 +1,6 @@
 //! The values: versions of a configuration, gray rules, changes, and their checks.
 
+pub(crate) mod caution;
 pub(crate) mod change;
 pub(crate) mod cipher_text;
 pub(crate) mod current;

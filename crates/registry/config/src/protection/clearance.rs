@@ -40,7 +40,7 @@ impl Store {
         self.clear_now(context, changes)
     }
 
-    fn clear_now(&self, context: &Context, changes: &[Change<'_>]) -> Result<Clearance, Error> {
+    pub(crate) fn clear_now(&self, context: &Context, changes: &[Change<'_>]) -> Result<Clearance, Error> {
         let table = self.persistent().table();
         let protections = self.protections_in(&table);
         if protections.is_empty() {

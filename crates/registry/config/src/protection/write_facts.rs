@@ -1,9 +1,9 @@
 //! Finds out what a change would do, in the terms of the rule for protected configurations.
 
-use crate::content::change::{Change, Intent};
+use crate::content::change::{Change, Purpose};
 use crate::protection::gray_approval::lasting_review;
 use crate::protection::write_rule::{Act, LastChange};
-use crate::reading::history::{row_of, versions};
+use crate::reading::history::{last_write, versions};
 use crate::{Cause, Current, Entry, Operation, Review, Rule};
 use muster_persistent::{KeyValues, StoredConfig};
 
@@ -25,14 +25,14 @@ pub(crate) fn act_of(table: &KeyValues, change: &Change<'_>) -> Act {
     };
     let name = &change.stored.name;
     let review_of = |gray: &Entry| lasting_review(table, name, &versions(table, name), gray, current.version(None));
-    // Before the intent: otherwise an unapproved gray version could grow by the undo of a lower share.
+    // Before the purpose: otherwise an unapproved gray version could grow by the undo of a lower share.
     if let Some(act) = old.and_then(|old| change_of_share(old, &new, review_of)) {
         return act;
     }
-    match (change.intent, &new.cause) {
-        (Intent::Undo { newest }, _) => last_change(table, &change.stored.name, newest).map_or(Act::Edit, Act::Undo),
-        (Intent::UndoOfMain, _) => last_change_of_main(table, &change.stored.name, &new).map_or(Act::Edit, Act::Undo),
-        (Intent::PlainPromotion, Cause::Promoted(name)) => match current.version(Some(name)) {
+    match (change.purpose, &new.cause) {
+        (Purpose::Undo { newest }, _) => last_change(table, &change.stored.name, newest).map_or(Act::Edit, Act::Undo),
+        (Purpose::UndoOfMain, _) => last_change_of_main(table, &change.stored.name, &new).map_or(Act::Edit, Act::Undo),
+        (Purpose::PlainPromotion, Cause::Promoted(name)) => match current.version(Some(name)) {
             Some(gray) if gray.draft() == new.draft() => Act::Promote {
                 content: review_of(gray),
             },
@@ -72,14 +72,10 @@ fn change_of_share(old: &Entry, new: &Entry, review_of: impl Fn(&Entry) -> Optio
 /// Says what the write of the version `newest` was. Returns `None` if another write has followed it.
 fn last_change(table: &KeyValues, name: &str, newest: u64) -> Option<LastChange> {
     let history = versions(table, name);
-    let last = row_of(history.first()?);
-    if last.number != newest {
+    if history.first()?.entry.version != newest {
         return None;
     }
-    let written: Vec<_> = history
-        .iter()
-        .take_while(|it| row_of(it).is_written_with(&last))
-        .collect();
+    let written = last_write(&history);
     if written.iter().any(|it| matches!(it.entry.cause, Cause::RolledBack(_))) {
         return Some(LastChange::Rollback);
     }

@@ -1,12 +1,15 @@
 //! The earlier versions of a configuration.
 
 use crate::store::{reading, resource};
-use crate::{Entry, Error, Store};
+use crate::{Caution, Entry, Error, Store};
 use muster_access::Context;
-use muster_config_files::{HistoryRow, RollbackError, has_dropped_versions};
-use muster_model::{ConfigKey, ErrorKind, NamespaceId, Resource};
+use muster_model::{ConfigKey, NamespaceId, Resource};
 use muster_persistent::{KeyValues, StoredConfig};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// For this time after a deletion, no further deletion displaces it from the history without a caution.
+const RECENT: Duration = Duration::from_hours(24);
 
 /// What a write has done.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,45 +59,81 @@ pub(crate) fn versions(table: &KeyValues, name: &str) -> Vec<Version> {
     by_number.values().rev().map(version).collect()
 }
 
-pub(crate) fn row_of(version: &Version) -> HistoryRow<'_> {
-    let entry = &version.entry;
-    HistoryRow {
-        number: entry.version,
-        gray: entry.gray.as_ref().map(|gray| &*gray.name),
-        is_creation: version.operation == Operation::Created,
-        is_removal: version.operation == Operation::Removed,
-        is_current: version.is_current,
-        write: (entry.revision, entry.modified_ms),
+impl Version {
+    /// `None` for the main content.
+    pub(crate) fn gray_name(&self) -> Option<&str> {
+        self.entry.gray.as_ref().map(|gray| &*gray.name)
+    }
+
+    /// Whether the write that has made `other` has made this version too. The versions that it has only replaced do not count.
+    pub(crate) fn is_written_with(&self, other: &Version) -> bool {
+        let write = |it: &Version| (it.entry.revision, it.entry.modified_ms);
+        write(self) == write(other) && (self.is_current || self.operation == Operation::Removed)
+    }
+}
+
+/// Returns the versions that the last write has made. `history` is sorted newest first.
+pub(crate) fn last_write(history: &[Version]) -> &[Version] {
+    &history[..history.iter().take_while(|it| it.is_written_with(&history[0])).count()]
+}
+
+/// The history drops the oldest versions of the main content or of a gray version first, so one that it still has is the direct predecessor.
+pub(crate) fn replaced_by<'h>(history: &'h [Version], later: &Version) -> Option<&'h Version> {
+    let is_earlier = |it: &&Version| it.gray_name() == later.gray_name() && it.entry.version < later.entry.version;
+    history
+        .iter()
+        .find(is_earlier)
+        .filter(|it| it.operation != Operation::Removed)
+}
+
+/// Says why there is no such version. The text follows the name of the configuration.
+pub(crate) fn missing_version(number: u64, is_dropped: bool) -> String {
+    match is_dropped {
+        true => format!(
+            "has no version {number} any more: the history has dropped it to make room (config_store.history_bytes_max)"
+        ),
+        false => format!("has no version {number}"),
     }
 }
 
 impl Store {
     /// Whether the history of a configuration shows that it has dropped older versions.
     pub fn has_dropped_versions(history: &[Version]) -> bool {
-        has_dropped_versions(&Vec::from_iter(history.iter().map(row_of)))
+        let is_orphan = |it: &Version| it.operation != Operation::Created && replaced_by(history, it).is_none();
+        history.iter().any(is_orphan)
     }
 
-    /// The most bytes that an import or a restore can replace now, so that the history keeps all of them.
-    pub fn history_room(&self) -> u64 {
-        self.persistent()
-            .config_history_room(self.limits().history_bytes_max as u64)
+    /// The most bytes that can be replaced in a namespace now, so that the history keeps all of them.
+    pub fn history_room(&self, namespace: &str) -> u64 {
+        let budget = self.limits().history_bytes_max as u64;
+        self.persistent().config_history_room(budget, namespace)
     }
 
-    /// Checks that the history can keep `bytes` of replaced versions, unless the options allow to exceed it. `bytes` are those of a write
-    /// that replaces what its user has not named one by one: an import or a restore.
-    pub(crate) fn check_history_room(&self, bytes: u64) -> Result<(), Error> {
-        // The routes of Nacos have no options, and do not ask.
-        let Some(options) = self.options().filter(|options| !options.exceeds_history) else {
-            return Ok(());
-        };
-        let bytes = bytes.saturating_add(options.history_bytes_used);
-        if bytes <= self.history_room() {
-            return Ok(());
-        }
-        Err(Error::Invalid(ErrorKind::HistoryExceeded.with(format!(
-            "this would replace {bytes} bytes, more than the history keeps (config_store.history_bytes_max); export the \
-             configurations first, and add --exceed-history"
-        ))))
+    /// Returns the caution for a write that needs `bytes` of the histories of these namespaces, if one of them lacks the room.
+    pub(crate) fn history_caution(&self, namespaces: BTreeSet<&str>, bytes: u64) -> Option<Caution> {
+        let exceeds = namespaces.into_iter().any(|it| bytes > self.history_room(it));
+        exceeds.then_some(Caution::ExceedsHistory { bytes })
+    }
+
+    /// The room in the history that the last contents of the recently deleted configurations of a namespace take.
+    pub(crate) fn recently_deleted_bytes(&self, namespace: &str) -> u64 {
+        let table = self.persistent().table();
+        let since_ms = self.clock().wall_ms().saturating_sub(RECENT.as_millis() as u64);
+        let names = table.config_names_in_history(&format!("{namespace}/"));
+        let deleted = names.into_iter().filter(|name| !table.has_config(name));
+        deleted
+            .map(|name| table.history_bytes_of_deletion(name, since_ms))
+            .sum()
+    }
+
+    /// Returns the namespaces with a history in which the caller may read something.
+    pub fn namespaces_in_history(&self, context: &Context) -> Vec<NamespaceId> {
+        let (table, context) = (self.persistent().table(), reading(context));
+        let visible = self.rights().visible(&context);
+        let ids = table
+            .namespaces_in_history()
+            .filter_map(|id| NamespaceId::parse(id).ok());
+        ids.filter(|id| visible.contains_namespace(id)).collect()
     }
 
     /// Returns the versions of a configuration, newest first. It may be removed.
@@ -116,7 +155,7 @@ impl Store {
         if let Some(found) = history.iter().find(|version| version.entry.version == number) {
             return Ok(found.clone());
         }
-        let reason = RollbackError::missing(&Vec::from_iter(history.iter().map(row_of)), number);
+        let reason = missing_version(number, number > 0 && history.iter().any(|it| it.entry.version > number));
         Err(Error::NotFound(format!("configuration {key} {reason}")))
     }
 

@@ -32,6 +32,8 @@ pub struct Search {
     pub formats: String,
     /// Whether `*` stands for any text. Otherwise it stands for itself.
     pub wildcards: bool,
+    /// Also finds the configurations that have only gray versions. The first of these stands for the main content.
+    pub with_gray_only: bool,
 }
 
 /// Part of the results of a search.
@@ -55,6 +57,7 @@ impl Search {
             tags: String::new(),
             formats: String::new(),
             wildcards: true,
+            with_gray_only: false,
         }
     }
 
@@ -117,13 +120,24 @@ impl Store {
         let (table, context) = (self.persistent().table(), reading(context));
         let visible = self.rights().visible(&context);
         let mut page = Page::default();
-        for name in table.config_names(&format!("{}/", search.namespace)) {
+        let start = format!("{}/", search.namespace);
+        let mut names = table.config_names(&start);
+        if search.with_gray_only {
+            names.extend(table.gray_only_names(&start));
+            names.sort();
+        }
+        for name in names {
             let Some(key) =
                 ConfigKey::from_name(name).filter(|key| search.finds_key(key) && visible.shows(resource(key)))
             else {
                 continue;
             };
-            let entry = || table.config(name).map(|stored| Entry::new(name, stored));
+            let stored = || {
+                table
+                    .config(name)
+                    .or_else(|| table.gray_configs(name).into_iter().next())
+            };
+            let entry = || stored().map(|stored| Entry::new(name, stored));
             if search.reads_entries() && !entry().is_some_and(|entry| search.finds(&entry)) {
                 continue;
             }

@@ -6,7 +6,7 @@ use crate::{
     ApprovalError as Refusal, Caution, ConfigPattern, Decision, Error, Expect, Follow, Gray, Limits, Policy, Privilege,
     Protection, ROLLOUT, Review, RollbackTarget, WriteMode,
 };
-use muster_model::{Bearer, ConfigKey, Principal};
+use muster_model::{Bearer, ConfigKey, ErrorKind, HasKind, Principal};
 use muster_persistent::{RestorePolicy, SavedState, Transaction};
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -175,6 +175,20 @@ async fn one_entry_of_the_log_publishes_three_configurations_and_ends_their_prop
     );
 }
 
+/// The rollback needs a number, and with the number of the replaced version it needs a reviewer.
+async fn assert_repair_stays(rig: &Rig, target: RollbackTarget) {
+    assert_eq!(
+        rig.app_rolls_back(target).await.unwrap_err().kind(),
+        ErrorKind::VersionNeeded
+    );
+    let history = rig.store.history(&rig.by("app"), &key("a")).unwrap();
+    let last = history
+        .iter()
+        .find(|it| target != RollbackTarget::PreviousMain || it.entry.gray.is_none());
+    let replaced = last.unwrap().before.as_ref().unwrap().version;
+    assert_protected(rig.app_rolls_back(RollbackTarget::Version(replaced)).await);
+}
+
 #[tokio::test]
 async fn a_writer_undoes_the_last_change_and_goes_no_further() {
     let rig = protected().await;
@@ -183,11 +197,11 @@ async fn a_writer_undoes_the_last_change_and_goes_no_further() {
         .await
         .unwrap();
     assert_eq!(&*rig.main_of("a").content, "old");
-    assert_protected(rig.app_rolls_back(RollbackTarget::LastChange).await);
+    assert_repair_stays(&rig, RollbackTarget::LastChange).await;
 
     rig.review("gray", Some(10)).await;
     rig.store.end_gray(&rig.by("app"), &key("a"), ROLLOUT).await.unwrap();
-    assert_protected(rig.app_rolls_back(RollbackTarget::LastChange).await);
+    assert_repair_stays(&rig, RollbackTarget::LastChange).await;
 
     rig.store.remove(&rig.by("dashboard"), &key("a")).await.unwrap();
     rig.review("created again", None).await;
@@ -211,7 +225,9 @@ async fn an_approved_rollout_grows_and_is_promoted_freely_and_that_can_be_undone
     rig.app_promotes().await.unwrap();
     assert_eq!(&*rig.main_of("a").content, "new");
     rig.app_rolls_back(RollbackTarget::LastChange).await.unwrap();
-    assert_protected(rig.app_promotes().await);
+    assert_eq!(&*rig.main_of("a").content, "old");
+    // The last version of the rollout.
+    assert_protected(rig.app_rolls_back(RollbackTarget::Version(5)).await);
 }
 
 #[tokio::test]
@@ -229,7 +245,7 @@ async fn a_rollout_from_before_the_protection_only_shrinks_even_if_it_was_a_draf
             .await,
     );
     rig.app_shares(5).await.unwrap();
-    assert_protected(rig.app_rolls_back(RollbackTarget::LastChange).await);
+    assert_repair_stays(&rig, RollbackTarget::LastChange).await;
 }
 
 #[tokio::test]
@@ -489,7 +505,7 @@ async fn the_approval_of_a_rollout_lasts_only_beside_the_main_content_that_its_r
     assert_eq!(&*changes[0].before.as_ref().unwrap().content, "fix");
     rig.app_shares(5).await.unwrap();
     assert_protected(rig.app_shares(100).await);
-    assert_protected(rig.app_rolls_back(RollbackTarget::LastChange).await);
+    assert_repair_stays(&rig, RollbackTarget::LastChange).await;
     rig.approve("bob", &propose_half().await, None).await.unwrap();
     rig.app_shares(100).await.unwrap();
 }
@@ -517,7 +533,7 @@ async fn the_last_change_of_the_main_content_is_undone_once_also_after_the_end_o
     rig.store.end_gray(&rig.by("app"), &key("a"), ROLLOUT).await.unwrap();
     rig.app_rolls_back(RollbackTarget::PreviousMain).await.unwrap();
     assert_eq!(&*rig.main_of("a").content, "old");
-    assert_protected(rig.app_rolls_back(RollbackTarget::PreviousMain).await);
+    assert_repair_stays(&rig, RollbackTarget::PreviousMain).await;
 
     rig.store.remove(&rig.by("dashboard"), &key("a")).await.unwrap();
     rig.review("created again", None).await;
@@ -787,7 +803,14 @@ async fn a_reviewer_is_told_what_the_difference_does_not_show() {
     let cautions = |id: &str| rig.store.proposal(&ann, id).unwrap().1.pop().unwrap().cautions;
     for (name, content, expected) in [
         ("b.json", "{}", None),
-        ("b.json", "{", Some(Caution::SyntaxError { line: 1 })),
+        (
+            "b.json",
+            "{",
+            Some(Caution::SyntaxError {
+                format: "json".to_owned(),
+                error: muster_config_files::check_syntax("json", "{").unwrap_err(),
+            }),
+        ),
         ("b.properties", "password=******", Some(Caution::PastedMask { line: 1 })),
         (
             "a",

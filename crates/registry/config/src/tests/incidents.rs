@@ -1,7 +1,9 @@
 //! Random releases of a protected configuration: what clients get after a rollback, and when an approval ends.
 
 use super::{Rig, draft, key};
-use crate::{ApprovalError, Entry, Error, Expect, Gray, ROLLOUT, RollbackTarget, Rule, Store, WriteMode, WriteOptions};
+use crate::{
+    ApprovalError, Entry, Error, Expect, Gray, Intent, ROLLOUT, RollbackTarget, Rule, Store, WriteMode, WriteOptions,
+};
 use muster_access::Context;
 use muster_persistent::{REVOCATIONS, RestorePolicy};
 use proptest::collection::vec;
@@ -72,37 +74,16 @@ async fn promote_bad_content(shares: &[u8], others: [Option<&str>; 2], merges: b
 
 async fn check_rollback(rig: Rig, target: RollbackTarget, ends_grays: bool) {
     let (app, a) = (rig.by("app"), key("a"));
-    let store = |ends_grays| {
-        rig.store
-            .with_options(WriteOptions {
-                ends_grays,
-                ..WriteOptions::default()
-            })
-            .unwrap()
+    let options = WriteOptions {
+        ends_grays,
+        ..WriteOptions::default()
     };
-    let before = rig.clients_with_bad_content();
-    let plan = store(ends_grays).rollback_plan(&app, &a, target).unwrap();
-    store(ends_grays)
-        .rollback(&app, &a, target, Expect::Any, None)
-        .await
-        .unwrap();
-
-    let mut bad_grays = rig.store.grays(&app, &a).unwrap();
-    bad_grays.retain(|it| it.content.contains("bad"));
-    assert_eq!(plan.kept_by.len(), bad_grays.len());
-    assert!(!ends_grays || bad_grays.is_empty());
-    assert_eq!(plan.reaches_nobody(), rig.clients_with_bad_content() == before);
-
-    match &plan.kept_by[..] {
-        [] => {}
-        [only] => assert!(rig.store.end_gray(&app, &a, &only.name).await.unwrap()),
-        _ => {
-            let restored = RollbackTarget::Version(plan.main().unwrap().to.as_ref().unwrap().version);
-            store(true)
-                .rollback(&app, &a, restored, Expect::Any, None)
-                .await
-                .unwrap();
-        }
+    let store = rig.store.with_options(options).unwrap();
+    let plan = store.apply(&app, &Intent::Rollback(&a, target), &[]).await.unwrap();
+    // Only a gray version that had the content before can keep it, and the plan names that version.
+    for gray in rig.store.grays(&app, &a).unwrap().into_iter().filter_map(|it| it.gray) {
+        assert!(!ends_grays && gray.name != ROLLOUT && plan.steps[0].overridden_by.contains(&gray));
+        assert!(rig.store.end_gray(&app, &a, &gray.name).await.unwrap());
     }
     assert_eq!(rig.clients_with_bad_content(), 0);
 }
@@ -145,6 +126,8 @@ const EVENTS: [(Event, Option<bool>); 13] = [
 async fn happen(rig: &Rig, event: Event) {
     let (root, a, share) = (rig.by("root"), key("a"), rig.share());
     let urgent = rig.in_mode(WriteMode::Emergency);
+    // The undo of a content that the configuration has had before would need a number.
+    let other = format!("other {}", rig.store.history(&root, &a).unwrap().len());
     let larger_share =
         async |store: &Store, ann: &Context| store.set_rule(ann, &a, ROLLOUT, Rule::Share(share + 2)).await;
     match event {
@@ -161,7 +144,7 @@ async fn happen(rig: &Rig, event: Event) {
         }
         Event::OtherContentRejected => rig.bob_rejects(&rig.propose("ann", "a", "other").await.unwrap()).await,
         Event::MainChangedAndUndone => {
-            rig.review("other", None).await;
+            rig.review(&other, None).await;
             rig.app_rolls_back(UNDO).await.unwrap();
         }
         Event::PromotionRejected => rig.bob_rejects(&rig.proposed_promotion().await).await,
@@ -175,13 +158,17 @@ async fn happen(rig: &Rig, event: Event) {
         Event::EmergencyStop => urgent.set_rule(&root, &a, ROLLOUT, Rule::Share(0)).await.unwrap(),
         Event::EmergencyWithSameShare => urgent.set_rule(&root, &a, ROLLOUT, Rule::Share(share)).await.unwrap(),
         Event::EmergencyOfMainUndone => {
-            urgent.publish(&root, &a, &draft("other"), Expect::Any).await.unwrap();
+            urgent.publish(&root, &a, &draft(&other), Expect::Any).await.unwrap();
             rig.app_rolls_back(UNDO).await.unwrap();
         }
         Event::DeletedAndUndone => {
             let id = rig.proposal_of(async |store, ann| store.remove(ann, &a).await).await;
             rig.approve("bob", &id, None).await.unwrap();
-            rig.app_rolls_back(UNDO).await.unwrap();
+            let history = rig.store.history(&root, &a).unwrap();
+            let removal = history.iter().find(|it| it.gray_name().is_none()).unwrap();
+            rig.app_rolls_back(RollbackTarget::Version(removal.entry.version))
+                .await
+                .unwrap();
         }
     }
 }
@@ -232,7 +219,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 100, rng_seed: RngSeed::Fixed(6), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_rollback_names_who_keeps_the_bad_content_and_one_free_step_takes_it_from_them(
+    fn the_rollback_of_a_promotion_takes_it_from_all_its_clients_and_needs_no_reviewer(
         shares in vec(select(&[0_u8, 30, 60, 100, 100][..]), 0..4),
         others in prop::array::uniform2(select(&[None, Some(BAD), Some("other")][..])),
         merges in any::<bool>(),

@@ -2,10 +2,10 @@
 
 use super::{Rig, draft, key};
 use crate::{
-    Cause, Effect, Error, Expect, Gray, Limits, MergeObstacle, NOTE_CHARS_MAX, Policy, ROLLOUT, Rule, Store,
-    WriteOptions,
+    Cause, Effect, Error, Expect, Gray, Import, Intent, Limits, MergeObstacle, NOTE_CHARS_MAX, Policy, ROLLOUT, Rule,
+    Store, WriteOptions,
 };
-use muster_model::ConfigDraft;
+use muster_model::{ConfigDraft, Consent, ErrorKind, HasKind};
 use muster_persistent::{ConfigChange, ConfigWrite};
 
 const CIPHER_TEXT: &str = "c2l4dGVlbiBieXRlcyBoZXJl";
@@ -276,18 +276,13 @@ async fn no_write_of_an_operator_replaces_a_cipher_text_unasked() {
             assert!(written.unwrap_err().to_string().contains("is encrypted"));
         }
         let items = [(key.clone(), plain.clone())];
-        assert!(
-            store
-                .import(&context, &items, Policy::Overwrite)
-                .await
-                .unwrap()
-                .is_refused()
-        );
+        let refusal = store.import(&context, &items, Policy::Overwrite).await.unwrap_err();
+        assert_eq!(refusal.kind(), ErrorKind::ConfigEncrypted);
         assert!(!store.import(&context, &items, Policy::Skip).await.unwrap().is_refused());
         assert_eq!(rig.content(id).unwrap(), CIPHER_TEXT);
         let newer = encrypted(&CIPHER_TEXT.repeat(2), data_key);
         store.publish(&context, &key, &newer, Expect::Any).await.unwrap();
-        let allowing = rig.operator(|it| it.allows_plain_text = true);
+        let allowing = rig.operator(|it| it.consents = [Consent::PlainText].into());
         allowing.publish(&context, &key, &plain, Expect::Any).await.unwrap();
     }
 }
@@ -335,7 +330,11 @@ async fn an_import_replaces_only_the_version_that_its_plan_has_shown() {
         (None, Effect::Conflict),
         (None, Effect::Create),
     ] {
-        let plan = rig.store.plan(&context, &items, Policy::Overwrite).await.unwrap();
+        let plan = rig
+            .store
+            .plan(&context, &Intent::Import(Import::of(&items, Policy::Overwrite)))
+            .await
+            .unwrap();
         if let Some(content) = meanwhile {
             rig.publish("a", content, None).await.unwrap();
         } else {
@@ -344,7 +343,14 @@ async fn an_import_replaces_only_the_version_that_its_plan_has_shown() {
         let shown = [Some(plan.steps[0].revision)];
         let done = rig
             .store
-            .import_if(&context, &items, Policy::Overwrite, &shown)
+            .apply(
+                &context,
+                &Intent::Import(Import {
+                    revisions: &shown,
+                    ..Import::of(&items, Policy::Overwrite)
+                }),
+                &[],
+            )
             .await
             .unwrap();
         assert_eq!(done.steps[0].effect, effect);

@@ -2,9 +2,11 @@
 
 use super::{Rig, draft, key};
 use crate::{Client, Error, Expect, Gray, Limits, ROLLOUT, RollbackTarget, Rule, WriteOptions};
+use muster_model::{Consent, ErrorKind, HasKind};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
+use std::collections::BTreeSet;
 
 #[derive(Clone, Debug)]
 enum Op {
@@ -16,6 +18,8 @@ enum Op {
     End(Gray),
     Delete,
     Rollback(RollbackTarget),
+    /// `rollback --end-gray`.
+    Incident,
 }
 
 fn op() -> impl Strategy<Value = Op> {
@@ -33,6 +37,7 @@ fn op() -> impl Strategy<Value = Op> {
         2 => gray().prop_map(Op::Promote),
         1 => gray().prop_map(Op::End),
         1 => Just(Op::Delete),
+        1 => Just(Op::Incident),
         1 => Just(Op::Rollback(RollbackTarget::LastChange)),
         1 => (1..12_u64).prop_map(|number| Op::Rollback(RollbackTarget::Version(number))),
         1 => (1..12_u64).prop_map(|number| Op::Rollback(RollbackTarget::VersionToAll(number))),
@@ -53,8 +58,9 @@ impl Rig {
 
     async fn apply(&self, op: Op) -> Result<(), Error> {
         let options = WriteOptions {
-            ends_grays: matches!(op, Op::Set(_, true)),
+            ends_grays: matches!(op, Op::Set(_, true) | Op::Incident),
             forces_promotion: true,
+            consents: [Consent::KeepGray].into(),
             ..WriteOptions::default()
         };
         let (store, context, key) = (self.store.with_options(options)?, &self.bed.context(), &key("a"));
@@ -72,6 +78,10 @@ impl Rig {
             Op::Promote(gray) => store.promote(context, key, &gray.name).await.map(drop),
             Op::End(gray) => store.end_gray(context, key, &gray.name).await.map(drop),
             Op::Delete => store.remove(context, key).await,
+            Op::Incident => {
+                let target = RollbackTarget::LastChangeWithoutDeletion;
+                store.rollback(context, key, target, Expect::Any, None).await.map(drop)
+            }
             Op::Rollback(target) => store.rollback(context, key, target, Expect::Any, None).await.map(drop),
         }
     }
@@ -96,32 +106,61 @@ impl Rig {
 
 const UNDO: Op = Op::Rollback(RollbackTarget::LastChange);
 
+/// Returns whether the operation was carried out. It changes nothing otherwise.
+async fn is_done(rig: &Rig, op: &Op) -> bool {
+    let count = rig.versions_count();
+    match rig.apply(op.clone()).await {
+        Ok(()) => return true,
+        Err(error) => assert!(
+            matches!(error.kind(), ErrorKind::NotFound | ErrorKind::VersionNeeded),
+            "{op:?}: {error}"
+        ),
+    }
+    assert_eq!(rig.versions_count(), count);
+    false
+}
+
 async fn check(steps: Vec<(Op, bool)>) {
-    let rig = Rig::at_newest_level().await;
+    let (rig, mut used) = (Rig::at_newest_level().await, BTreeSet::new());
     for (op, is_undone) in steps {
-        let (before, count) = (rig.fleet(), rig.versions_count());
-        match rig.apply(op.clone()).await {
-            Ok(()) | Err(Error::NotFound(_)) => {}
-            Err(error) => panic!("{op:?}: {error}"),
-        }
-        if !is_undone || rig.versions_count() == count {
+        let (before, main_before, count) = (rig.fleet(), rig.content("a"), rig.versions_count());
+        let is_new = matches!(op, Op::Set(content, _) | Op::Gray(_, content) if used.insert(content));
+        is_done(&rig, &op).await;
+        if rig.versions_count() == count {
             continue;
         }
-        let undone = rig.apply(UNDO).await;
-        if count == 0 && matches!(op, Op::Set(..)) {
-            assert!(matches!(undone, Err(Error::NotFound(_))), "the only content is deleted");
-        } else {
-            undone.unwrap();
-            assert_eq!(rig.fleet(), before, "after {op:?}");
+        if let Op::Incident = op {
+            let (repaired, count) = (rig.fleet(), rig.versions_count());
+            assert_eq!(repaired, vec![rig.content("a"); repaired.len()]);
+            rig.apply(Op::Incident).await.unwrap();
+            assert_eq!(rig.versions_count(), count, "it is safe to repeat");
         }
+        if !is_undone {
+            continue;
+        }
+        if !is_done(&rig, &UNDO).await {
+            let is_only_content = count == 0 && matches!(op, Op::Set(..));
+            assert!(!is_new || is_only_content, "a new content needs no number: {op:?}");
+            continue;
+        }
+        match &op {
+            Op::Promote(gray) => {
+                let grays = rig.store.grays(&rig.bed.context(), &key("a")).unwrap();
+                assert!(rig.content("a") == main_before && !grays.iter().any(|it| it.is_gray(&gray.name)));
+            }
+            Op::Rollback(_) | Op::Incident => panic!("{op:?} is undone without a number"),
+            _ => assert_eq!(rig.fleet(), before, "after {op:?}"),
+        }
+        let again = Op::Rollback(RollbackTarget::LastChangeWithoutDeletion);
+        assert!(!is_done(&rig, &again).await, "a second rollback after {op:?}");
     }
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 100, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 300, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn a_rollback_after_any_step_gives_each_client_what_it_had_before_that_step(steps in vec((op(), any::<bool>()), 1..14)) {
+    fn a_rollback_gives_each_client_what_it_had_before_the_last_change_and_never_undoes_a_repair(steps in vec((op(), any::<bool>()), 1..14)) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(check(steps));
     }
@@ -165,7 +204,10 @@ async fn a_gray_version_that_a_rollback_brings_back_is_promoted_with_its_own_bas
             Op::Set(1, false),
             Op::Gray(canary(), 2),
         ];
-        for op in steps.into_iter().chain([Op::Promote(canary()), UNDO]) {
+        for op in steps
+            .into_iter()
+            .chain([Op::Promote(canary()), UNDO, Op::Rollback(RollbackTarget::Version(4))])
+        {
             rig.apply(op).await.unwrap();
         }
         rig.store.promote(&rig.bed.context(), &key, ROLLOUT).await.unwrap();
@@ -177,7 +219,7 @@ async fn a_gray_version_that_a_rollback_brings_back_is_promoted_with_its_own_bas
         Op::Gray(canary(), 2),
         Op::Set(3, false),
         Op::End(canary()),
-        UNDO,
+        Op::Rollback(RollbackTarget::Version(2)),
     ] {
         rig.apply(op).await.unwrap();
     }

@@ -107,6 +107,7 @@ impl Rig {
             mode,
             note: "why".to_owned(),
             forces_promotion: true,
+            consents: muster_model::Consent::ALL.into(),
             ..WriteOptions::default()
         };
         self.store.with_options(options).unwrap()

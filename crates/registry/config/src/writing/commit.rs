@@ -1,4 +1,4 @@
-//! Takes changes to Raft. Every write passes [`Store::write`], which checks the protections and the limits, and records it in the audit.
+//! Takes changes to Raft. Every write passes the cautions, the protections and the limits, and is recorded in the audit.
 
 use crate::content::change::Change;
 use crate::protection::write_facts::differs_only_by_defaults;
@@ -8,6 +8,7 @@ use crate::{ApprovalError, Error, Store, WriteMode};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigKey, Principal};
 use muster_persistent::{ConfigChange, ConfigWrite, Rejection, WriteError};
+use muster_runtime::long_work;
 use prost::Message;
 
 /// Most changes in one command, and their largest size unless there is only one. Other writes wait while it is applied.
@@ -43,60 +44,57 @@ impl Store {
         Ok(!sizes.is_empty())
     }
 
-    /// Writes changes in as many commands as they need. After an error, some of them may be written.
+    /// Writes the changes of a plan in as many commands as they need. Those of one configuration follow each other, and stay together.
+    /// Returns whether anything has changed. After an error, some of them may be written.
     pub(crate) async fn write_batches(
         &self,
         context: &Context,
         author: Option<&str>,
         changes: Vec<Change<'_>>,
-    ) -> Result<(), Error> {
+    ) -> Result<bool, Error> {
         let all_bytes: usize = changes.iter().map(|change| change.stored.encoded_len()).sum();
         if changes.len() > BATCH_CHANGES_MAX || all_bytes > BATCH_BYTES_MAX {
             // A protected configuration in the last batch must stop the first one.
             self.clear(context, &changes).await?;
         }
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let (mut batch, mut bytes, mut changed) = (Vec::<Change<'_>>::new(), 0, false);
         for change in changes {
             let size = change.stored.encoded_len();
-            if batch.len() == BATCH_CHANGES_MAX || (bytes + size > BATCH_BYTES_MAX && !batch.is_empty()) {
-                self.write(context, author, std::mem::take(&mut batch)).await?;
+            let is_full = batch.len() >= BATCH_CHANGES_MAX || bytes + size > BATCH_BYTES_MAX;
+            if is_full && batch.last().is_some_and(|last| last.key != change.key) {
+                changed |= self.write_accepted(context, author, std::mem::take(&mut batch)).await?;
                 bytes = 0;
             }
             bytes += size;
             batch.push(change);
         }
         if !batch.is_empty() {
-            self.write(context, author, batch).await?;
+            changed |= self.write_accepted(context, author, batch).await?;
         }
-        Ok(())
+        Ok(changed)
     }
 
     /// Returns the changes with their note, and with the ends of gray versions that the options ask for.
-    async fn apply_options<'k>(
+    pub(crate) fn with_options_applied<'k>(
         &self,
         context: &Context,
-        mut changes: Vec<Change<'k>>,
+        changes: Vec<Change<'k>>,
     ) -> Result<Vec<Change<'k>>, Error> {
-        let Some(options) = self.options() else {
-            return Ok(changes);
-        };
-        self.persistent().read_barrier(context.deadline).await?;
-        let mut ends = Vec::new();
-        for change in changes.iter().filter(|change| change.stored.put.is_some()) {
-            self.check_cipher_text(change)?;
-            if options.ends_grays {
-                for entry in self.read_current(change.key).overriding(change.gray().as_ref()) {
-                    ends.push(self.end_of(context, change.key, &entry)?);
+        let mut all = Vec::new();
+        for of_key in changes.chunk_by(|one, other| one.key == other.key) {
+            let published = of_key.iter().find(|change| change.stored.put.is_some());
+            if let Some(change) = published.filter(|_| self.ends_grays()) {
+                for entry in self.staying_before(change, of_key) {
+                    all.push(self.end_of(context, change.key, &entry)?);
                 }
             }
+            all.extend_from_slice(of_key);
         }
-        // An end that the caller has asked for keeps its own condition, and the second one then changes nothing.
-        changes.splice(..0, ends);
-        for change in changes.iter_mut().filter(|_| !options.note.is_empty()) {
-            let annotation = change.stored.annotation.get_or_insert_default();
-            annotation.note.clone_from(&options.note);
+        for change in all.iter_mut().filter(|_| !self.note().is_empty()) {
+            self.note()
+                .clone_into(&mut change.stored.annotation.get_or_insert_default().note);
         }
-        Ok(changes)
+        Ok(all)
     }
 
     /// Writes changes in one command, and returns whether anything has changed. The caller has checked the permissions.
@@ -104,9 +102,23 @@ impl Store {
         &self,
         context: &Context,
         author: Option<&str>,
+        mut changes: Vec<Change<'_>>,
+    ) -> Result<bool, Error> {
+        if self.options().is_some() {
+            self.persistent().read_barrier(context.deadline).await?;
+            changes = self.with_options_applied(context, changes)?;
+            self.check_consents(&long_work(|| self.cautions_of(&changes)))?;
+        }
+        self.write_accepted(context, author, changes).await
+    }
+
+    /// As [`Store::write`], for changes that have passed the options and the cautions.
+    async fn write_accepted(
+        &self,
+        context: &Context,
+        author: Option<&str>,
         changes: Vec<Change<'_>>,
     ) -> Result<bool, Error> {
-        let changes = self.apply_options(context, changes).await?;
         if self.mode() == WriteMode::Propose {
             self.check_room(&changes)?;
             self.collect(&changes)?;

@@ -1,9 +1,13 @@
 //! Publishes, imports, promotes, rolls back and restores configurations.
 
+pub(crate) mod cautions;
 pub(crate) mod commit;
+pub(crate) mod folder_rule;
 pub(crate) mod import;
-pub(crate) mod plain_text;
+pub(crate) mod plan;
 pub(crate) mod promotion;
 pub(crate) mod restore;
 pub(crate) mod rollback;
+pub(crate) mod rollback_rule;
+pub(crate) mod steps;
 pub(crate) mod writes;

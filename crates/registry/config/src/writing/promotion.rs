@@ -1,14 +1,15 @@
 //! Makes a gray version the main content, and keeps what has changed in the main content since the gray release began.
 
-use crate::content::change::{Change, Intent};
+use crate::content::change::{Change, Purpose};
 use crate::content::cipher_text::is_encrypted;
+use crate::content::entry::effective_format;
 use crate::content::rules;
 use crate::reading::history::versions;
 use crate::store::resource;
 use crate::writing::writes::no_gray;
 use crate::{Cause, Entry, Error, Expect, MergeObstacle, Publication, Store, Version};
 use muster_access::Context;
-use muster_config_files::{MergeError, check_syntax, format_of, merge, merge_value, repeated_keys};
+use muster_config_files::{MergeError, check_syntax, merge, merge_value, repeated_keys};
 use muster_model::{AuditAction, ConfigDraft, ConfigKey};
 use muster_persistent::ConfigBase;
 use muster_runtime::long_work;
@@ -128,7 +129,7 @@ pub(crate) fn merged(
             return Err(MergeObstacle::Encrypted);
         }
         None => {
-            let format = effective_format(key, format.as_deref());
+            let format = effective_format(key.id.as_str(), format.as_deref());
             let base = base.map_or("", |base| &base.content);
             (merged_lines(format, base, &main.content, &gray.content)?, String::new())
         }
@@ -165,13 +166,6 @@ pub(crate) fn has_mistake_of_merge(format: &str, merged: &str, sides: [&str; 2])
     let is_broken = !is_valid(merged) && sides.into_iter().all(is_valid);
     let repeated = |content: &str| repeated_keys(format, content);
     is_broken || repeated(merged) > repeated(sides[0]).max(repeated(sides[1]))
-}
-
-/// Clients that publish without a type get `text`, and applications go by the extension.
-pub(crate) fn effective_format<'f>(key: &ConfigKey, format: Option<&'f str>) -> &'f str {
-    format
-        .filter(|format| *format != "text")
-        .unwrap_or(format_of(key.id.as_str()))
 }
 
 impl Store {
@@ -239,39 +233,40 @@ impl Store {
         if has_gray_changed || has_main_changed {
             return Err(Error::Changed);
         }
-        self.promote_as(context, key, &promotion).await
-    }
-
-    /// As [`Store::promote`], if the gray version and the main content are still those of `promotion`.
-    ///
-    /// # Errors
-    /// Also [`Error::Changed`].
-    pub async fn promote_as(
-        &self,
-        context: &Context,
-        key: &ConfigKey,
-        promotion: &Promotion,
-    ) -> Result<Publication, Error> {
-        let Promotion { gray, main, draft, .. } = promotion;
-        let end = self.end_of(context, key, gray)?;
-        let is_forced = self.options().is_some_and(|options| options.forces_promotion);
-        if let Some(obstacle) = promotion.obstacle.clone().filter(|_| !is_forced) {
-            return Err(Error::NotMerged(obstacle));
-        }
-        let name = gray.gray.as_ref().map(|gray| gray.name.clone()).unwrap_or_default();
-        let publish = Change::new(
-            AuditAction::PromoteGrayConfiguration,
-            key,
-            Some(draft),
-            Expect::unchanged(main.as_ref()),
-        );
-        let is_plain = promotion.obstacle.is_none() && !promotion.is_merged();
-        let intent = if is_plain { Intent::PlainPromotion } else { Intent::Edit };
-        let publish = publish.caused_by(Cause::Promoted(name)).meant_as(intent);
-        let published = self.write_published(context, draft, Some(end), publish);
+        self.check_merge(&promotion)?;
+        let changes = self.changes_of_promotion(context, key, &promotion)?;
         Ok(Publication {
             is_merged: promotion.is_merged(),
-            ..published.await?
+            ..self.write_published(context, &promotion.draft, changes).await?
         })
+    }
+
+    pub(crate) fn check_merge(&self, promotion: &Promotion) -> Result<(), Error> {
+        let is_forced = self.options().is_some_and(|options| options.forces_promotion);
+        match &promotion.obstacle {
+            Some(obstacle) if !is_forced => Err(Error::NotMerged(obstacle.clone())),
+            _ => Ok(()),
+        }
+    }
+
+    /// They succeed only if the gray version and the main content are still those of `promotion`.
+    pub(crate) fn changes_of_promotion<'k>(
+        &self,
+        context: &Context,
+        key: &'k ConfigKey,
+        promotion: &Promotion,
+    ) -> Result<Vec<Change<'k>>, Error> {
+        let Promotion { gray, main, draft, .. } = promotion;
+        let name = gray.gray.as_ref().map(|gray| gray.name.clone()).unwrap_or_default();
+        let expect = Expect::unchanged(main.as_ref());
+        let publish = Change::new(AuditAction::PromoteGrayConfiguration, key, Some(draft), expect);
+        let is_plain = promotion.obstacle.is_none() && !promotion.is_merged();
+        let purpose = if is_plain {
+            Purpose::PlainPromotion
+        } else {
+            Purpose::Edit
+        };
+        let publish = publish.caused_by(Cause::Promoted(name)).meant_as(purpose);
+        Ok(vec![self.end_of(context, key, gray)?, publish])
     }
 }

@@ -84,7 +84,10 @@ impl Store {
         let replaced = sizes
             .iter()
             .filter_map(|(key, _)| Some(table.get(key)?.history_bytes_if_replaced(key)));
-        self.check_history_room(replaced.sum())?;
+        let namespaces = sizes.iter().filter(|(key, _)| table.get(key).is_some());
+        let namespaces = namespaces.filter_map(|(key, _)| muster_persistent::config_name(key)?.split('/').next());
+        let caution = self.history_caution(namespaces.collect(), replaced.sum());
+        self.check_consents(caution.map(|it| (None, it)).as_slice())?;
         // Below feature level 4, concurrent writes can exceed the limit. A backup of such a configuration must fit into a new cluster.
         changes.retain(|change| !table.gray_configs(&change.name).is_empty());
         match table.exceeds_grays(&changes) {

@@ -1,14 +1,14 @@
 //! Goes back to earlier versions. A content that only some clients had returns only to these clients, unless the caller says otherwise.
 
-use crate::content::change::{Change, Intent};
+use crate::content::change::{Change, Purpose};
 use crate::content::gray;
-use crate::reading::history::{row_of, versions};
+use crate::reading::history::versions;
 use crate::store::resource;
 use crate::writing::promotion::base_record;
-use crate::{Cause, Entry, Error, Expect, Gray, Publication, Rule, Store, Version};
+use crate::writing::rollback_rule::{RollbackError, RollbackStep, current, plan_rollback};
+use crate::{Cause, Entry, Error, Expect, Publication, RollbackTarget, Store};
 use muster_access::Context;
-use muster_config_files::{Retraction, RollbackStep, RollbackTarget, plan_rollback};
-use muster_model::{AuditAction, ConfigKey};
+use muster_model::{AuditAction, ConfigKey, ErrorKind};
 
 /// What a rollback does.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -16,8 +16,6 @@ pub struct Rollback {
     pub steps: Vec<RollbackChange>,
     /// The number of the newest version. Each write makes it grow.
     pub newest: u64,
-    /// The gray versions whose clients keep what the rollback takes out of the main content, as after the undo of a promotion.
-    pub kept_by: Vec<Gray>,
 }
 
 /// A change of the main content or of one gray version.
@@ -35,41 +33,6 @@ impl Rollback {
     pub fn main(&self) -> Option<&RollbackChange> {
         self.steps.iter().find(|step| !step.is_gray)
     }
-
-    /// Whether a rollout keeps the retracted content, and leaves no client to the main content.
-    pub fn reaches_nobody(&self) -> bool {
-        self.kept_by.iter().any(|gray| gray.rule == Rule::Share(100))
-    }
-}
-
-fn grays_keeping_retracted(steps: &[RollbackChange], history: &[Version]) -> Vec<Gray> {
-    let Some(RollbackChange {
-        from: Some(from), to, ..
-    }) = steps.iter().find(|step| !step.is_gray)
-    else {
-        return Vec::new();
-    };
-    let retraction = Retraction {
-        md5: &from.md5,
-        restored_md5: to.as_ref().map(|to| &*to.md5),
-        promoted: match &from.cause {
-            Cause::Promoted(name) => Some(name),
-            Cause::Published | Cause::RolledBack(_) => None,
-        },
-    };
-    let keeping = |entry: &Entry, starts_again: bool| {
-        let gray = entry.gray.clone()?;
-        retraction
-            .is_kept_by(&gray.name, &entry.md5, starts_again)
-            .then_some(gray)
-    };
-    let gray_steps = steps.iter().filter(|step| step.is_gray);
-    let published = gray_steps.filter_map(|step| keeping(step.to.as_ref()?, step.from.is_none()));
-    let is_replaced = |entry: &Entry| steps.iter().any(|step| step.from.as_ref() == Some(entry));
-    let staying = history.iter().filter(|it| it.is_current && !is_replaced(&it.entry));
-    published
-        .chain(staying.filter_map(|it| keeping(&it.entry, false)))
-        .collect()
 }
 
 impl Store {
@@ -84,27 +47,24 @@ impl Store {
 
     fn plan_rollback(&self, key: &ConfigKey, target: RollbackTarget) -> Result<Rollback, Error> {
         let history = versions(&self.persistent().table(), &key.to_string());
-        let rows: Vec<_> = history.iter().map(row_of).collect();
-        let ends_grays = self.options().is_some_and(|options| options.ends_grays);
-        let steps = plan_rollback(&rows, target, ends_grays);
-        let steps = steps.map_err(|error| Error::NotFound(format!("configuration {key} {error}")))?;
-        let entry = |number: Option<u64>| {
-            let mut entries = history.iter().map(|version| &version.entry);
-            entries.find(|entry| Some(entry.version) == number).cloned()
-        };
-        let change = |step: RollbackStep| RollbackChange {
+        let steps = plan_rollback(&history, target, self.ends_grays()).map_err(|error| {
+            let text = format!("configuration {key} {error}");
+            match error {
+                RollbackError::WentBack => Error::Invalid(ErrorKind::VersionNeeded.with(text)),
+                _ => Error::NotFound(text),
+            }
+        })?;
+        let change = |step: RollbackStep<'_>| RollbackChange {
             is_gray: step.gray.is_some(),
-            from: entry(step.from),
-            to: entry(step.to).map(|to| Entry {
-                base: base_record(&history, &to),
-                ..to
+            from: current(&history, step.gray).map(|it| it.entry.clone()),
+            to: step.to.map(|to| Entry {
+                base: base_record(&history, &to.entry),
+                ..to.entry.clone()
             }),
         };
-        let steps: Vec<_> = steps.into_iter().map(change).collect();
         Ok(Rollback {
-            kept_by: grays_keeping_retracted(&steps, &history),
-            steps,
-            newest: rows[0].number,
+            steps: steps.into_iter().map(change).collect(),
+            newest: history[0].entry.version,
         })
     }
 
@@ -131,12 +91,8 @@ impl Store {
         if !is_main_expected || newest.is_some_and(|newest| newest != plan.newest) {
             return Err(Error::Changed);
         }
-        let intent = self.intent_of(key, target, &plan);
-        let mut changes = Vec::new();
-        for step in &plan.steps {
-            changes.push(self.change_of(context, key, step)?.meant_as(intent));
-        }
-        let changed = self.write(context, None, changes).await?;
+        let changes = self.changes_of_rollback(context, key, target, &plan)?;
+        let changed = !changes.is_empty() && self.write(context, None, changes).await?;
         let published = plan.steps.iter().find(|step| step.to.is_some());
         let entry = published.and_then(|step| step.to.as_ref());
         let gray = entry.filter(|_| published.is_some_and(|step| step.is_gray));
@@ -149,16 +105,28 @@ impl Store {
         })
     }
 
+    pub(crate) fn changes_of_rollback<'k>(
+        &self,
+        context: &Context,
+        key: &'k ConfigKey,
+        target: RollbackTarget,
+        plan: &Rollback,
+    ) -> Result<Vec<Change<'k>>, Error> {
+        let purpose = self.purpose_of(key, target, plan);
+        let change = |step| Ok(self.change_of(context, key, step)?.meant_as(purpose));
+        plan.steps.iter().map(change).collect()
+    }
+
     /// A rollback that writes what an undo would write is an undo, however its caller has named the target.
-    fn intent_of(&self, key: &ConfigKey, target: RollbackTarget, plan: &Rollback) -> Intent {
-        let undo = Intent::Undo { newest: plan.newest };
+    fn purpose_of(&self, key: &ConfigKey, target: RollbackTarget, plan: &Rollback) -> Purpose {
+        let undo = Purpose::Undo { newest: plan.newest };
         match target {
             RollbackTarget::LastChange => undo,
-            RollbackTarget::PreviousMain => Intent::UndoOfMain,
+            RollbackTarget::PreviousMain => Purpose::UndoOfMain,
             _ if self.plan_rollback(key, RollbackTarget::LastChange).as_ref() == Ok(plan) => undo,
             // The protection checks that this is the previous main content.
-            RollbackTarget::Version(_) if plan.main().is_some() => Intent::UndoOfMain,
-            _ => Intent::Edit,
+            RollbackTarget::Version(_) if plan.main().is_some() => Purpose::UndoOfMain,
+            _ => Purpose::Edit,
         }
     }
 

@@ -29,9 +29,28 @@ impl Store {
         draft: &ConfigDraft,
         expect: Expect,
     ) -> Result<Publication, Error> {
+        let change = self.publication(context, key, None, draft, expect)?;
+        self.write_published(context, draft, vec![change]).await
+    }
+
+    /// Checks a publication, and returns its change.
+    pub(crate) fn publication<'k>(
+        &self,
+        context: &Context,
+        key: &'k ConfigKey,
+        gray: Option<&Gray>,
+        draft: &ConfigDraft,
+        expect: Expect,
+    ) -> Result<Change<'k>, Error> {
         self.check_draft(context, key, draft)?;
-        let change = Change::new(AuditAction::PublishConfiguration, key, Some(draft), expect);
-        self.write_published(context, draft, None, change).await
+        let Some(gray) = gray else {
+            return Ok(Change::new(AuditAction::PublishConfiguration, key, Some(draft), expect));
+        };
+        let held = self.read_current(key).grays();
+        if held.len() >= GRAYS_MAX && !held.iter().any(|entry| entry.is_gray(&gray.name)) {
+            return Err(Error::TooManyGrays { max: GRAYS_MAX });
+        }
+        Ok(Change::new(AuditAction::PublishGrayConfiguration, key, Some(draft), expect).of_gray(gray.record()?))
     }
 
     /// Removes a configuration with its gray versions. It need not exist.
@@ -52,15 +71,16 @@ impl Store {
         self.write(context, None, vec![change]).await
     }
 
-    /// Removes several configurations. Removes none if the caller may not remove all.
+    /// Removes several configurations as Nacos does. Removes none if the caller may not remove all.
     ///
     /// # Errors
     /// [`Error::Denied`], [`Error::Consensus`].
     pub async fn remove_all(&self, context: &Context, keys: &[ConfigKey]) -> Result<(), Error> {
         keys.iter().try_for_each(|key| self.check_write(context, key))?;
         let remove = |key| Change::new(AuditAction::RemoveConfiguration, key, None, Expect::Any);
-        self.write_batches(context, None, keys.iter().map(remove).collect())
-            .await
+        let changes = self.with_options_applied(context, keys.iter().map(remove).collect())?;
+        self.check_consents(&self.cautions_of(&changes))?;
+        self.write_batches(context, None, changes).await.map(drop)
     }
 
     /// Creates or replaces a gray version. `expect` is about that version. A new one has the details of the main content that
@@ -73,14 +93,8 @@ impl Store {
         draft: &ConfigDraft,
         expect: Expect,
     ) -> Result<Publication, Error> {
-        self.check_draft(context, key, draft)?;
-        let held = self.read_current(key).grays();
-        if held.len() >= GRAYS_MAX && !held.iter().any(|entry| entry.is_gray(&gray.name)) {
-            return Err(Error::TooManyGrays { max: GRAYS_MAX });
-        }
-        let change =
-            Change::new(AuditAction::PublishGrayConfiguration, key, Some(draft), expect).of_gray(gray.record()?);
-        self.write_published(context, draft, None, change).await
+        let change = self.publication(context, key, Some(gray), draft, expect)?;
+        self.write_published(context, draft, vec![change]).await
     }
 
     /// The priority of a running gray version, for a publisher who names none.
@@ -196,14 +210,14 @@ impl Store {
         rules::check(draft, self.limits().content_bytes_max)
     }
 
-    /// Writes `change`, which publishes `draft`, together with the `end` of a gray version.
-    pub(crate) async fn write_published<'k>(
+    /// Writes `changes`, of which the last one publishes `draft`.
+    pub(crate) async fn write_published(
         &self,
         context: &Context,
         draft: &ConfigDraft,
-        end: Option<Change<'k>>,
-        change: Change<'k>,
+        changes: Vec<Change<'_>>,
     ) -> Result<Publication, Error> {
+        let change = changes.last().expect("one change publishes");
         let (key, gray) = (change.key, change.gray());
         let md5 = change
             .stored
@@ -211,7 +225,6 @@ impl Store {
             .as_ref()
             .map(|put| put.md5.clone())
             .unwrap_or_default();
-        let changes = end.into_iter().chain([change]).collect();
         let changed = self.write(context, draft.author.as_deref(), changes).await?;
         // Applications publish often, and do not ask.
         let overridden_by = self.options().map(|_| self.overriding(context, key, gray.as_ref()));

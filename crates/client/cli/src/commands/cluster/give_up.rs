@@ -1,6 +1,6 @@
 //! `muster cluster give-up-writes`: lets the running members elect a leader that lacks acknowledged writes.
 
-use crate::output::{Output, ask_or_warn};
+use crate::output::{Output, confirm};
 use anyhow::bail;
 use muster_model::ErrorKind;
 use muster_sdk::answers::ClusterStatus;
@@ -13,12 +13,14 @@ const LEADER_WITHIN: Duration = Duration::from_secs(60);
 const STARTED_WITHIN: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-pub(super) async fn run(client: &Client, output: &mut Output) -> anyhow::Result<()> {
+pub(super) async fn run(yes: bool, client: &Client, output: &mut Output) -> anyhow::Result<()> {
     let faults = status_when_started(client).await?.faults;
     let Some(missing) = faults.iter().find(|fault| fault.cause == "missing_writes") else {
         bail!("nothing was changed, because no election waits for missing writes");
     };
-    ask_or_warn(&missing.text)?;
+    if !yes {
+        confirm(&missing.text, "--yes")?;
+    }
     client.give_up_writes().await?;
     let Ok(leader) = tokio::time::timeout(LEADER_WITHIN, next_leader(client)).await else {
         bail!(

@@ -46,7 +46,11 @@ pub enum ClusterCommand {
         to: Option<u64>,
     },
     /// Give up acknowledged writes that no running member has, so that a leader can be elected. Only if `muster doctor` advises it
-    GiveUpWrites,
+    GiveUpWrites {
+        /// Do not ask
+        #[arg(long, short)]
+        yes: bool,
+    },
 }
 
 pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
@@ -87,7 +91,7 @@ pub(crate) async fn run(command: ClusterCommand, client: &Client, output: &mut O
             let level = client.finish_upgrade().await?;
             output.done(&format!("the cluster has feature level {level}"))
         }
-        ClusterCommand::GiveUpWrites => give_up::run(client, output).await,
+        ClusterCommand::GiveUpWrites { yes } => give_up::run(yes, client, output).await,
         ClusterCommand::TransferLeader { to } => {
             let leader = client.transfer_leader(to.map(MemberId)).await?;
             let said = format!("member {leader} is the leader");

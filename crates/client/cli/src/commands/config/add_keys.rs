@@ -2,8 +2,7 @@
 
 use super::command::ImportArgs;
 use super::environments::{Configurations, Stored, complete};
-use super::import;
-use super::import_plan::{Preview, Safeguards};
+use super::import::{self, Preview, Safeguards};
 use super::key_plan::{Effect, FilePlan, Planner};
 use super::lists::note_ignored_grays;
 use super::pairing;
@@ -12,7 +11,7 @@ use crate::names::shell_word;
 use crate::output::{Output, agrees, counted, note};
 use crate::progress::Progress;
 use anyhow::{bail, ensure};
-use muster_config_files::{Bundle, Item, Namespace, Neighbours, Side};
+use muster_config_files::{Bundle, Item, Neighbours, Side};
 use muster_model::NamespaceId;
 use muster_sdk::Client;
 use serde_json::json;
@@ -26,8 +25,13 @@ pub(super) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    check_source(&bundle, &options)?;
-    let mut plans = plan(std::mem::take(&mut bundle.items), &options, client).await?;
+    let is_left = |name: &str| options.keys.leave.iter().any(|it| it.covers(name));
+    bundle.skipped.retain(|skipped| !is_left(&skipped.name));
+    ensure!(
+        !bundle.items.is_empty() || bundle.skipped.is_empty(),
+        "nothing can be imported"
+    );
+    let mut plans = plan(std::mem::take(&mut bundle.items), &options, output.hides_values, client).await?;
     let count = |effect| plans.iter().filter(|plan| plan.effect == effect).count();
     let refused = count(Effect::Refused);
     let mut preview = Preview {
@@ -50,8 +54,6 @@ pub(super) async fn run(
         counted(refused, "refused file")
     );
 
-    check_namespaces(&plans, &bundle.namespaces, client).await?;
-
     for plan in plans {
         if let Some((item, revision)) = plan.write {
             preview.revisions.insert(plan.name, revision);
@@ -72,7 +74,7 @@ pub(super) async fn run(
     options.dry_run |= lacks_consent;
     safeguards.preview = Some(preview);
     // The mark of a folder says that a version equals its file. After this import, they still differ.
-    safeguards.folder = None;
+    (safeguards.folder, safeguards.keeps_changes_of_others) = (String::new(), false);
     import::run(bundle, safeguards, options, client, output).await?;
     ensure!(!lacks_consent, "add --yes to write this");
     Ok(())
@@ -90,42 +92,12 @@ fn namespace_of(item: &Item) -> NamespaceId {
     item.key(&NamespaceId::public()).namespace
 }
 
-/// With a typo in its namespace, a pipeline would succeed and leave production without the keys. A source can declare new namespaces.
-async fn check_namespaces(plans: &[FilePlan], declared: &[Namespace], client: &Client) -> anyhow::Result<()> {
-    let creations = plans.iter().filter(|plan| plan.effect == Effect::Create);
-    let writes = creations.filter_map(|plan| plan.write.as_ref());
-    let mut needed: BTreeSet<_> = writes.map(|(item, _)| namespace_of(item)).collect();
-    needed.retain(|id| *id != NamespaceId::public() && declared.iter().all(|it| it.id != *id));
-    if needed.is_empty() {
-        return Ok(());
-    }
-    let existing = client.namespace_summaries().await?;
-    for id in needed {
-        ensure!(
-            existing.iter().any(|it| it.id == id.as_str()),
-            "nothing is written, because the target has no namespace {id}; if it is meant, run `muster namespace create {}` there",
-            shell_word(&id)
-        );
-    }
-    Ok(())
-}
-
-/// A release must not go on without the keys of a file that cannot be read.
-fn check_source(bundle: &Bundle, options: &ImportArgs) -> anyhow::Result<()> {
-    for skipped in &bundle.skipped {
-        let id = skipped.name.rsplit('/').next().unwrap_or_default();
-        let is_wanted = skipped.is_configuration() && !options.keys.leave.iter().any(|it| it.covers(&skipped.name));
-        ensure!(
-            !is_wanted && !bundle.items.is_empty(),
-            "nothing is written, because of {}: {} (--leave '{id}/*' skips the file)",
-            skipped.name,
-            skipped.reason
-        );
-    }
-    Ok(())
-}
-
-async fn plan(items: Vec<Item>, options: &ImportArgs, client: &Client) -> anyhow::Result<Vec<FilePlan>> {
+async fn plan(
+    items: Vec<Item>,
+    options: &ImportArgs,
+    hides_values: bool,
+    client: &Client,
+) -> anyhow::Result<Vec<FilePlan>> {
     let keys: Vec<_> = items.iter().map(|item| item.key(&NamespaceId::public())).collect();
     let mut targets = Configurations::new();
     complete(&mut targets, keys.clone(), client).await?;
@@ -137,7 +109,7 @@ async fn plan(items: Vec<Item>, options: &ImportArgs, client: &Client) -> anyhow
     complete(&mut targets, beside.map(|(_, key)| key).collect(), client).await?;
     let mut hints = pairing::hints(&names, &present, profiles.as_ref());
 
-    let mut planner = Planner::new(options, profiles.as_ref(), &targets, &neighbours);
+    let mut planner = Planner::new(options, profiles.as_ref(), &targets, &neighbours, hides_values);
     let mut progress = Progress::new("compared", items.len());
     let mut plans = Vec::new();
     for (key, item) in keys.into_iter().zip(items) {

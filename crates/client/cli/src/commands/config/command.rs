@@ -1,7 +1,9 @@
 //! The command line of `muster config`. The doc comments are the help texts.
 
+use crate::namespace_ids::NewNamespace;
 use clap::{Args, Subcommand, ValueEnum};
 use muster_config_files::{KeyPattern, Secrets};
+use muster_model::Consent;
 use muster_sdk::ConfigWriteOptions;
 use muster_text::tables::Dialect;
 use std::path::PathBuf;
@@ -114,6 +116,9 @@ pub enum ConfigCommand {
         name: Name,
         #[command(flatten)]
         note: NoteArgs,
+        /// Delete it although the history cannot keep it beside what was deleted in the last 24 hours
+        #[arg(long)]
+        exceed_history: bool,
     },
     /// Let configurations change only after a second person has approved. Shows who has written them lately
     Protect {
@@ -136,13 +141,7 @@ pub enum ConfigCommand {
     Import {
         #[command(flatten)]
         source: SourceOptions,
-        /// Import a folder although its files have syntax errors
-        #[arg(long)]
-        no_check: bool,
-        /// Import contents in which ****** replaces a stored secret
-        #[arg(long)]
-        allow_mask: bool,
-        /// With --policy overwrite: go back to an exported folder, and so also undo what has changed in the cluster since the export
+        /// With --policy overwrite: let the files of a folder also replace what others have changed in the cluster
         #[arg(long)]
         revert: bool,
         #[command(flatten)]
@@ -212,6 +211,8 @@ pub struct ProtectArgs {
     /// Roles that write without a proposal, such as that of a dashboard, separated by commas
     #[arg(long, value_name = "ROLES", value_delimiter = ',')]
     pub(super) exempt: Vec<String>,
+    #[command(flatten)]
+    pub(super) place: NewNamespace,
     /// Only show what it would affect
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -310,12 +311,10 @@ pub struct PublishArgs {
     /// Fail unless the version that is replaced has this number; 0 for none
     #[arg(long, value_name = "NUMBER")]
     pub(super) if_version: Option<u64>,
-    /// Publish although the content has a syntax error
-    #[arg(long)]
-    pub(super) no_check: bool,
-    /// Publish although ****** replaces a stored secret
-    #[arg(long)]
-    pub(super) allow_mask: bool,
+    #[command(flatten)]
+    pub(super) checks: CheckArgs,
+    #[command(flatten)]
+    pub(super) place: NewNamespace,
     /// Only check the content and show the difference
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -340,6 +339,8 @@ pub struct PromoteArgs {
     /// Fail unless the gray version has this number
     #[arg(long, value_name = "NUMBER")]
     pub(super) if_version: Option<u64>,
+    #[command(flatten)]
+    pub(super) checks: CheckArgs,
     /// Only show what the main content would become
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -421,7 +422,26 @@ pub(crate) struct WriteArgs {
 impl WriteArgs {
     pub(crate) fn options(&self) -> ConfigWriteOptions {
         let mut options = self.note.options();
-        (options.end_gray, options.plain_text) = (self.end_gray, self.plain_text);
+        options.end_gray = self.end_gray;
+        options.consents.extend(self.plain_text.then_some(Consent::PlainText));
+        options
+    }
+}
+
+#[derive(Clone, Copy, Debug, Args)]
+pub(crate) struct CheckArgs {
+    /// Publish although a content has a syntax error
+    #[arg(long)]
+    no_check: bool,
+    /// Publish although a content has ****** in place of a secret
+    #[arg(long)]
+    allow_mask: bool,
+}
+
+impl CheckArgs {
+    pub(crate) fn added_to(self, mut options: ConfigWriteOptions) -> ConfigWriteOptions {
+        options.consents.extend(self.no_check.then_some(Consent::SyntaxError));
+        options.consents.extend(self.allow_mask.then_some(Consent::Mask));
         options
     }
 }
@@ -459,6 +479,9 @@ pub struct FileArgs {
     /// Write into the file itself instead of replacing it. Needed if a container has mounted the single file
     #[arg(long, requires = "out")]
     pub(super) in_place: bool,
+    /// Replace the file although the configuration has never had its content
+    #[arg(long, requires = "out")]
+    pub(super) overwrite: bool,
     /// Log in as this user, and again when the token expires. The password is asked for, or read from standard input
     #[arg(long, requires = "out")]
     pub(super) user: Option<String>,
@@ -482,7 +505,7 @@ pub struct Sides {
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct MaskArgs {
-    /// Do not mask passwords and other secrets in differences
+    /// Show all values in differences, also passwords, and also without a terminal
     #[arg(long)]
     pub(super) show_secrets: bool,
 }
@@ -505,7 +528,7 @@ pub struct WaitArgs {
     /// How long to wait, in seconds
     #[arg(long, default_value_t = 60, requires = "wait")]
     pub(super) timeout: u32,
-    /// Let --wait succeed although clients keep a gray version. `rollback` then undoes the last change of the main content only
+    /// Accept that the clients of a gray version do not get it, even if these are all. `rollback` then undoes the last change of the main content only
     #[arg(long)]
     pub(super) keep_gray: bool,
 }
@@ -529,7 +552,7 @@ pub struct SourceOptions {
     /// The key, if the backup is encrypted
     #[arg(long, value_name = "FILE")]
     pub(super) key: Option<PathBuf>,
-    /// With --namespace, also overwrite configurations in the other namespaces of a dump or folder. Read all namespaces of a backup
+    /// With --namespace, also replace configurations in the other namespaces of a dump or folder. Read all namespaces of a backup
     #[arg(long, short = 'A')]
     pub(super) all_namespaces: bool,
     #[command(flatten)]
@@ -548,6 +571,16 @@ pub struct ImportArgs {
     /// Also replace more than the history can keep
     #[arg(long)]
     pub(super) exceed_history: bool,
+    /// Import the rest although configurations of the source cannot be read
+    #[arg(long)]
+    pub(super) skip_unreadable: bool,
+    /// Publish although a gray release for all clients hides the content
+    #[arg(long)]
+    pub(super) keep_gray: bool,
+    #[command(flatten)]
+    pub(super) checks: CheckArgs,
+    #[command(flatten)]
+    pub(super) place: NewNamespace,
     /// Only check everything, and show the effect
     #[arg(long)]
     pub(super) dry_run: bool,

@@ -5,12 +5,13 @@ use super::compare_report::{FileReport, Report};
 use super::environments::{Configurations, Destination, MainContent, Stored, complete, list};
 use super::lists::{note_ignored_grays, scope_of};
 use super::pairing;
+use super::{exported_folder, source};
 use crate::connection::Connection;
 use crate::namespace_ids::Intent;
 use crate::output::{Output, note};
 use crate::progress::Progress;
 use anyhow::{Context, ensure};
-use muster_config_files::{Bundle, KeyPattern, Limits, Profiles, Side, read_as, read_folder};
+use muster_config_files::{Bundle, KeyPattern, Limits, Profiles, Side, read_as};
 use muster_model::{ConfigKey, NamespaceId, matches_wildcards};
 use muster_sdk::{Client, ConfigFilter};
 use muster_text::Source;
@@ -48,12 +49,17 @@ pub(super) async fn run(
     let sides = match folder {
         Some(path) => {
             let mut bundle = read_files(&path, &arguments).with_context(|| path.display().to_string())?;
-            // As in an import, a default never moves configurations that name their own namespace.
-            let is_default = connection.is_namespace_from_context
-                && namespace == connection.namespace
-                && arguments.to.to_namespace.is_none();
-            let wanted = destination.namespace.as_ref().unwrap_or(&namespace);
-            if !(is_default && bundle.names_namespaces()) {
+            let is_chosen = namespace != connection.namespace || destination.namespace.is_some();
+            let wanted = &match is_chosen {
+                true => destination.namespace.clone().unwrap_or(namespace),
+                false => source::destination_of(&bundle, true, connection)?,
+            };
+            // The namespace of a context never moves configurations that name their own.
+            if arguments.to.to_namespace.is_some()
+                || !is_chosen
+                || connection.is_namespace_typed()
+                || !bundle.names_namespaces()
+            {
                 bundle.place(wanted);
             }
             let source = selected_files(bundle, &filter, &arguments.leave, &mut report);
@@ -139,7 +145,7 @@ fn is_folder_or_export(path: &Path) -> bool {
 
 fn read_files(path: &Path, arguments: &CompareArgs) -> anyhow::Result<Bundle> {
     if path.is_dir() {
-        return Ok(read_folder(path, Limits::LOCAL)?);
+        return Ok(exported_folder::read(path)?.0);
     }
     let file = muster_text::read_bytes(Source::argument(path), Limits::LOCAL.bytes)?;
     Ok(read_as(&file, Limits::LOCAL, arguments.dump.dialect())?)

@@ -7,7 +7,7 @@ use crate::Format;
 use crate::output::{Output, Table, note, or_dash, yes_or_no};
 use anyhow::{bail, ensure};
 use muster_model::ConfigKey;
-use muster_sdk::configs::{BATCH_MAX, ConfigPublication, GrayRelease, VersionDelivery};
+use muster_sdk::configs::{BATCH_MAX, GrayRelease, VersionDelivery};
 use serde::Serialize;
 use serde_json::json;
 use std::time::Duration;
@@ -39,46 +39,6 @@ pub(super) struct Outcome {
     /// The version that clients are to get. `None` if the write has published none.
     #[serde(skip)]
     version: Option<PublishedVersion>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    remainder: Option<Remainder>,
-}
-
-/// The gray versions whose clients keep what a rollback has taken out of the main content.
-#[derive(Serialize)]
-pub(super) struct Remainder {
-    pub(super) grays: Vec<GrayRelease>,
-    /// Whether their rules leave no client to the main content.
-    pub(super) reaches_nobody: bool,
-    /// With `--keep-gray`.
-    #[serde(skip)]
-    pub(super) is_accepted: bool,
-    /// Ends them.
-    pub(super) command: String,
-}
-
-impl Remainder {
-    /// Fails if a wait has shown that no client gets the rollback, and otherwise warns: the undo of a promotion is meant to bring the gray
-    /// release back, and a script that ends it in its next line must get there. `waited` is `None` without a wait.
-    fn check(&self, waited: Option<&VersionDelivery>) -> anyhow::Result<()> {
-        let grays: Vec<_> = self.grays.iter().map(described).collect();
-        let message = format!(
-            "the clients of {} keep what is rolled back; `{}` takes it from them, and needs no reviewer",
-            grays.join(" and "),
-            self.command
-        );
-        let is_in_vain = waited.is_some_and(|found| self.reaches_nobody || self.has_all_listeners(found));
-        if is_in_vain && !self.is_accepted {
-            bail!("it is written, but {message}");
-        }
-        note(message);
-        Ok(())
-    }
-
-    fn has_all_listeners(&self, found: &VersionDelivery) -> bool {
-        let own = found.overrides.iter().filter(|it| self.grays.contains(&it.gray));
-        let keeping: u64 = own.map(|it| it.total).sum();
-        keeping > 0 && keeping == found.total
-    }
 }
 
 struct PublishedVersion {
@@ -99,7 +59,6 @@ impl Outcome {
             overridden_by: Vec::new(),
             delivery: None,
             version: None,
-            remainder: None,
         }
     }
 
@@ -115,12 +74,6 @@ impl Outcome {
         output.show(self, |_, output| Ok(output.line(&self.sentence)?))
     }
 
-    /// The outcome of publishing the main content or a gray version.
-    pub(super) fn of(publication: ConfigPublication, gray: Option<&str>, sentence: String, diff: String) -> Self {
-        let outcome = Self::new(publication.changed, sentence, diff).about(gray, publication.md5);
-        outcome.overridden_by(publication.overridden_by)
-    }
-
     /// Names the gray versions whose clients do not get the write.
     pub(super) fn overridden_by(mut self, grays: Vec<GrayRelease>) -> Self {
         self.overridden_by = grays;
@@ -129,10 +82,6 @@ impl Outcome {
 
     pub(super) fn with_plan(self, plan: Vec<String>) -> Self {
         Self { plan, ..self }
-    }
-
-    pub(super) fn leaving(self, remainder: Option<Remainder>) -> Self {
-        Self { remainder, ..self }
     }
 
     pub(super) fn with_gray_version(mut self, number: u64) -> Self {
@@ -160,15 +109,11 @@ pub(super) async fn finish(
     let (key, version) = (&target.key, outcome.version.take());
     let gray = version.as_ref().and_then(|version| version.gray.as_deref());
     if !waiting.wait {
-        if let Some(remainder) = &outcome.remainder {
-            output.show(&outcome, |_, _| Ok(()))?;
-            return remainder.check(None);
-        }
         note_overrides(target, gray, &outcome.overridden_by).await;
         return output.show(&outcome, |_, _| Ok(()));
     }
     let mut found = wait(target, gray, waiting).await?;
-    if version.is_none() && outcome.remainder.is_none() {
+    if version.is_none() {
         found.overrides.clear();
     }
     outcome.delivery = Some(found.clone());
@@ -182,9 +127,7 @@ pub(super) async fn finish(
         _ => summary(&found),
     };
     output.show(&outcome, |_, output| Ok(output.line(&sentence)?))?;
-    if outcome.remainder.is_none() {
-        note_kept(key, gray, &found);
-    }
+    note_kept(key, gray, &found);
     note_linked_nacos(&found);
     for site in &found.sites {
         note(format!(
@@ -198,9 +141,6 @@ pub(super) async fn finish(
         ));
     }
     note_unreachable(&found);
-    if let Some(remainder) = &outcome.remainder {
-        remainder.check(Some(&found))?;
-    }
     ensure!(
         !is_replaced,
         "it is written, but replaced before all clients have confirmed it"
@@ -264,14 +204,9 @@ fn note_kept(key: &ConfigKey, gray: Option<&str>, found: &VersionDelivery) {
 
 /// As [`note_kept`], without asking for the clients.
 pub(super) fn note_grays(key: &ConfigKey, grays: &[GrayRelease]) {
-    note_grays_at(key, grays, "");
-}
-
-/// `context_option` ends the advised command.
-pub(super) fn note_grays_at(key: &ConfigKey, grays: &[GrayRelease], context_option: &str) {
     for gray in grays {
         note(format!(
-            "the clients of the gray version {} do not get {key}; --end-gray or `{}{context_option}` ends it",
+            "the clients of the gray version {} do not get {key}; --end-gray or `{}` ends it",
             described(gray),
             end_command(key, gray)
         ));
@@ -304,7 +239,7 @@ fn note_unreachable(delivery: &VersionDelivery) {
 }
 
 pub(super) async fn status(target: &Target<'_>, output: &mut Output) -> anyhow::Result<()> {
-    let served = target.client.config(&target.key, false).await?;
+    let served = target.client.config(&target.key).await?;
     let delivery = target.client.config_delivery(&target.key, None, BATCH_MAX).await?;
     note_linked_nacos(&delivery);
     let mut versions: Vec<_> = served.grays.into_iter().chain(served.main).collect();
@@ -335,43 +270,4 @@ pub(super) async fn status(target: &Target<'_>, output: &mut Output) -> anyhow::
         table.row(vec![it.address, it.app, it.agent, member, or_dash(it.gray), has_it]);
     }
     output.table(&table)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use muster_sdk::configs::GrayOverride;
-
-    #[test]
-    fn a_wait_for_the_undo_of_a_promotion_fails_only_if_no_client_gets_it() {
-        let gray: GrayRelease =
-            serde_json::from_value(json!({ "name": "rollout", "rule": "share", "expression": "10" })).unwrap();
-        for (keeping, listening, reaches_nobody, succeeds) in [
-            (1, 10, false, true),
-            (0, 0, false, true),
-            (10, 10, false, false),
-            (0, 0, true, false),
-        ] {
-            let found = VersionDelivery {
-                total: listening,
-                current: listening,
-                overrides: vec![GrayOverride::new(gray.clone(), keeping, Vec::new())],
-                ..VersionDelivery::default()
-            };
-            let mut remainder = Remainder {
-                grays: vec![gray.clone()],
-                reaches_nobody,
-                is_accepted: false,
-                command: String::new(),
-            };
-            assert_eq!(
-                remainder.check(Some(&found)).is_ok(),
-                succeeds,
-                "{keeping} of {listening}"
-            );
-            assert!(remainder.check(None).is_ok());
-            remainder.is_accepted = true;
-            assert!(remainder.check(Some(&found)).is_ok());
-        }
-    }
 }

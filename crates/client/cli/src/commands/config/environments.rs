@@ -34,7 +34,7 @@ impl Destination {
             None => None,
         };
         let connection = other.as_ref().unwrap_or(source);
-        let client = connection.client()?;
+        let client = connection.client()?.with_strong_reads(!source.without_leader);
         let namespace = match (&to.to_namespace, &other) {
             (Some(text), _) => Some(namespace_ids::parse(text, &client).await?),
             (None, Some(other)) => namespace_of_context(source, other),
@@ -147,7 +147,7 @@ pub(super) async fn complete(
 ) -> anyhow::Result<()> {
     keys.retain(|key| !known.contains_key(key));
     let mut progress = Progress::new("read", keys.len());
-    let ask = |key| async move { (client.config(&key, false).await, key) };
+    let ask = |key| async move { (client.config(&key).await, key) };
     let mut answers = stream::iter(keys).map(ask).buffered(PARALLEL_READS);
     while let Some((answer, key)) = answers.next().await {
         let stored = match answer {

@@ -1,7 +1,6 @@
 //! `muster config export`. It replaces only its own unedited export of the same cluster, and contents that the cluster's history has.
 
 use super::command::Selection;
-use super::exported_folder::cluster_id;
 use super::lists::{all_of, namespaces, scope_of};
 use crate::connection::Connection;
 use crate::output::{Output, counted, note};
@@ -42,11 +41,6 @@ pub(super) async fn run(
     for namespace in ids {
         for it in all_of(namespace, &filter, client).await? {
             let key = ConfigKey::parse(namespace.as_str(), &it.group, &it.id)?;
-            if is_zip && it.value.data_key.as_ref().is_some_and(|key| !key.is_empty()) {
-                note(format!(
-                    "a zip has no place for the key with which {key} is encrypted; a folder has"
-                ));
-            }
             revisions.push(it.revision);
             bundle.items.push(Item::new(key, it.value.into()));
         }
@@ -57,7 +51,7 @@ pub(super) async fn run(
         bundle,
         revisions,
         namespace: own,
-        cluster: cluster_id(client).await?,
+        cluster: client.config_limits().await?.cluster,
         overwrite,
         client,
     };
@@ -83,15 +77,9 @@ struct Export<'a> {
 }
 
 impl Export<'_> {
-    fn origin(&self) -> Option<String> {
-        Some(format!("{}/{}", self.cluster.as_ref()?, self.namespace))
-    }
-
     async fn write_zip(&self) -> anyhow::Result<()> {
-        let mut zip = write_zip(&self.bundle.items, ZipFormat::New)?;
-        if let Some(origin) = self.origin() {
-            zip = stamped(zip, &origin);
-        }
+        let zip = write_zip(&self.bundle.items, ZipFormat::New)?;
+        let zip = stamped(zip, self.cluster.as_deref().unwrap_or_default(), self.namespace);
         let is_safe = self.overwrite || self.may_replace_zip().await?;
         let existing = if is_safe { Existing::Replace } else { Existing::Refuse };
         match files::write(self.target, &zip, existing, Readers::Owner) {
@@ -111,7 +99,11 @@ impl Export<'_> {
         let Ok(file) = muster_text::read_bytes(self.target, Limits::LOCAL.bytes) else {
             return Ok(false);
         };
-        if self.origin().is_some_and(|origin| has_stamp(&file, &origin)) {
+        if self
+            .cluster
+            .as_ref()
+            .is_some_and(|id| has_stamp(&file, id, self.namespace))
+        {
             return Ok(true);
         }
         let Some(earlier) = read_zip(&file, Limits::LOCAL).ok().filter(|it| it.skipped.is_empty()) else {
@@ -151,11 +143,6 @@ impl Export<'_> {
     }
 
     fn write_baseline(&self, earlier: Option<Baseline>) -> anyhow::Result<()> {
-        if self.cluster.is_none() {
-            note(
-                "an import of this folder can revert newer changes; the check for that needs the id of the cluster, which this node does not know yet",
-            );
-        }
         let random_id = || format!("{:012x}", RandomState::new().hash_one(self.target) >> 16);
         let folder = earlier.map_or_else(random_id, |earlier| earlier.folder);
         let mut baseline = Baseline::new(self.cluster.clone(), folder);

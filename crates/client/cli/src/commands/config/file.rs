@@ -8,7 +8,8 @@ use crate::connection::Connection;
 use crate::output::{note, sentence};
 use crate::signals::stop_requested;
 use crate::{password, time_of_day};
-use anyhow::Context;
+use anyhow::{Context, ensure};
+use muster_config_files::md5_of;
 use muster_model::ConfigKey;
 use muster_runtime::Clock;
 use muster_sdk::{Client, Error};
@@ -68,20 +69,25 @@ pub(super) async fn watch(
         Some(user) => Some((user, password::read("Password")?)),
         None => None,
     };
+    let found = fs::read(&file.path)
+        .ok()
+        .filter(|it| !options.overwrite && !it.is_empty());
     let turn = file.turn.clone();
     tokio::select! {
         biased;
         () = stop_requested() => {}
-        refused = follow(key, file, login, connection) => return refused,
+        refused = follow(key, file, found.map(md5_of), login, connection) => return refused,
     }
     // The file must not keep a content that the command is about to refuse.
     drop(turn.lock().await);
     Ok(())
 }
 
+/// `found` is the MD5 of a file that was there at the start, and may be replaced only if the configuration has had its content.
 async fn follow(
     key: &ConfigKey,
     file: OutputFile,
+    mut found: Option<String>,
     login: Option<(String, String)>,
     connection: &Connection,
 ) -> anyhow::Result<()> {
@@ -107,6 +113,18 @@ async fn follow(
                     }
                     .client()?;
                     (needs_login, has_worked) = (false, false);
+                    continue;
+                }
+                Err(error) => Err(error),
+            },
+            _ if found.is_some() => match client.config_history(key).await {
+                Ok(history) => {
+                    let md5 = found.take();
+                    ensure!(
+                        history.writes.iter().any(|it| Some(&it.written.md5) == md5.as_ref()),
+                        "{} exists, and {key} has never had its content; `muster config set` publishes the file, and --overwrite replaces it",
+                        watcher.file.path.display()
+                    );
                     continue;
                 }
                 Err(error) => Err(error),

@@ -2,14 +2,15 @@
 
 use super::command::{MaskArgs, NoteArgs, PromoteArgs, WaitArgs};
 use super::delivery::{Outcome, finish};
-use super::protect::note_verdict;
+use super::planner::Planner;
 use super::target::{Target, content_of, name_of, show_diff};
 use crate::Format;
 use crate::output::Output;
-use anyhow::{bail, ensure};
-use muster_model::ErrorKind;
-use muster_sdk::Error;
+use anyhow::{Context, bail, ensure};
+use muster_config_files::md5_of;
+use muster_model::Consent;
 use muster_sdk::configs::ConfigVersion;
+use muster_sdk::plans::Intent;
 use serde_json::json;
 
 const FORCE_ADVICE: &str = "--force replaces the main content by the gray version as it is";
@@ -49,64 +50,57 @@ pub(super) async fn promote(
             gray.version
         );
     }
-    let mut options = arguments.writing.options();
-    if arguments.dry_run {
-        waiting.wait = false;
-        let outcome = preview(target, &gray, main.as_ref(), arguments, output).await?;
-        let verdict = client.config_writer(&options).promotion_needs_proposal(key, name).await;
-        note_verdict(key, &options, verdict);
-        return finish(target, outcome, waiting, output).await;
-    }
-    options.force = arguments.force;
-    let main_revision = main.as_ref().map_or(0, |main| main.revision);
-    let promoted = match client
-        .config_writer(&options)
-        .promote(key, name, gray.revision, main_revision)
-        .await
-    {
-        Err(ref error @ Error::Refused { ref message, .. })
-            if error.kind().is_some_and(ErrorKind::is_merge_obstacle) =>
-        {
-            show_conflict(target, &gray, content_of(main.as_ref()), masking, output).await?;
-            bail!("{message}; {FORCE_ADVICE}");
-        }
-        promoted => promoted.map_err(|error| target.refused(error))?,
+    let mut planner = Planner {
+        client,
+        options: arguments.checks.added_to(arguments.writing.options()),
+        is_dry_run: arguments.dry_run,
     };
-    if options.propose {
-        let merged = client.promotion_plan(key, name).await?.content;
-        let diff = show_diff(content_of(main.as_ref()), &merged, masking, output)?;
-        return Outcome::proposed(target, promoted.proposal, diff).await.show(output);
+    planner.options.force = arguments.force;
+    planner
+        .options
+        .consents
+        .extend(waiting.keep_gray.then_some(Consent::KeepGray));
+    let intent = Intent::Promote {
+        key: key.to_string(),
+        gray: name.to_owned(),
+    };
+    let plan = planner.plan(&intent).await?;
+    let promotion = plan.promotion.as_ref().context("the plan lacks the promotion")?;
+    let revisions = (gray.revision, main.as_ref().map_or(0, |main| main.revision));
+    ensure!(
+        (promotion.gray_revision, promotion.main_revision) == revisions,
+        "somebody else has just changed {key}"
+    );
+    let main = content_of(main.as_ref());
+    if let Some(obstacle) = promotion.obstacle.as_ref().filter(|_| !arguments.force) {
+        show_conflict(target, &gray, main, masking, output).await?;
+        bail!("nothing is promoted, because {obstacle}; {FORCE_ADVICE}");
     }
-    let now = client.config(key, true).await?.main;
-    let diff = show_diff(content_of(main.as_ref()), content_of(now.as_ref()), masking, output)?;
-    let sentence = match promoted.merged {
+    let diff = show_diff(
+        target.key_format(Some(&gray)),
+        main,
+        &promotion.content,
+        masking,
+        output,
+    )?;
+    let Some(done) = planner.carry_out(&intent, &plan).await? else {
+        waiting.wait = false;
+        let number = gray.version;
+        let sentence = format!("dry run: nothing is published; --if-version {number} promotes only this gray version");
+        let outcome = Outcome::new(false, sentence, diff).with_gray_version(number);
+        return finish(target, outcome, waiting, output).await;
+    };
+    if planner.options.propose {
+        return Outcome::proposed(target, done.proposal, diff).await.show(output);
+    }
+    let sentence = match promotion.merged {
         true => format!("merged the gray version {name} with the newer changes of the main content of {key}"),
         false => format!("the gray version {name} is the main content of {key}"),
     };
-    finish(target, Outcome::of(promoted, None, sentence, diff), waiting, output).await
-}
-
-/// Shows what a promotion would publish. Fails if the merge would.
-async fn preview(
-    target: &Target<'_>,
-    gray: &ConfigVersion,
-    main: Option<&ConfigVersion>,
-    arguments: &PromoteArgs,
-    output: &mut Output,
-) -> anyhow::Result<Outcome> {
-    let plan = target.client.promotion_plan(&target.key, name_of(gray)).await?;
-    let is_current = plan.gray_revision == gray.revision && plan.main_revision == main.map_or(0, |main| main.revision);
-    ensure!(is_current, "somebody else has just changed {}", target.key);
-    if let Some(obstacle) = plan.obstacle.filter(|_| !arguments.force) {
-        show_conflict(target, gray, content_of(main), arguments.masking, output).await?;
-        bail!("nothing would be promoted, because {obstacle}; {FORCE_ADVICE}");
-    }
-    let diff = show_diff(content_of(main), &plan.content, arguments.masking, output)?;
-    let sentence = format!(
-        "dry run: nothing is published; --if-version {} promotes only this gray version",
-        gray.version
-    );
-    Ok(Outcome::new(false, sentence, diff).with_gray_version(gray.version))
+    let staying = done.steps.into_iter().flat_map(|step| step.overridden_by);
+    let outcome = Outcome::new(done.written, sentence, diff).about(None, md5_of(&promotion.content));
+    let outcome = outcome.overridden_by(staying.filter(|_| !planner.options.end_gray).collect());
+    finish(target, outcome, waiting, output).await
 }
 
 /// Shows what each side has changed, if the history has their base, and what `--force` would do.
@@ -123,6 +117,7 @@ async fn show_conflict(
         Some(number) => Some(target.version(Some(number)).await?),
         None => None,
     };
+    let format = target.key_format(Some(gray));
     let (gray, mut parts, mut document) = (&*gray.value.content, Vec::new(), json!({ "changed": false }));
     if let Some(ConfigVersion { version, value, .. }) = &base {
         parts.push((
@@ -143,7 +138,7 @@ async fn show_conflict(
         if output.format == Format::Table {
             output.line(&title)?;
         }
-        document[field] = show_diff(old, new, masking, output)?.into();
+        document[field] = show_diff(format, old, new, masking, output)?.into();
     }
     output.show(&document, |_, _| Ok(()))
 }
@@ -175,7 +170,7 @@ pub(super) async fn end(
 
 /// Returns the gray version that the user means, and the main content.
 async fn choose(target: &Target<'_>, name: Option<String>) -> anyhow::Result<(ConfigVersion, Option<ConfigVersion>)> {
-    let served = target.client.config(&target.key, true).await?;
+    let served = target.client.config(&target.key).await?;
     let names: Vec<_> = served.grays.iter().map(name_of).collect();
     let place = match &name {
         Some(name) => names.iter().position(|it| it == name),

@@ -1,44 +1,47 @@
-//! `muster config import` and `clone`: the servers check all configurations, and only then the first one is written.
+//! `muster config import` and `clone`: shows the plan of the servers, and has it written.
 
+use super::batches::{Import, ImportPlan};
 use super::command::{ImportArgs, Policy};
-use super::delivery::note_grays_at;
-use super::import_plan::{Plan, Preview, Safeguards, is_refused};
+use super::exported_folder::file_of;
+use super::planner::Planner;
 use super::proposal::proposed_sentence;
-use super::target::{content_of, show_diff};
+use super::target::{content_of, described, end_command, key_format, show_diff};
 use crate::Format;
 use crate::output::{Output, note};
 use anyhow::{Context, bail, ensure};
-use muster_config_files::{Bundle, CONTENT_BYTES_MAX, Item, Namespace, Skipped, check_syntax};
-use muster_model::{ConfigKey, ErrorKind, NamePolicy, NamespaceId};
-use muster_sdk::configs::{GrayRelease, ImportEffect, ImportPolicy, ImportReport, ImportStep};
-use muster_sdk::{Client, ConfigWriter};
+use muster_config_files::{Baseline, Bundle, Item, Namespace, Skipped};
+use muster_model::{ConfigKey, Consent, NamePolicy, NamespaceId};
+use muster_sdk::Client;
+use muster_sdk::configs::ImportPolicy;
+use muster_sdk::plans::{ImportedItem, PlanEffect, PlanStep};
 use serde_json::json;
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::collections::BTreeMap;
 
-const FUTILE: &str = "nothing is overwritten, because only the cluster has changed; `muster config export` brings its changes into \
-                      the folder, and --revert goes back to the files";
+/// What an import knows about its source.
+#[derive(Default)]
+pub(super) struct Safeguards {
+    /// The namespace that the user has named.
+    pub(super) only_namespace: Option<NamespaceId>,
+    /// For a folder, unless its user reverts.
+    pub(super) keeps_changes_of_others: bool,
+    pub(super) baseline: Option<Baseline>,
+    /// The id of the folder, or nothing.
+    pub(super) folder: String,
+    pub(super) preview: Option<Preview>,
+    /// Advised commands name it, or they would go to the cluster of the source.
+    pub(super) to_context: Option<String>,
+}
 
-/// Checks the syntax of the contents that were read from `source`.
-pub(super) fn check(bundle: &Bundle, source: &Path, no_check: bool) -> anyhow::Result<()> {
-    let mut is_valid = true;
-    for item in bundle.items.iter().filter(|_| !no_check) {
-        // The plan refuses it, and the check would need many times its size.
-        if item.draft.content.len() > CONTENT_BYTES_MAX {
-            continue;
-        }
-        let format = item.draft.format.as_deref().unwrap_or_default();
-        if let Err(error) = check_syntax(format, &item.draft.content) {
-            note(format!("{}/{} is not valid {format}: {error}", item.group, item.id));
-            is_valid = false;
-        }
-    }
-    // People edit folders. Exports and dumps contain what applications use already.
-    ensure!(
-        is_valid || !source.is_dir(),
-        "nothing is imported (--no-check imports it anyway)"
-    );
-    Ok(())
+/// What `--policy add-keys` has shown. Its items are made from the contents of their targets, and must replace only these.
+#[derive(Default)]
+pub(super) struct Preview {
+    /// For the key of each item. 0 if the target did not exist.
+    pub(super) revisions: BTreeMap<String, u64>,
+    /// The configurations that have no item.
+    pub(super) unchanged: usize,
+    pub(super) skipped: usize,
+    /// The differences, if the output is JSON.
+    pub(super) files: serde_json::Value,
 }
 
 pub(super) async fn run(
@@ -48,17 +51,109 @@ pub(super) async fn run(
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    if bundle.has_relaxed_names() {
-        let limits = client.config_limits().await?;
-        bundle.skip_refused_names(NamePolicy {
-            is_relaxed: limits.relaxed_names,
-        });
+    let limits = client.config_limits().await?;
+    bundle.skip_refused_names(NamePolicy {
+        is_relaxed: limits.relaxed_names,
+    });
+    note_source(&bundle);
+    ensure!(
+        !bundle.items.is_empty() || bundle.skipped.is_empty() || safeguards.preview.is_some(),
+        "nothing can be imported"
+    );
+    let import = Import {
+        unreadable: bundle.unreadable(),
+        items: Vec::from_iter(
+            bundle
+                .items
+                .into_iter()
+                .map(|it| safeguards.item_of(it, limits.cluster.as_deref())),
+        ),
+        policy: match options.policy {
+            Policy::Abort => ImportPolicy::Abort,
+            Policy::Skip => ImportPolicy::Skip,
+            Policy::Overwrite | Policy::AddKeys => ImportPolicy::Overwrite,
+        },
+        only_namespace: safeguards.only_namespace.clone(),
+    };
+    let mut planner = planner_of(&options, &safeguards, client);
+    let namespaces = namespaces_to_create(bundle.namespaces, planner.options.propose, client).await?;
+    let plan = import.plan(&mut planner).await?;
+    let verdict = explain_refusals(&plan, options.policy).and_then(|()| planner.settle(&plan.cautions));
+    let is_sent = verdict.is_ok() && !options.dry_run;
+    let mut proposal = None;
+    if is_sent {
+        for it in &namespaces {
+            let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
+            saved.with_context(|| format!("cannot create the namespace {}", it.id))?;
+        }
+        proposal = import.apply(&plan, &planner).await?;
     }
-    for path in &bundle.garbled {
-        note(format!(
-            "{path} seems to have lost characters, and lacks the MD5 of its row; dump again with --default-character-set=utf8mb4"
-        ));
+    let context_option = safeguards.to_context.as_ref().map(|name| format!(" --context {name}"));
+    let outdated = plan.count(PlanEffect::Outdated);
+    let outcome = Outcome {
+        items: &import.items,
+        namespaces: &namespaces,
+        left_out: &bundle.skipped,
+        preview: safeguards.preview.as_ref(),
+        plan: &plan,
+        context_option: context_option.as_deref().unwrap_or_default(),
+        fails: verdict.is_err() || outdated > 0,
+        is_written: is_sent && !planner.options.propose,
+        proposal: (is_sent && planner.options.propose).then_some(proposal),
+    };
+    note_imported_grays(
+        &plan.steps,
+        planner.options.end_gray,
+        outcome.is_written,
+        outcome.context_option,
+    );
+    outcome.print(&options, client, output).await?;
+    if options.dry_run && !namespaces.is_empty() {
+        note_right_to_create_namespaces(client).await;
     }
+    verdict?;
+    ensure!(
+        outdated == 0,
+        "files that are skipped, because others have changed their configurations: {outdated}; `muster config export` brings these changes \
+         into the folder, and --revert replaces them"
+    );
+    Ok(())
+}
+
+impl Safeguards {
+    fn item_of(&self, item: Item, cluster: Option<&str>) -> ImportedItem {
+        let key = item.key(&NamespaceId::public()).to_string();
+        ImportedItem {
+            revision: self.preview.as_ref().and_then(|it| it.revisions.get(&key)).copied(),
+            file: self
+                .keeps_changes_of_others
+                .then(|| file_of(&item, self.baseline.as_ref(), cluster)),
+            value: item.draft.into(),
+            key,
+        }
+    }
+}
+
+fn planner_of<'c>(arguments: &ImportArgs, safeguards: &Safeguards, client: &'c Client) -> Planner<'c> {
+    let mut options = arguments.checks.added_to(arguments.writing.options());
+    options
+        .consents
+        .extend(arguments.exceed_history.then_some(Consent::ExceedHistory));
+    options
+        .consents
+        .extend(arguments.skip_unreadable.then_some(Consent::SkipUnreadable));
+    options
+        .consents
+        .extend(arguments.keep_gray.then_some(Consent::KeepGray));
+    options.folder.clone_from(&safeguards.folder);
+    Planner {
+        client,
+        options,
+        is_dry_run: arguments.dry_run,
+    }
+}
+
+fn note_source(bundle: &Bundle) {
     if let Some(first) = bundle.with_stale_md5.first() {
         let count = bundle.with_stale_md5.len();
         note(format!(
@@ -68,226 +163,172 @@ pub(super) async fn run(
     for it in &bundle.skipped {
         note(format!("left out {}: {}", it.name, it.reason));
     }
-    ensure!(
-        !bundle.items.is_empty() || bundle.skipped.is_empty() || safeguards.preview.is_some(),
-        "nothing can be imported"
-    );
-    let policy = match options.policy {
-        Policy::Abort => ImportPolicy::Abort,
-        Policy::Skip => ImportPolicy::Skip,
-        Policy::Overwrite | Policy::AddKeys => ImportPolicy::Overwrite,
-    };
-    let mut items = bundle.items;
-    if let Some(folder) = safeguards.folder.as_ref().filter(|folder| !folder.reverts) {
-        folder.restore_line_endings(&mut items, client).await;
-    }
-    let mut writing = options.writing.options();
-    let namespaces = namespaces_to_create(bundle.namespaces, writing.propose, client).await?;
-    writing.exceed_history = options.exceed_history;
-    let folder = safeguards.folder.as_ref();
-    if let Some(folder) = folder.filter(|it| items.iter().any(|item| it.covers(&item.key(&NamespaceId::public())))) {
-        writing.note = folder.marked(&writing.note);
-    }
-    let writer = client.config_writer(&writing);
-    let mut plan = Plan::new(&items, policy, &safeguards, &writer, client).await?;
-    let fits = check_history(plan.report.history_bytes, options.exceed_history, client).await;
-    let ends_grays = options.writing.end_gray && !plan.report.grays.is_empty();
-    let elsewhere = match &safeguards.only_namespace {
-        Some(named) => replaced_outside(named, &items, &plan.report, ends_grays),
-        None => BTreeSet::new(),
-    };
-    let is_futile = match folder {
-        Some(folder) => plan.is_futile(folder, options.writing.end_gray, client).await,
-        None => false,
-    };
-    let is_accepted = fits.is_ok() && !is_futile && elsewhere.is_empty() && !plan.report.steps.iter().any(is_refused);
-    let is_sent = is_accepted && !options.dry_run;
-    let is_proposed = is_sent && writing.propose;
-    let is_written = is_sent && !writing.propose;
-    if is_proposed {
-        plan.propose(ends_grays, &writer)
-            .await
-            .context("cannot propose the import")?;
-    }
-    if is_written {
-        write(&namespaces, &mut plan, ends_grays, &writer, client).await?;
-    }
-    if let Some(folder) = safeguards.folder.filter(|_| !options.dry_run) {
-        folder.keep_receipts(&items, client).await;
-    }
-    let context_option = safeguards
-        .to_context
-        .as_ref()
-        .map(|name| format!(" --context {name}"))
-        .unwrap_or_default();
-    note_imported_grays(&plan.report.grays, ends_grays, is_written, &context_option);
-    let outcome = Outcome {
-        items: &items,
-        namespaces: &namespaces,
-        left_out: &bundle.skipped,
-        preview: safeguards.preview.as_ref(),
-        report: &plan.report,
-        context_option: &context_option,
-        is_accepted,
-        is_written,
-        is_proposed,
-    };
-    outcome.print(&options, client, output).await?;
-    if options.dry_run && !namespaces.is_empty() {
-        note_right_to_create_namespaces(client).await;
-    }
-    ensure!(
-        elsewhere.is_empty(),
-        "the source would also replace configurations in other namespaces: {}; add --all-namespaces to replace them",
-        Vec::from_iter(elsewhere).join(", ")
-    );
-    fits?;
-    explain_refusals(&plan.report.steps, policy)?;
-    match (is_futile, options.dry_run) {
-        (false, _) => {}
-        // Whoever restores from an export must not believe that it has worked.
-        (true, false) => bail!(FUTILE),
-        // Scripts rely on the success of this dry run.
-        (true, true) => note(format!("without --dry-run, the import fails: {FUTILE}")),
-    }
-    Ok(())
-}
-
-async fn write(
-    namespaces: &[Namespace],
-    plan: &mut Plan<'_>,
-    ends_grays: bool,
-    writer: &ConfigWriter<'_>,
-    client: &Client,
-) -> anyhow::Result<()> {
-    for it in namespaces {
-        let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
-        saved.with_context(|| format!("cannot create the namespace {}", it.id))?;
-    }
-    let steps = &plan.report.steps;
-    if count(steps, ImportEffect::Create) + count(steps, ImportEffect::Update) == 0 && !ends_grays {
-        return Ok(());
-    }
-    plan.write(writer)
-        .await
-        .context("the import is incomplete; run it again to continue")
 }
 
 /// What an import has done, or would do.
 struct Outcome<'a> {
-    items: &'a [Item],
+    items: &'a [ImportedItem],
     /// Only the new ones.
     namespaces: &'a [Namespace],
     left_out: &'a [Skipped],
     preview: Option<&'a Preview>,
-    report: &'a ImportReport,
+    plan: &'a ImportPlan,
     /// The end of an advised command.
     context_option: &'a str,
-    is_accepted: bool,
+    fails: bool,
     is_written: bool,
-    is_proposed: bool,
+    /// `Some` if it is proposed, with the id unless nothing would change.
+    proposal: Option<Option<String>>,
 }
 
 impl Outcome<'_> {
     async fn print(&self, options: &ImportArgs, client: &Client, output: &mut Output) -> anyhow::Result<()> {
-        let ImportReport { steps, grays, .. } = self.report;
-        let namespaces: Vec<_> = self.namespaces.iter().map(|it| it.id.as_str()).collect();
         if output.format == Format::Json {
-            let left_out: Vec<_> = self
-                .left_out
-                .iter()
-                .map(|it| json!({ "name": it.name, "reason": it.reason.text }))
-                .collect();
-            let mut answer = json!({
-                "written": self.is_written, "namespaces": namespaces, "steps": steps, "left_out": left_out, "grays": grays,
-            });
-            if let Some(preview) = self.preview {
-                answer["files"] = preview.files.clone();
-            }
-            if options.dry_run {
-                answer["would_fail"] = json!(!self.is_accepted);
-            }
-            if self.is_proposed {
-                answer["proposal"] = json!(self.report.proposal);
-            }
-            return output.json(&answer);
+            return output.json(&self.document(options));
         }
-        for id in namespaces {
-            output.line(&format!("create    namespace {id}"))?;
+        for it in self.namespaces {
+            output.line(&format!("create    namespace {}", it.id))?;
         }
-        print_steps(self.items, steps, options, client, output).await?;
-        let summary = summary(steps, self.preview, self.is_written);
-        output.line(&match self.left_out.len() {
-            0 => summary,
-            left_out => format!("{summary}, {left_out} left out"),
-        })?;
-        if self.is_proposed {
-            let id = self.report.proposal.as_deref();
-            output.line(&proposed_sentence(client, id, self.context_option).await)?;
+        for (item, step) in self.items.iter().zip(&self.plan.steps) {
+            let is_in_preview = self.preview.is_some() && !step.effect.refuses();
+            if step.effect != PlanEffect::Unchanged && !is_in_preview {
+                print_step(item, step, options, client, output).await?;
+            }
+        }
+        output.line(&self.summary())?;
+        if let Some(id) = &self.proposal {
+            output.line(&proposed_sentence(client, id.as_deref(), self.context_option).await)?;
         }
         Ok(())
     }
+
+    fn document(&self, options: &ImportArgs) -> serde_json::Value {
+        let step = |it: &PlanStep| {
+            let (effect, reason) = words_of(it, options.policy);
+            json!({ "key": it.key, "effect": effect, "reason": reason })
+        };
+        let with_grays = self.plan.steps.iter().filter(|it| !it.overridden_by.is_empty());
+        let mut answer = json!({
+            "written": self.is_written,
+            "namespaces": Vec::from_iter(self.namespaces.iter().map(|it| it.id.as_str())),
+            "steps": Vec::from_iter(self.plan.steps.iter().map(step)),
+            "cautions": self.plan.cautions,
+            "left_out": Vec::from_iter(self.left_out.iter().map(|it| json!({ "name": it.name, "reason": it.reason.text }))),
+            "grays": BTreeMap::from_iter(with_grays.map(|it| (&it.key, &it.overridden_by))),
+        });
+        if let Some(preview) = self.preview {
+            answer["files"] = preview.files.clone();
+        }
+        if options.dry_run {
+            answer["would_fail"] = json!(self.fails);
+        }
+        if let Some(id) = &self.proposal {
+            answer["proposal"] = json!(id);
+        }
+        answer
+    }
+
+    fn summary(&self) -> String {
+        use PlanEffect::{Create, Outdated, Skip, Unchanged, Update};
+        let [create, update, unchanged, skip, outdated] =
+            [Create, Update, Unchanged, Skip, Outdated].map(|it| self.plan.count(it));
+        let unchanged = unchanged + self.preview.map_or(0, |it| it.unchanged);
+        let skip = skip + outdated + self.preview.map_or(0, |it| it.skipped);
+        let counts = match self.is_written {
+            true => format!("{create} created, {update} updated, {unchanged} unchanged, {skip} skipped"),
+            false => format!(
+                "nothing is written: {create} to create, {update} to update, {unchanged} unchanged, {skip} to skip"
+            ),
+        };
+        match self.left_out.len() {
+            0 => counts,
+            left_out => format!("{counts}, {left_out} left out"),
+        }
+    }
 }
 
-fn explain_refusals(steps: &[ImportStep], policy: ImportPolicy) -> anyhow::Result<()> {
-    match (
-        count(steps, ImportEffect::Invalid),
-        count(steps, ImportEffect::Conflict),
-    ) {
-        (0, 0) => Ok(()),
-        (0, conflicts) if policy == ImportPolicy::Overwrite => bail!(
-            "configurations that have changed on both sides: {conflicts}; --dry-run shows the differences; merge them into each file, \
-             publish it with `muster config set NAME FILE`, and import again (--revert publishes all files as they are)"
+/// The effect of a step, and its reason.
+fn words_of(step: &PlanStep, policy: Policy) -> (&'static str, Option<&str>) {
+    match step.effect {
+        PlanEffect::Create => ("create", None),
+        PlanEffect::Update | PlanEffect::Delete => ("update", None),
+        PlanEffect::Unchanged => ("unchanged", None),
+        PlanEffect::Skip => ("skip", None),
+        PlanEffect::Outdated => (
+            "skip",
+            Some("others have changed it in the cluster, and the file is not edited"),
         ),
-        (0, conflicts) => {
-            bail!(
-                "configurations that exist and differ: {conflicts}; choose --policy overwrite or --policy skip, or --policy add-keys for only the new keys"
-            )
-        }
-        (1, _) => bail!("1 configuration is refused"),
-        (invalid, _) => bail!("{invalid} configurations are refused"),
+        PlanEffect::Conflict if policy == Policy::Overwrite => (
+            "conflict",
+            Some("the file is edited, and the cluster has a change that is not from this folder and login"),
+        ),
+        PlanEffect::Conflict => ("conflict", None),
+        PlanEffect::Invalid => ("invalid", step.reason.as_deref()),
     }
 }
 
-/// Returns the other namespaces in which the import replaces something.
-fn replaced_outside(named: &NamespaceId, items: &[Item], plan: &ImportReport, ends_grays: bool) -> BTreeSet<String> {
-    let mut others = BTreeSet::new();
-    for (item, step) in items.iter().zip(&plan.steps) {
-        let namespace = item.key(&NamespaceId::public()).namespace;
-        let ends_gray = ends_grays && plan.grays.contains_key(&step.key);
-        if namespace != *named && (step.effect == ImportEffect::Update || ends_gray) {
-            others.insert(namespace.to_string());
-        }
+/// A dry run also shows the difference.
+async fn print_step(
+    item: &ImportedItem,
+    step: &PlanStep,
+    options: &ImportArgs,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let (effect, reason) = words_of(step, options.policy);
+    let reason = reason.map(|it| format!(": {it}")).unwrap_or_default();
+    output.line(&format!("{effect:9} {}{reason}", step.key))?;
+    let is_compared = options.dry_run && matches!(step.effect, PlanEffect::Update | PlanEffect::Conflict);
+    if let Some(key) = ConfigKey::from_name(&step.key).filter(|_| is_compared) {
+        let (present, format) = (
+            client.config(&key).await?.main,
+            key_format(&step.key, item.value.format.as_deref()),
+        );
+        show_diff(
+            format,
+            content_of(present.as_ref()),
+            &item.value.content,
+            options.masking,
+            output,
+        )?;
     }
-    others
-}
-
-/// Checks the plan of a whole import. The store checks each request, and would refuse only the one that exceeds the history.
-pub(crate) async fn check_history(bytes: u64, may_exceed: bool, client: &Client) -> anyhow::Result<()> {
-    ensure!(
-        may_exceed || bytes <= client.config_limits().await?.history_room,
-        ErrorKind::HistoryExceeded.with(format!(
-            "this would replace {bytes} bytes, more than the history keeps (config_store.history_bytes_max); \
-         export them first, and add --exceed-history"
-        ))
-    );
     Ok(())
 }
 
-/// Says for each gray version that it is ended, or that its clients do not get the import.
-pub(crate) fn note_imported_grays(
-    grays: &BTreeMap<String, Vec<GrayRelease>>,
-    ends_them: bool,
-    is_written: bool,
-    context_option: &str,
-) {
+fn explain_refusals(plan: &ImportPlan, policy: Policy) -> anyhow::Result<()> {
+    match (
+        plan.count(PlanEffect::Invalid),
+        plan.count(PlanEffect::Conflict),
+        policy,
+    ) {
+        (0, 0, _) => Ok(()),
+        (0, _, Policy::AddKeys) => bail!("nothing is written; somebody else has changed a target since the preview"),
+        (0, conflicts, Policy::Overwrite) => bail!(
+            "configurations that others have changed: {conflicts}; commit your edits, bring their changes into the folder with \
+             `muster config export FOLDER --overwrite`, merge both, and import again; --revert replaces their changes"
+        ),
+        (0, conflicts, Policy::Abort | Policy::Skip) => bail!(
+            "configurations that exist and differ: {conflicts}; choose --policy overwrite or --policy skip, or --policy add-keys for only the new keys"
+        ),
+        (1, ..) => bail!("1 configuration is refused"),
+        (invalid, ..) => bail!("{invalid} configurations are refused"),
+    }
+}
+
+/// Says for each gray version that it is ended, or that its clients do not get a change. `--end-gray` is no advice here, because it also
+/// ends the gray versions of the unchanged configurations.
+pub(crate) fn note_imported_grays(steps: &[PlanStep], ends_them: bool, is_written: bool, context_option: &str) {
     let verb = if is_written { "ended" } else { "would end" };
-    for (name, grays) in grays {
-        match (ends_them, ConfigKey::from_name(name)) {
-            (false, Some(key)) => note_grays_at(&key, grays, context_option),
-            _ => grays
-                .iter()
-                .for_each(|gray| note(format!("{verb} the gray version {} of {name}", gray.name))),
+    for step in steps.iter().filter(|step| ends_them || step.effect.writes()) {
+        for gray in &step.overridden_by {
+            note(match ConfigKey::from_name(&step.key).filter(|_| !ends_them) {
+                Some(key) => format!(
+                    "the clients of the gray version {} do not get {key}; `{}{context_option}` ends it",
+                    described(gray),
+                    end_command(&key, gray)
+                ),
+                None => format!("{verb} the gray version {} of {}", gray.name, step.key),
+            });
         }
     }
 }
@@ -344,55 +385,4 @@ async fn lacking(mut namespaces: Vec<Namespace>, client: &Client) -> anyhow::Res
         });
     }
     Ok(namespaces)
-}
-
-/// Prints what is not unchanged. A dry run also shows the differences.
-async fn print_steps(
-    items: &[Item],
-    steps: &[ImportStep],
-    options: &ImportArgs,
-    client: &Client,
-    output: &mut Output,
-) -> anyhow::Result<()> {
-    for (item, step) in items
-        .iter()
-        .zip(steps)
-        .filter(|(_, it)| it.effect != ImportEffect::Unchanged)
-    {
-        let is_in_preview = options.policy == Policy::AddKeys && !is_refused(step);
-        if is_in_preview {
-            continue;
-        }
-        let effect = format!("{:?}", step.effect).to_lowercase();
-        let reason = step.reason.as_ref().map(|it| format!(": {it}")).unwrap_or_default();
-        output.line(&format!("{effect:9} {}{reason}", step.key))?;
-        if options.dry_run && matches!(step.effect, ImportEffect::Update | ImportEffect::Conflict) {
-            let key = item.key(&NamespaceId::public());
-            let present = client.config(&key, false).await?.main;
-            show_diff(
-                content_of(present.as_ref()),
-                &item.draft.content,
-                options.masking,
-                output,
-            )?;
-        }
-    }
-    Ok(())
-}
-
-fn summary(steps: &[ImportStep], preview: Option<&Preview>, is_written: bool) -> String {
-    use ImportEffect::{Create, Skip, Unchanged, Update};
-    let [create, update, unchanged, skip] = [Create, Update, Unchanged, Skip].map(|effect| count(steps, effect));
-    let unchanged = unchanged + preview.map_or(0, |it| it.unchanged);
-    let skip = skip + preview.map_or(0, |it| it.skipped);
-    match is_written {
-        true => format!("{create} created, {update} updated, {unchanged} unchanged, {skip} skipped"),
-        false => {
-            format!("nothing is written: {create} to create, {update} to update, {unchanged} unchanged, {skip} to skip")
-        }
-    }
-}
-
-fn count(steps: &[ImportStep], effect: ImportEffect) -> usize {
-    steps.iter().filter(|step| step.effect == effect).count()
 }

@@ -1,10 +1,11 @@
 //! Decides what `--policy add-keys` does with each configuration. Pure.
 
-use super::command::ImportArgs;
+use super::command::{ImportArgs, MaskArgs};
 use super::environments::{Configurations, Stored};
+use super::target::{diff_of, key_format};
 use muster_config_files::{
     FileComparison, Item, KeyAction, KeyComparison, KeyError, KeyPattern, KeyProblem, KeyRow, KeyRules, KeyState,
-    Neighbours, Profiles, Secrets, lines_with_test_addresses, mask, unified_diff,
+    Neighbours, Profiles, lines_with_test_addresses, mask,
 };
 use muster_model::{ConfigDraft, ConfigKey};
 use serde::Serialize;
@@ -53,7 +54,8 @@ pub(super) struct Planner<'a> {
     neighbours: &'a Neighbours<'a>,
     profiles: Option<&'a Profiles>,
     rules: KeyRules,
-    secrets: Secrets,
+    masking: MaskArgs,
+    hides_values: bool,
     /// The patterns that have matched nothing so far.
     unused: KeyRules,
     /// The patterns of `--leave` that are the end of a copied key, each with that key.
@@ -66,6 +68,7 @@ impl<'a> Planner<'a> {
         profiles: Option<&'a Profiles>,
         targets: &'a Configurations,
         neighbours: &'a Neighbours<'a>,
+        hides_values: bool,
     ) -> Self {
         let keys = options.keys.clone();
         let rules = KeyRules {
@@ -80,7 +83,8 @@ impl<'a> Planner<'a> {
             neighbours,
             profiles,
             rules,
-            secrets: options.masking.secrets(),
+            masking: options.masking,
+            hides_values,
         }
     }
 
@@ -103,6 +107,8 @@ impl<'a> Planner<'a> {
             ..FilePlan::default()
         };
         let decision = self.decide(&key, &source, target, &mut plan);
+        let format = key_format(key.id.as_str(), source.format.as_deref());
+        let diff = |old: &str, new: &str| diff_of(format, old, new, self.masking, self.hides_values);
         match (decision, target.main()) {
             (Decision::Unchanged, _) => plan,
             (Decision::Skip(reason), _) => FilePlan {
@@ -117,13 +123,13 @@ impl<'a> Planner<'a> {
             },
             (Decision::Write(content), None) => FilePlan {
                 effect: Effect::Create,
-                diff: unified_diff("", &content, self.secrets),
+                diff: diff("", &content),
                 write: Some((Item::new(key, ConfigDraft { content, ..source }), 0)),
                 ..plan
             },
             (Decision::Write(content), Some(main)) => FilePlan {
                 effect: Effect::Update,
-                diff: unified_diff(&main.draft.content, &content, self.secrets),
+                diff: diff(&main.draft.content, &content),
                 // A draft without details keeps the type, the description and the tags of the target.
                 write: Some((
                     Item::new(

@@ -59,6 +59,7 @@ pub(super) async fn scope_of(
         app: selection.app.unwrap_or_default(),
         tags: selection.tags.unwrap_or_default(),
         with_contents: true,
+        with_gray_only: false,
     };
     Ok((namespace, filter))
 }
@@ -81,7 +82,7 @@ pub(super) async fn list(
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let (scope, mut filter) = scope_of(selection, all_namespaces, connection, client).await?;
-    filter.with_contents = false;
+    (filter.with_contents, filter.with_gray_only) = (false, true);
     let ids = match &scope {
         Some(id) => vec![id.clone()],
         None => namespaces(client).await?.into_iter().map(|it| it.id).collect(),

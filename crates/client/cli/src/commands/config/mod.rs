@@ -1,7 +1,7 @@
 //! `muster config`: reads, changes and moves configurations.
 
 mod add_keys;
-mod checkout;
+mod batches;
 mod command;
 mod compare;
 mod compare_report;
@@ -12,28 +12,28 @@ mod exported_folder;
 mod file;
 mod gray;
 mod import;
-mod import_plan;
 mod key_plan;
 mod lists;
 mod output_file;
 mod paging;
 mod pairing;
+mod planner;
 mod proposal;
 mod protect;
 mod publish;
 mod rollback;
-mod rollback_goal;
 mod rollback_plan;
 mod source;
 mod target;
 mod versions;
 
-pub(crate) use command::{ConfigCommand, DumpArgs, MaskArgs, WriteArgs};
-pub(crate) use import::{check_history, note_imported_grays};
-pub(crate) use import_plan::BATCH_BYTES;
+pub(crate) use batches::{Import, ImportPlan};
+pub(crate) use command::{CheckArgs, ConfigCommand, DumpArgs, MaskArgs, WriteArgs};
+pub(crate) use import::note_imported_grays;
 pub(crate) use lists::{all_of, item_of};
+pub(crate) use planner::Planner;
 pub use source::ReadBackup;
-pub(crate) use target::show_diff;
+pub(crate) use target::{key_format, show_diff};
 
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
@@ -41,9 +41,8 @@ use crate::output::Output;
 use anyhow::ensure;
 use command::{ImportArgs, Name, Policy};
 use environments::Destination;
-use exported_folder::ExportedFolder;
-use import_plan::{Masks, Safeguards};
-use muster_config_files::{Bundle, Item};
+use import::Safeguards;
+use muster_config_files::Bundle;
 use muster_model::NamespaceId;
 use muster_sdk::Client;
 use target::Target;
@@ -57,8 +56,8 @@ pub(crate) async fn run(
 ) -> anyhow::Result<()> {
     use ConfigCommand as C;
     let intent = match &command {
-        C::Set { options, .. } | C::Edit { options, .. } if !options.dry_run => Intent::Create,
-        C::Import { options, .. } | C::Clone { options, .. } if !options.dry_run => Intent::Create,
+        C::Set { options, .. } | C::Edit { options, .. } => Intent::Create(options.place),
+        C::Import { options, .. } | C::Clone { options, .. } => Intent::Create(options.place),
         _ => Intent::Read,
     };
     let target = async |name: Name| Target::new(&name.id, intent, connection, client).await;
@@ -75,12 +74,8 @@ pub(crate) async fn run(
             options,
         } => {
             let target = target(name).await?;
-            let Some(file) = file else {
-                return publish::set(&target, content.unwrap_or_default(), None, &options, output).await;
-            };
-            let content = target::read_content(&file)?;
-            let mark = exported_folder::mark_of_file(&file, &target.key, client).await;
-            publish::set(&target, content, mark, &options, output).await
+            let content = file.as_deref().map(target::read_content).transpose()?.or(content);
+            publish::set(&target, content.unwrap_or_default(), &options, output).await
         }
         C::Edit { name, yes, options } => publish::edit(&target(name).await?, yes, &options, output).await,
         C::Diff { name, sides, masking } => {
@@ -115,11 +110,13 @@ pub(crate) async fn run(
         C::Unprotect { pattern } => protect::unprotect(&pattern, client, output).await,
         C::Protections => protect::list(client, output).await,
         C::Proposal { command } => proposal::run(command, client, output).await,
-        C::Delete { name, note } => publish::delete(&target(name).await?, &note, output).await,
+        C::Delete {
+            name,
+            note,
+            exceed_history,
+        } => publish::delete(&target(name).await?, &note, exceed_history, output).await,
         C::Import {
             source,
-            no_check,
-            allow_mask,
             revert,
             mut options,
         } => {
@@ -127,29 +124,26 @@ pub(crate) async fn run(
                 !revert || options.policy == Policy::Overwrite,
                 "--revert needs --policy overwrite"
             );
-            let source::Selected {
-                mut bundle,
-                destination,
-                names_namespaces,
-            } = source::read(&source, connection, read_backup)?;
-            import::check(&bundle, &source.source, no_check)?;
-            pairing::rename_items(&mut bundle, &mut options, false)?;
-            let fills = |it: &Item| it.key(&connection.namespace).namespace == connection.namespace;
-            if bundle.items.iter().any(fills) && bundle.namespaces.iter().all(|it| it.id != connection.namespace) {
-                namespace_ids::check(&connection.namespace, intent, connection, client).await?;
-            }
-            let folder = ExportedFolder::open(&source.source, revert, connection, client).await?;
-            if let Some(folder) = folder.as_ref().filter(|_| !names_namespaces) {
-                folder.confirm_move_by_context(connection)?;
-            }
-            let is_limited = !source.all_namespaces && destination != NamespaceId::public();
-            let safeguards = Safeguards {
-                only_namespace: is_limited.then_some(destination),
-                masks: Masks::of(&source.source, allow_mask),
-                folder,
-                preview: None,
-                to_context: None,
+            let mut selected = source::read(&source, options.policy == Policy::AddKeys, connection, read_backup)?;
+            pairing::rename_items(&mut selected.bundle, &mut options, false)?;
+            let is_filled = |id: &&NamespaceId| {
+                selected
+                    .bundle
+                    .items
+                    .iter()
+                    .any(|it| it.namespace.as_ref() == Some(*id))
             };
+            if let Some(id) = selected.chosen.as_ref().filter(is_filled) {
+                namespace_ids::check(id, intent, connection, client).await?;
+            }
+            let safeguards = Safeguards {
+                only_namespace: selected.is_limited.then(|| connection.namespace.clone()),
+                keeps_changes_of_others: source.source.is_dir() && !revert,
+                folder: exported_folder::id_of(&source.source, selected.baseline.as_ref()),
+                baseline: selected.baseline,
+                ..Safeguards::default()
+            };
+            let bundle = selected.bundle;
             bring_over(bundle, safeguards, options, client, output).await
         }
         C::Export {
@@ -178,6 +172,12 @@ pub(crate) async fn run(
         } => {
             let destination = Destination::open(&to, intent, connection).await?;
             let bundle = lists::copies(selection, &destination, to_group, &mut options, connection, client).await?;
+            // The copies keep the id of their namespace, which another cluster may not have.
+            if let (None, Some(item)) = (&destination.namespace, bundle.items.first()) {
+                let id = item.key(&connection.namespace).namespace;
+                let checked = namespace_ids::check(&id, intent, connection, &destination.client).await;
+                destination.explained(checked).await?;
+            }
             let safeguards = Safeguards {
                 to_context: to.to_context,
                 ..Safeguards::default()

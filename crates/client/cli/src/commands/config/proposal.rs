@@ -1,7 +1,7 @@
 //! `muster config proposal`, and the report of `--propose`.
 
 use super::command::{DecisionArgs, MaskArgs, ProposalCommand};
-use super::target::{described, show_diff};
+use super::target::{described, key_format, show_diff};
 use crate::Format;
 use crate::clock_face::past_time;
 use crate::output::{Output, Table, agrees, counted};
@@ -148,9 +148,11 @@ fn show(detail: &ProposalDetail, masking: MaskArgs, output: &mut Output) -> anyh
         let details = changed_details(change);
         say(&details, output)?;
         let before = change.before.as_ref().map_or("", |it| &it.content);
+        let declared = change.after.as_ref().and_then(|it| it.format.as_deref());
+        let format = key_format(&change.key, declared);
         let diff = match (&change.after, &change.gray) {
-            (Some(after), _) => show_diff(before, &after.content, masking, output)?,
-            (None, None) => show_diff(before, "", masking, output)?,
+            (Some(after), _) => show_diff(format, before, &after.content, masking, output)?,
+            (None, None) => show_diff(format, before, "", masking, output)?,
             // Its clients get the main content, and not an empty one.
             (None, Some(_)) => String::new(),
         };

@@ -7,10 +7,10 @@ use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
 use crate::output::{Output, Table, agrees, counted, note, or_dash};
 use anyhow::{anyhow, ensure};
-use muster_model::{ConfigKey, ErrorKind, NamespaceId};
+use muster_model::{ErrorKind, NamespaceId};
 use muster_runtime::Clock;
 use muster_sdk::approval::{ConfigProtection, ProtectionPlan};
-use muster_sdk::{Client, ConfigWriteOptions, Error};
+use muster_sdk::{Client, Error};
 use std::io::{self, IsTerminal};
 
 const LINKED: &str = "a Nacos is linked, and changes there arrive without a review until `muster migrate finish`";
@@ -35,19 +35,6 @@ fn explained(error: Error) -> anyhow::Error {
     }
 }
 
-/// Tells the user of a dry run if a protection would refuse the real command.
-pub(super) fn note_verdict(key: &ConfigKey, options: &ConfigWriteOptions, needs_proposal: Result<bool, Error>) {
-    match needs_proposal {
-        Ok(true) if !options.propose && !options.emergency => {
-            note(format!(
-                "publishing would fail: {key} is protected, so this needs --propose"
-            ));
-        }
-        Ok(_) => {}
-        Err(error) => note(format!("publishing would fail: {error}")),
-    }
-}
-
 pub(super) async fn protect(
     arguments: &ProtectArgs,
     connection: &Connection,
@@ -60,7 +47,7 @@ pub(super) async fn protect(
     if let Some((namespace, _)) = pattern.split_once(':')
         && let Ok(namespace) = NamespaceId::parse(namespace)
     {
-        namespace_ids::check(&namespace, Intent::Read, connection, client).await?;
+        namespace_ids::check(&namespace, Intent::Create(arguments.place), connection, client).await?;
     }
     let plan = client
         .protect(&pattern, reviewers, exempt, true)

@@ -1,15 +1,16 @@
 //! The commands that change one configuration.
 
-use super::checkout::import_mark::ImportMark;
 use super::command::{NoteArgs, PublishArgs};
 use super::delivery::{Outcome, finish, note_grays};
-use super::target::{Target, content_of, described, name_of, read_content, show_diff};
+use super::planner::{Planner, note_cautions};
+use super::target::{Target, content_of, described, key_format, name_of, read_content, show_diff};
 use crate::output::{Output, agrees, note};
-use anyhow::{Context, bail, ensure};
-use muster_config_files::{check_masks, check_syntax, format_of};
+use anyhow::ensure;
+use muster_config_files::{format_of, md5_of};
+use muster_model::Consent;
 use muster_runtime::system;
-use muster_sdk::configs::{ConfigItem, ConfigValue, ConfigVersion, GrayRelease, ImportPolicy};
-use std::collections::BTreeMap;
+use muster_sdk::configs::{ConfigValue, ConfigVersion, GrayRelease};
+use muster_sdk::plans::{ChangePlan, Intent, PlanEffect};
 use std::ffi::{OsStr, OsString};
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
@@ -41,15 +42,11 @@ struct Change<'a> {
     /// That of the version that is replaced, or 0.
     revision: u64,
     format: String,
-    /// The gray versions whose clients do not get a new main content.
-    overriding: Vec<GrayRelease>,
-    /// That of the exported folder which the content is from.
-    mark: Option<ImportMark>,
 }
 
 impl<'a> Change<'a> {
     async fn begin(target: &'a Target<'a>, options: &'a PublishArgs) -> anyhow::Result<Self> {
-        let served = target.client.config(&target.key, true).await?;
+        let served = target.client.config(&target.key).await?;
         let gray = gray_of(options);
         let replaced = match &gray {
             Some(gray) => served.grays.iter().find(|it| name_of(it) == gray.name),
@@ -59,11 +56,6 @@ impl<'a> Change<'a> {
         let revision = replaced.map_or(0, |it| it.revision);
         let base = replaced.or(served.main.as_ref()).cloned();
 
-        let overriding = if gray.is_none() && !options.writing.end_gray {
-            served.grays.iter().filter_map(|it| it.gray.clone()).collect()
-        } else {
-            Vec::new()
-        };
         Ok(Self {
             format: format_for(target, options, base.as_ref()),
             target,
@@ -71,131 +63,96 @@ impl<'a> Change<'a> {
             gray,
             base,
             revision,
-            overriding,
-            mark: None,
         })
     }
 
-    fn check(&self, content: &str) -> anyhow::Result<()> {
-        // Before the syntax: stars are no valid YAML, and that error would advise --no-check.
-        match check_masks(content_of(self.base.as_ref()), content) {
-            Err(mask) if !self.options.allow_mask && mask.replaces_secret => {
-                bail!("{mask}; `muster config get` prints the real content (--allow-mask publishes the stars)");
-            }
-            Err(mask) if !self.options.allow_mask => note(mask),
-            _ => {}
+    fn planner(&self) -> Planner<'a> {
+        let mut options = self.options.checks.added_to(self.options.writing.options());
+        options
+            .consents
+            .extend(self.options.waiting.keep_gray.then_some(Consent::KeepGray));
+        Planner {
+            client: self.target.client,
+            options,
+            is_dry_run: self.options.dry_run,
         }
-        // Clients that publish without a type get `text`, and applications go by the extension.
-        let format = match (&*self.format, &self.options.format) {
-            ("text", None) => format_of(self.target.key.id.as_str()),
-            (format, _) => format,
+    }
+
+    fn intent(&self, content: &str) -> Intent {
+        let value = ConfigValue {
+            content: content.to_owned(),
+            format: Some(self.format.clone()),
+            app: self.options.app.clone(),
+            description: self.options.description.clone(),
+            tags: self.options.tags.clone(),
+            ..ConfigValue::default()
         };
-        let checked =
-            check_syntax(format, content).or_else(|error| if self.options.no_check { Ok(()) } else { Err(error) });
-        checked.with_context(|| format!("the content is not valid {format} (--no-check publishes it anyway)"))
+        Intent::Publish {
+            key: self.target.key.to_string(),
+            value: Box::new(value),
+            gray: self.gray.clone(),
+            revision: Some(self.revision),
+        }
     }
 
     /// A promotion takes the main content at the start of a gray version as its base. So that must be the one that was edited.
-    async fn check_base(&self) -> anyhow::Result<()> {
-        if self.gray.is_some() && self.revision == 0 {
-            let main = self.target.client.config(&self.target.key, true).await?.main;
-            let [now, begun] = [&main, &self.base].map(|it| it.as_ref().map(|it| it.revision));
-            ensure!(
-                now == begun,
-                "nothing is published; somebody else has changed {}",
-                self.target.key
-            );
-        }
+    fn check_base(&self, plan: &ChangePlan) -> anyhow::Result<()> {
+        let begun = self.base.as_ref().map_or(0, |it| it.revision);
+        let starts_gray = self.gray.is_some() && self.revision == 0;
+        ensure!(
+            !starts_gray || plan.steps.iter().all(|step| step.revision == begun),
+            "nothing is published; somebody else has changed {}",
+            self.target.key
+        );
         Ok(())
     }
 
-    /// Asks the servers whether they would refuse this content, and why.
-    async fn refusal(&self, content: String) -> Option<String> {
-        let Target { client, key, .. } = self.target;
-        let items = [ConfigItem {
-            namespace: key.namespace.to_string(),
-            group: key.group.to_string(),
-            id: key.id.to_string(),
-            value: ConfigValue {
-                content,
-                ..ConfigValue::default()
-            },
-        }];
-        let writing = self.options.writing.options();
-        // A gray version does not replace the main content.
-        let policy = if self.gray.is_some() {
-            ImportPolicy::Skip
-        } else {
-            ImportPolicy::Overwrite
-        };
-        match client
-            .config_writer(&writing)
-            .import(&items, policy, true, &BTreeMap::new())
-            .await
-        {
-            Ok(mut plan) => plan.steps.pop()?.reason,
-            Err(error) => Some(error.to_string()),
-        }
-    }
-
     /// Shows the difference, and publishes. If it `asks`, the user must agree first.
-    async fn publish(&self, content: String, asks: bool, output: &mut Output) -> anyhow::Result<Outcome> {
-        let Self { target, options, .. } = self;
-        self.check(&content)?;
-        let diff = show_diff(content_of(self.base.as_ref()), &content, options.masking, output)?;
-        if options.dry_run {
-            note_grays(&target.key, &self.overriding);
-            let data_key = self.base.as_ref().and_then(|base| base.value.data_key.as_ref());
-            if data_key.is_some_and(|key| !key.is_empty()) && !diff.is_empty() && !options.writing.plain_text {
-                note(format!("{} is encrypted, so plain text needs --plain-text", target.key));
-            } else if let Some(reason) = self.refusal(content).await {
-                note(format!("publishing would fail: {reason}"));
-            }
-            return Ok(Outcome::new(false, "dry run: nothing is published".to_owned(), diff));
-        }
-        let mut writing = options.writing.options();
-        let question = if writing.propose { "Propose?" } else { "Publish?" };
-        ensure!(diff.is_empty() || !asks || agrees(question), "nothing is published");
-        if asks && !diff.is_empty() && !self.overriding.is_empty() {
-            let names = self.overriding.iter().map(described).collect::<Vec<_>>().join(", ");
-            writing.end_gray = agrees(&format!(
-                "The clients of these gray versions do not get it: {names}. End them?"
-            ));
-        }
-        self.check_base().await?;
-        let value = ConfigValue {
+    async fn publish(&self, content: &str, asks: bool, output: &mut Output) -> anyhow::Result<Outcome> {
+        let (key, mut planner, intent) = (&self.target.key, self.planner(), self.intent(content));
+        let mut plan = planner.plan(&intent).await?;
+        self.check_base(&plan)?;
+        let format = key_format(key.id.as_str(), Some(&self.format));
+        let diff = show_diff(
+            format,
+            content_of(self.base.as_ref()),
             content,
-            format: Some(self.format.clone()),
-            app: options.app.clone(),
-            description: options.description.clone(),
-            tags: options.tags.clone(),
-            ..ConfigValue::default()
+            self.options.masking,
+            output,
+        )?;
+        let mut overriding: Vec<_> = plan.steps.iter().flat_map(|step| step.overridden_by.clone()).collect();
+        if asks && !diff.is_empty() && !planner.is_dry_run {
+            let question = if planner.options.propose {
+                "Propose?"
+            } else {
+                "Publish?"
+            };
+            ensure!(agrees(question), "nothing is published");
+            let names = overriding.iter().map(described).collect::<Vec<_>>().join(", ");
+            let question = format!("The clients of these gray versions do not get it: {names}. End them?");
+            if !planner.options.end_gray && !overriding.is_empty() && agrees(&question) {
+                planner.options.end_gray = true;
+                plan.cautions.retain(|it| it.parameter != Consent::KeepGray.parameter());
+            }
+        }
+        overriding.retain(|_| !planner.options.end_gray);
+        let Some(done) = planner.carry_out(&intent, &plan).await? else {
+            note_grays(key, &overriding);
+            return Ok(Outcome::new(false, "dry run: nothing is published".to_owned(), diff));
         };
-        let has_typed_note = !writing.note.is_empty();
-        if let Some(mark) = self.mark.as_ref().filter(|_| self.gray.is_none()) {
-            // No release has shortened the note of `config set`.
-            let marked = mark.added_to(&writing.note);
-            if marked.starts_with(writing.note.trim()) {
-                writing.note = marked;
-            }
+        if planner.options.propose {
+            note_grays(key, &overriding);
+            return Ok(Outcome::proposed(self.target, done.proposal, diff).await);
         }
-        let writer = target.client.config_writer(&writing);
-        let published = writer.publish(&target.key, &value, self.gray.as_ref(), self.revision);
-        let published = published.await.map_err(|error| target.refused(error))?;
-        if writing.propose {
-            if !writing.end_gray {
-                note_grays(&target.key, &self.overriding);
-            }
-            return Ok(Outcome::proposed(target, published.proposal, diff).await);
-        }
-        let sentence = match (published.changed, &self.gray) {
-            (false, _) if !has_typed_note => format!("{} is unchanged", target.key),
-            (false, _) => format!("{} is unchanged, so the note is not kept", target.key),
-            (true, None) => format!("published {}", target.key),
-            (true, Some(gray)) => format!("published the gray version {} of {}", gray.name, target.key),
+        let sentence = match (done.written, &self.gray) {
+            (false, _) if planner.options.note.is_empty() => format!("{key} is unchanged"),
+            (false, _) => format!("{key} is unchanged, so the note is not kept"),
+            (true, None) => format!("published {key}"),
+            (true, Some(gray)) => format!("published the gray version {} of {key}", gray.name),
         };
         let gray = self.gray.as_ref().map(|gray| &*gray.name);
-        Ok(Outcome::of(published, gray, sentence, diff))
+        let outcome = Outcome::new(done.written, sentence, diff).about(gray, md5_of(content));
+        Ok(outcome.overridden_by(overriding))
     }
 
     async fn finish(&self, outcome: Outcome, output: &mut Output) -> anyhow::Result<()> {
@@ -253,13 +210,11 @@ fn gray_of(options: &PublishArgs) -> Option<GrayRelease> {
 pub(super) async fn set(
     target: &Target<'_>,
     content: String,
-    mark: Option<ImportMark>,
     options: &PublishArgs,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let mut change = Change::begin(target, options).await?;
-    change.mark = mark;
-    let outcome = change.publish(content, false, output).await?;
+    let change = Change::begin(target, options).await?;
+    let outcome = change.publish(&content, false, output).await?;
     change.finish(outcome, output).await
 }
 
@@ -285,13 +240,22 @@ pub(super) async fn edit(
     let content = loop {
         run_editor(&editor, file.path())?;
         let content = read_content(file.path())?;
-        match change.check(&content) {
-            Err(error) if asks && agrees(&format!("{error:#}. Edit again?")) => {}
-            _ => break content,
+        // The publication reports a failure of the plan, and keeps the text.
+        let plan = change
+            .planner()
+            .plan(&change.intent(&content))
+            .await
+            .unwrap_or_default();
+        if !asks || plan.cautions.is_empty() {
+            break content;
+        }
+        note_cautions(&plan.cautions);
+        if !agrees("Edit again?") {
+            break content;
         }
     };
     let is_edited = content != before;
-    match change.publish(content, asks, output).await {
+    match change.publish(&content, asks, output).await {
         Ok(outcome) => change.finish(outcome, output).await,
         Err(error) if is_edited => {
             note(format!("your text is in {}", file.keep()?.1.display()));
@@ -329,12 +293,32 @@ fn run_editor(editor: &OsStr, file: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub(super) async fn delete(target: &Target<'_>, note: &NoteArgs, output: &mut Output) -> anyhow::Result<()> {
-    let served = target.client.config(&target.key, true).await?;
-    ensure!(served.main.is_some() || !served.grays.is_empty(), target.missing());
-    let removed = target.client.config_writer(&note.options()).remove(&target.key).await?;
-    if note.options().propose {
-        return Outcome::proposed(target, removed.proposal, String::new())
+pub(super) async fn delete(
+    target: &Target<'_>,
+    note: &NoteArgs,
+    exceed_history: bool,
+    output: &mut Output,
+) -> anyhow::Result<()> {
+    let mut planner = Planner {
+        client: target.client,
+        options: note.options(),
+        is_dry_run: false,
+    };
+    planner
+        .options
+        .consents
+        .extend(exceed_history.then_some(Consent::ExceedHistory));
+    let intent = Intent::Delete {
+        keys: vec![target.key.to_string()],
+    };
+    let plan = planner.plan(&intent).await?;
+    ensure!(
+        plan.steps.iter().all(|step| step.effect != PlanEffect::Unchanged),
+        target.missing()
+    );
+    let done = planner.carry_out(&intent, &plan).await?.unwrap_or_default();
+    if planner.options.propose {
+        return Outcome::proposed(target, done.proposal, String::new())
             .await
             .show(output);
     }

@@ -1,10 +1,12 @@
-//! Reads the source of `muster config import`, and selects from it.
+//! Reads the source of `muster config import`, selects from it, and puts each configuration into its namespace.
 
 use super::command::SourceOptions;
-use crate::connection::Connection;
+use super::exported_folder;
+use crate::connection::{Connection, Rank};
 use crate::names::Parts;
-use anyhow::{Context, ensure};
-use muster_config_files::{Bundle, Limits, read_folder};
+use crate::output::note;
+use anyhow::{Context, bail, ensure};
+use muster_config_files::{Baseline, Bundle, Limits, read_as};
 use muster_model::{NamespaceId, matches_wildcards};
 use muster_text::Source;
 use std::path::Path;
@@ -15,47 +17,112 @@ pub type ReadBackup = fn(&[u8], Option<&Path>) -> anyhow::Result<Option<Bundle>>
 pub(super) struct Selected {
     /// Each configuration is in the namespace that it is imported into.
     pub(super) bundle: Bundle,
-    /// The namespace that the user has chosen.
-    pub(super) destination: NamespaceId,
-    /// Whether the source itself says to which namespaces its configurations belong.
-    pub(super) names_namespaces: bool,
+    pub(super) baseline: Option<Baseline>,
+    /// The namespace that the user has chosen, if the source does not name it itself.
+    pub(super) chosen: Option<NamespaceId>,
+    /// Whether the source may have other namespaces beside the one that an option or a variable names.
+    pub(super) is_limited: bool,
 }
 
+/// See [`destination_of`] for `is_by_key`.
 pub(super) fn read(
     options: &SourceOptions,
+    is_by_key: bool,
     connection: &Connection,
     read_backup: ReadBackup,
 ) -> anyhow::Result<Selected> {
-    let (source, namespace) = (&*options.source, &connection.namespace);
+    let (source, dialect) = (&*options.source, options.dump.dialect());
     let name = || source.display().to_string();
-    let (mut bundle, is_backup) = if source.is_dir() {
-        (read_folder(source, Limits::LOCAL).with_context(name)?, false)
+    let (mut bundle, baseline, is_dump) = if source.is_dir() {
+        let (bundle, baseline) = exported_folder::read(source).with_context(name)?;
+        (bundle, baseline, false)
     } else {
         let file = muster_text::read_bytes(Source::argument(source), Limits::LOCAL.bytes)?;
-        match read_backup(&file, options.key.as_deref()).with_context(name)? {
-            Some(bundle) => (bundle, true),
-            None => (
-                muster_config_files::read_as(&file, Limits::LOCAL, options.dump.dialect()).with_context(name)?,
-                false,
-            ),
+        if let Some(bundle) = read_backup(&file, options.key.as_deref()).with_context(name)? {
+            ensure!(dialect.is_none(), "{} is no SQL dump, so it takes no --dialect", name());
+            return select_from_backup(bundle, options, connection);
         }
+        let bundle = read_as(&file, Limits::LOCAL, dialect).with_context(name)?;
+        (bundle, None, !file.starts_with(b"PK"))
     };
-    let names_namespaces = bundle.names_namespaces();
-    if !is_backup {
-        let is_whole = options.pattern.is_none() && options.key.is_none();
-        ensure!(is_whole, "{} is no backup, so it takes no pattern and no --key", name());
-        // A default never moves configurations that name their own namespace.
-        let destination = match connection.is_namespace_from_context && names_namespaces {
-            true => NamespaceId::public(),
-            false => namespace.clone(),
-        };
-        bundle.place(&destination);
-        return Ok(Selected {
-            bundle,
-            destination,
-            names_namespaces,
-        });
+    ensure!(
+        is_dump || dialect.is_none(),
+        "{} is no SQL dump, so it takes no --dialect",
+        name()
+    );
+    let is_whole = options.pattern.is_none() && options.key.is_none();
+    ensure!(is_whole, "{} is no backup, so it takes no pattern and no --key", name());
+    apply_group(&mut bundle, connection).with_context(name)?;
+    let destination = destination_of(&bundle, is_by_key, connection)?;
+    let is_named =
+        bundle.origin.as_ref() == Some(&destination) || bundle.namespaces.iter().any(|it| it.id == destination);
+    let is_own = is_named
+        || bundle
+            .items
+            .iter()
+            .any(|it| it.namespace.as_ref() == Some(&destination));
+    let is_named = connection.sources.namespace.rank >= Rank::Variable && connection.namespace != NamespaceId::public();
+    let is_limited = is_named && bundle.names_namespaces() && !options.all_namespaces;
+    bundle.place(&destination);
+    Ok(Selected {
+        bundle,
+        baseline,
+        chosen: (!is_own).then_some(destination),
+        is_limited,
+    })
+}
+
+/// Returns the namespace for the configurations of `public`, and for those without a namespace.
+///
+/// A source that names its namespaces goes into them, unless the command line names another one. A variable or the current context may have
+/// been set for something else, and would let the export of a test overwrite production. But work `is_by_key` is meant to cross namespaces,
+/// and replaces no value.
+pub(super) fn destination_of(bundle: &Bundle, is_by_key: bool, connection: &Connection) -> anyhow::Result<NamespaceId> {
+    let (chosen, rank) = (&connection.namespace, connection.sources.namespace.rank);
+    match &bundle.origin {
+        _ if connection.is_namespace_typed() => Ok(chosen.clone()),
+        None if bundle.names_namespaces() => Ok(NamespaceId::public()),
+        None => Ok(chosen.clone()),
+        Some(origin) if origin == chosen || is_by_key && rank != Rank::Default => Ok(chosen.clone()),
+        Some(origin) if rank == Rank::Typed => bail!(
+            "nothing is changed: the files are from the namespace {origin}, and --context has the namespace {chosen}; choose one with \
+             --namespace"
+        ),
+        Some(origin) => {
+            note(format!(
+                "using the namespace {origin}, from which the files were exported; --namespace chooses another one"
+            ));
+            Ok(origin.clone())
+        }
     }
+}
+
+/// Files without a group get that of `--group`. Of a source with groups, the option selects one.
+fn apply_group(bundle: &mut Bundle, connection: &Connection) -> anyhow::Result<()> {
+    let Some(group) = &connection.group else {
+        return Ok(());
+    };
+    if bundle.is_flat {
+        bundle.items.iter_mut().for_each(|item| item.group = group.clone());
+    } else if connection.is_group_typed {
+        bundle.items.retain(|item| item.group == *group);
+        bundle
+            .skipped
+            .retain(|it| it.name.rsplit('/').nth(1) == Some(group.as_str()));
+        ensure!(
+            !bundle.items.is_empty(),
+            "--group selects from the groups of the source, and it has no group {group}; `muster config clone --to-group` copies to \
+             another group"
+        );
+    }
+    Ok(())
+}
+
+fn select_from_backup(
+    mut bundle: Bundle,
+    options: &SourceOptions,
+    connection: &Connection,
+) -> anyhow::Result<Selected> {
     let parts = Parts::of(options.pattern.as_deref().unwrap_or("*"));
     let [own, group, id] = parts.or_options(connection, "*");
     let scope = if options.all_namespaces && parts.namespace.is_none() {
@@ -66,7 +133,7 @@ pub(super) fn read(
     let wanted = format!("{scope}/{group}/{id}");
     bundle
         .items
-        .retain(|item| matches_wildcards(&wanted, &item.key(namespace).to_string()));
+        .retain(|item| matches_wildcards(&wanted, &item.key(&connection.namespace).to_string()));
     bundle
         .skipped
         .retain(|skipped| matches_wildcards(&wanted, &skipped.name));
@@ -76,7 +143,8 @@ pub(super) fn read(
     );
     Ok(Selected {
         bundle,
-        destination: namespace.clone(),
-        names_namespaces,
+        baseline: None,
+        chosen: None,
+        is_limited: false,
     })
 }

@@ -7,11 +7,11 @@ use crate::missing::Missing;
 use crate::names::{Parts, shell_word};
 use crate::namespace_ids::{self, Intent};
 use crate::output::Output;
-use anyhow::{Context, anyhow};
-use muster_config_files::unified_diff;
-use muster_model::{ConfigKey, ErrorKind, GroupName};
+use anyhow::Context;
+use muster_config_files::{KeyFormat, changed_keys, format_of, unified_diff};
+use muster_model::{ConfigKey, GroupName};
+use muster_sdk::Client;
 use muster_sdk::configs::{ConfigVersion, GrayRelease};
-use muster_sdk::{Client, Error};
 use muster_text::Source;
 use std::path::Path;
 
@@ -24,7 +24,7 @@ pub(super) struct Target<'a> {
 }
 
 impl<'a> Target<'a> {
-    /// Parses a name, and warns if its namespace does not exist.
+    /// Parses a name, and checks that its namespace exists.
     pub(super) async fn new(
         text: &str,
         intent: Intent,
@@ -42,26 +42,19 @@ impl<'a> Target<'a> {
             Some(number) => Ok(self.client.config_version(&self.key, number).await?),
             None => self
                 .client
-                .config(&self.key, false)
+                .config(&self.key)
                 .await?
                 .main
                 .with_context(|| self.missing()),
         }
     }
 
-    pub(super) fn missing(&self) -> Missing {
-        Missing::Config(self.key.clone())
+    pub(super) fn key_format(&self, version: Option<&ConfigVersion>) -> Option<KeyFormat> {
+        key_format(self.key.id.as_str(), version.and_then(|it| it.value.format.as_deref()))
     }
 
-    /// Explains why a write with a condition has failed.
-    pub(super) fn refused(&self, error: Error) -> anyhow::Error {
-        match error.kind() {
-            Some(ErrorKind::ConfigChanged) => anyhow!(error).context(format!(
-                "nothing is published; `muster config diff {}` shows what somebody else has changed",
-                shell_word(&self.key)
-            )),
-            _ => error.into(),
-        }
+    pub(super) fn missing(&self) -> Missing {
+        Missing::Config(self.key.clone())
     }
 }
 
@@ -99,9 +92,34 @@ pub(super) fn end_command(key: &ConfigKey, gray: &GrayRelease) -> String {
     )
 }
 
-/// Returns the difference in the unified format. Prints it, unless the output is JSON.
-pub(crate) fn show_diff(old: &str, new: &str, masking: MaskArgs, output: &mut Output) -> anyhow::Result<String> {
-    let text = unified_diff(old, new, masking.secrets());
+/// Returns the difference in the unified format, or only its keys if the output [hides values](Output::hides_values).
+pub(super) fn diff_of(
+    format: Option<KeyFormat>,
+    old: &str,
+    new: &str,
+    masking: MaskArgs,
+    hides_values: bool,
+) -> String {
+    match hides_values && !masking.show_secrets {
+        true => changed_keys(format, old, new),
+        false => unified_diff(old, new, masking.secrets()),
+    }
+}
+
+/// Returns the format in which a configuration has keys, if there is one. `declared` is its type.
+pub(crate) fn key_format(name: &str, declared: Option<&str>) -> Option<KeyFormat> {
+    KeyFormat::named(format_of(name)).or(KeyFormat::named(declared.unwrap_or_default()))
+}
+
+/// As [`diff_of`]. Also prints the difference, unless the output is JSON.
+pub(crate) fn show_diff(
+    format: Option<KeyFormat>,
+    old: &str,
+    new: &str,
+    masking: MaskArgs,
+    output: &mut Output,
+) -> anyhow::Result<String> {
+    let text = diff_of(format, old, new, masking, output.hides_values);
     if output.format == Format::Table {
         output.text(&text)?;
         if old != new && old.lines().eq(new.lines()) {

@@ -1,16 +1,13 @@
 //! The commands about the versions of one configuration.
 
 use super::command::{MaskArgs, Sides};
-use super::rollback_goal::row_of;
-use super::rollback_plan::Plan;
-use super::target::{Target, content_of, read_content, show_diff};
+use super::target::{Target, content_of, name_of, read_content, show_diff};
 use crate::Format;
 use crate::clock_face::{past_time, time_of_day};
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
 use crate::output::{Output, Table, note, or_dash};
-use anyhow::ensure;
-use muster_config_files::{RollbackTarget, has_dropped_versions};
+use anyhow::{Context, ensure};
 use muster_runtime::Clock;
 use muster_sdk::Error;
 use muster_sdk::configs::{ConfigHistory, ConfigOperation, ConfigWrite};
@@ -29,8 +26,7 @@ pub(super) async fn get(target: &Target<'_>, number: Option<u64>, output: &mut O
 pub(super) async fn history(target: &Target<'_>, output: &mut Output) -> anyhow::Result<()> {
     let history = target.client.config_history(&target.key).await?;
     ensure!(!history.writes.is_empty(), target.missing());
-    let rows: Vec<_> = history.writes.iter().map(row_of).collect();
-    if has_dropped_versions(&rows) {
+    if history.has_dropped_versions {
         note("the history has dropped older versions to make room (config_store.history_bytes_max)");
     }
     output.show(&history, |history, output| {
@@ -89,6 +85,25 @@ fn version_before(history: &ConfigHistory, number: Option<u64>) -> Option<u64> {
     Some(earlier.next()?.written.version)
 }
 
+/// Returns the numbers of the versions that the clients of the last change had before it, and have now.
+fn last_change(history: &ConfigHistory) -> Option<[Option<u64>; 2]> {
+    let newest = history.writes.first()?;
+    let of_main = || history.writes.iter().filter(|it| it.written.gray.is_none());
+    // A promotion and a deletion also end gray versions, in the same write.
+    let last = of_main()
+        .next()
+        .filter(|it| it.written.revision == newest.written.revision)
+        .unwrap_or(newest);
+    let number = |it: &ConfigWrite| (it.operation != ConfigOperation::Removed).then_some(it.written.version);
+    let is_earlier =
+        |it: &&ConfigWrite| it.written.version < last.written.version && name_of(&it.written) == name_of(&last.written);
+    let main = of_main()
+        .find(|it| it.is_current && last.written.gray.is_some())
+        .and_then(number);
+    let replaced = history.writes.iter().find(is_earlier).and_then(number);
+    Some([replaced.or(main), number(last).or(main)])
+}
+
 pub(super) async fn diff(
     target: &Target<'_>,
     sides: Sides,
@@ -109,26 +124,28 @@ pub(super) async fn diff(
         }
         (.., from) => {
             let history = target.client.config_history(&target.key).await?;
-            let undo = match (from, sides.to) {
-                (None, None) => {
-                    let served = target.client.config(&target.key, false).await?;
-                    Plan::new(target, served, &history, RollbackTarget::LastChange, false)
-                        .await
-                        .ok()
+            let [old, new] = match (from, sides.to) {
+                (None, None) => last_change(&history).with_context(|| target.missing())?,
+                (from, to) => {
+                    let current = history
+                        .writes
+                        .iter()
+                        .find(|it| it.is_current && it.written.gray.is_none());
+                    let to = to.or(current.map(|it| it.written.version));
+                    [
+                        from.or(version_before(&history, to)),
+                        Some(to.with_context(|| target.missing())?),
+                    ]
                 }
-                _ => None,
             };
-            match (
-                undo.and_then(|plan| plan.undone_contents()),
-                from.or(version_before(&history, sides.to)),
-            ) {
-                (Some(contents), _) => contents,
-                (None, None) => (String::new(), content(target, sides.to).await?),
-                (None, from) => (content(target, from).await?, content(target, sides.to).await?),
-            }
+            let numbered = async |number: Option<u64>| match number {
+                Some(_) => content(target, number).await,
+                None => Ok(String::new()),
+            };
+            (numbered(old).await?, numbered(new).await?)
         }
     };
-    let diff = show_diff(&old, &new, masking, output)?;
+    let diff = show_diff(None, &old, &new, masking, output)?;
     output.show(&json!({ "differs": old != new, "diff": diff }), |_, _| Ok(()))
 }
 
@@ -137,7 +154,7 @@ pub(super) async fn watch(target: &Target<'_>, masking: MaskArgs, output: &mut O
     output.ends_with_reader = true;
     let (mut shown, mut is_reachable) = (None, true);
     loop {
-        match target.client.config(&target.key, false).await {
+        match target.client.config(&target.key).await {
             Ok(served) if shown.as_ref() != Some(&served.main) => {
                 let old = shown.flatten();
                 let (version, time) = (served.main.as_ref().map(|it| it.version), Clock::system().wall_ms());
@@ -146,6 +163,7 @@ pub(super) async fn watch(target: &Target<'_>, masking: MaskArgs, output: &mut O
                     output.line(&format!("{} {} {state}", time_of_day(time), target.key))?;
                 }
                 let diff = show_diff(
+                    None,
                     content_of(old.as_ref()),
                     content_of(served.main.as_ref()),
                     masking,

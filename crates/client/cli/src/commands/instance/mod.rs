@@ -9,7 +9,7 @@ mod why;
 use crate::clock_face::time_of_day;
 use crate::connection::Connection;
 use crate::missing::{find_service, note_if_elsewhere};
-use crate::namespace_ids::Intent;
+use crate::namespace_ids::{Intent, NewNamespace};
 use crate::output::{Output, Table, counted, note, pairs, yes_or_no};
 use crate::rows::{address_of, enabled_cell, name_of, print_rows, silent};
 use crate::signals::stop_requested;
@@ -57,6 +57,8 @@ pub enum InstanceCommand {
         /// Register it as disabled, so that clients do not see it
         #[arg(long)]
         disabled: bool,
+        #[command(flatten)]
+        place: NewNamespace,
     },
     /// Deregister an instance
     Deregister {
@@ -137,9 +139,10 @@ pub(crate) async fn run(
             cluster,
             metadata: given,
             disabled,
+            place,
             ..
         } => {
-            let service = named(&service, Intent::Create).await?;
+            let service = named(&service, Intent::Create(place)).await?;
             let kind = if persistent { Kind::Persistent } else { Kind::Ephemeral };
             let mut instance = Instance::new(address, kind);
             instance.weight = weight;

@@ -2,7 +2,7 @@
 
 use super::command::KeptSide;
 use super::print;
-use crate::commands::config::{MaskArgs, show_diff};
+use crate::commands::config::{MaskArgs, key_format, show_diff};
 use crate::output::{Format, Output, agrees, counted, note};
 use anyhow::{Context, bail, ensure};
 use muster_sdk::Client;
@@ -72,7 +72,7 @@ async fn show(
         }
     }
     let [old, new] = [sides.muster.text.take(), sides.nacos.text.take()].map(Option::unwrap_or_default);
-    let diff = show_diff(&old, &new, masking, output)?;
+    let diff = show_diff(key_format(name, None), &old, &new, masking, output)?;
     let [muster, nacos] =
         [sides.muster, sides.nacos].map(|it| serde_json::json!({"changed_ms": it.changed_ms, "author": it.author}));
     Ok(serde_json::json!({"name": name, "muster": muster, "nacos": nacos, "diff": diff}))

@@ -2,6 +2,7 @@
 
 use anyhow::{Context, ensure};
 use muster_model::{ClusterName, Host, Instance, InstanceKey, Kind, ServiceKey, Weight};
+use muster_sdk::Client;
 use muster_sdk::answers::{ClusterDetail, InstanceDetail, ServiceDetail};
 use muster_sdk::configs::ConfigItem;
 use serde::{Deserialize, Serialize};
@@ -56,14 +57,28 @@ pub(crate) enum Line {
     End,
 }
 
+/// Requests at the same time. The rest of the file, or of the services, waits.
+pub(super) const REQUESTS_MAX: usize = 32;
+
+pub(super) async fn find(client: &Client, service: &ServiceKey) -> anyhow::Result<Option<ServiceDetail>> {
+    match client.service(service).await {
+        Err(error) if error.is_not_found() => Ok(None),
+        found => Ok(Some(found?)),
+    }
+}
+
+pub(super) fn service_has_settings(service: &ServiceDetail) -> bool {
+    service.protect_threshold != 0.0 || !service.metadata.is_empty() || service.clusters.iter().any(has_settings)
+}
+
 /// Returns the lines about a service: its settings if it has any, and its persistent instances.
 pub(crate) fn lines_of(service: ServiceDetail, selector: Option<String>) -> Vec<Line> {
+    let is_set_up = service_has_settings(&service);
     let mut clusters = service.clusters;
     clusters.retain(has_settings);
-    let has_settings = service.protect_threshold != 0.0 || !service.metadata.is_empty() || !clusters.is_empty();
     let (namespace, group, name) = (service.namespace, service.group, service.name);
     let mut lines = Vec::new();
-    if has_settings || selector.is_some() || service.instances.is_empty() {
+    if is_set_up || selector.is_some() || service.instances.is_empty() {
         lines.push(Line::Service {
             namespace: namespace.clone(),
             group: group.clone(),
@@ -141,12 +156,12 @@ impl Line {
                 cluster,
                 weight,
                 enabled,
-                healthy,
                 metadata,
                 ..
             } => {
+                // Without the health, which the checks of the cluster change.
                 (cluster, metadata) == (&known.cluster, &known.metadata)
-                    && (*weight, *enabled, *healthy) == (known.weight, known.enabled, known.healthy)
+                    && (*weight, *enabled) == (known.weight, known.enabled)
             }
             _ => false,
         }

@@ -1,0 +1,116 @@
+//! Finds what speaks against the changes of an operator, and refuses them unless the options accept it. Nacos's clients are not asked.
+
+use crate::content::caution::content_cautions;
+use crate::content::change::Change;
+use crate::content::cipher_text;
+use crate::protection::write_facts::result_of;
+use crate::store::resource;
+use crate::{Cause, Caution, Entry, Error, Expect, Gray, Rule, Store};
+use muster_access::Context;
+use muster_model::{AuditAction, ConfigDraft, ConfigKey};
+use std::collections::BTreeSet;
+
+impl Store {
+    /// Returns the cautions of `changes`, in which those of one configuration follow each other.
+    pub(crate) fn cautions_of(&self, changes: &[Change<'_>]) -> Vec<(Option<ConfigKey>, Caution)> {
+        let mut all = Vec::new();
+        if self.options().is_none() {
+            return all;
+        }
+        for of_key in changes.chunk_by(|one, other| one.key == other.key) {
+            for change in of_key.iter().filter(|change| change.stored.put.is_some()) {
+                let cautions = self.cautions_of_publication(change, of_key);
+                all.extend(cautions.into_iter().map(|it| (Some(change.key.clone()), it)));
+            }
+        }
+        all.extend(self.caution_of_deletions(changes).map(|it| (None, it)));
+        all
+    }
+
+    /// `of_key` are all changes of the same configuration in the write.
+    fn cautions_of_publication(&self, change: &Change<'_>, of_key: &[Change<'_>]) -> Vec<Caution> {
+        let (current, gray) = (self.read_current(change.key), change.gray());
+        let replaced = current.version(gray.as_ref().map(|gray| &*gray.name));
+        // The clients of a new gray version have the main content so far.
+        let old = replaced.or(current.version(None));
+        let result = result_of(&self.persistent().table(), change);
+        let Some(new) = result.as_ref().or(replaced) else {
+            return Vec::new();
+        };
+        let mut cautions = Vec::new();
+        // Clients have had the content of a rollback, and an incident cannot wait for an option.
+        let is_rollback = matches!(new.cause, Cause::RolledBack(_));
+        if !is_rollback && old.is_none_or(|old| (&old.md5, &old.format) != (&new.md5, &new.format)) {
+            let old = old.map_or("", |old| &old.content);
+            cautions.extend(content_cautions(change.key, Some(&new.format), old, &new.content));
+        }
+        if old.is_some_and(|old| cipher_text::is_dropped(change.key, old, new.content.as_bytes(), &new.data_key)) {
+            cautions.push(Caution::DropsEncryption);
+        }
+        let hiding = self.staying_before(change, of_key).into_iter();
+        let mut hiding = hiding.filter(|it| it.md5 != new.md5).filter_map(|it| it.gray);
+        if change.audited_as != AuditAction::ChangeGrayRule
+            && let Some(gray) = hiding.find(|gray| gray.rule == Rule::Share(100))
+        {
+            cautions.push(Caution::ReachesNobody { gray: gray.name });
+        }
+        cautions
+    }
+
+    /// Returns the gray versions that are tried before the version of `change`, and that the changes `of_key` leave as they are.
+    pub(crate) fn staying_before(&self, change: &Change<'_>, of_key: &[Change<'_>]) -> Vec<Entry> {
+        let mut first = self.read_current(change.key).overriding(change.gray().as_ref());
+        let changed = || of_key.iter().filter_map(|it| it.stored.gray.as_ref());
+        first.retain(|entry| !changed().any(|gray| entry.is_gray(&gray.name)));
+        first
+    }
+
+    /// A deletion must leave room for those just before it, or a loop of deletions would push its first ones out of the history.
+    fn caution_of_deletions(&self, changes: &[Change<'_>]) -> Option<Caution> {
+        let is_deletion = |change: &&Change<'_>| change.audited_as == AuditAction::RemoveConfiguration;
+        let (table, deletions) = (self.persistent().table(), changes.iter().filter(is_deletion));
+        let names = deletions.clone().map(|change| &*change.stored.name);
+        let bytes: u64 = names.map(|name| table.history_bytes_if_deleted(name)).sum();
+        if bytes == 0 || table.history_bytes() + bytes <= self.limits().history_bytes_max as u64 {
+            return None;
+        }
+        let namespaces: BTreeSet<_> = deletions.map(|change| change.key.namespace.as_str()).collect();
+        let earlier: u64 = namespaces.iter().map(|it| self.recently_deleted_bytes(it)).sum();
+        self.history_caution(namespaces, bytes + earlier)
+    }
+
+    /// Refuses the first caution that the options do not accept. A handle without options writes as Nacos does.
+    ///
+    /// # Errors
+    /// [`Error::Invalid`] names the option.
+    pub fn check_consents(&self, cautions: &[(Option<ConfigKey>, Caution)]) -> Result<(), Error> {
+        match cautions.iter().find(|(_, caution)| !self.accepts(caution)) {
+            Some((key, caution)) => Err(Error::Invalid(caution.refusal(key.as_ref()))),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether this handle writes in spite of `caution`.
+    pub fn accepts(&self, caution: &Caution) -> bool {
+        let needed = self.options().zip(caution.consent());
+        needed.is_none_or(|(options, consent)| options.consents.contains(&consent))
+    }
+
+    /// Whether publishing `draft` as the main content or as `gray` replaces a cipher text by plain text.
+    ///
+    /// # Errors
+    /// [`Error::Denied`], [`Error::Invalid`].
+    pub fn replaces_cipher_text(
+        &self,
+        context: &Context,
+        key: &ConfigKey,
+        gray: Option<&Gray>,
+        draft: &ConfigDraft,
+    ) -> Result<bool, Error> {
+        self.check_read(context, resource(key))?;
+        let mut change = Change::new(AuditAction::PublishConfiguration, key, Some(draft), Expect::Any);
+        change.stored.gray = gray.map(Gray::record).transpose()?;
+        let cautions = self.cautions_of_publication(&change, &[]);
+        Ok(cautions.contains(&Caution::DropsEncryption))
+    }
+}
