@@ -941,6 +941,24 @@ test('the second of two editors sees the change of the first, and keeps its text
   await tab.locator('.plus', { hasText: 'theirs=1' }).waitFor()
   assert.match(await tab.locator('.cm-content').innerText(), /mine=1/)
   assert.equal(await stored('two.properties'), 'a=1\ntheirs=1\n')
+  // The second half of a double click lands on this button.
+  const refused = tab.waitForResponse(answer => answer.request().method() === 'POST' && answer.url().includes('edit-config'))
+  await press(tab, 'Publish anyway')
+  assert.deepEqual([(await refused).status(), await stored('two.properties')], [409, 'a=1\ntheirs=1\n'])
+  await tab.getByLabel('Replace their changes').check()
+  await press(tab, 'Publish anyway')
+  await tab.getByRole('link', { name: 'History' }).waitFor()
+  assert.equal(await stored('two.properties'), 'a=1\nmine=1')
+})
+
+test('the header names the namespace of the editor, also after its visitor has decided to stay', async t => {
+  await publish('stay.properties', 'a=1\n')
+  const tab = await open(t, 'edit-config?id=stay.properties'), header = tab.locator('#ns'), own = await header.inputValue()
+  await append(tab, 'mine=1')
+  const asked = new Promise(resolve => tab.once('dialog', dialog => resolve(dialog.dismiss())))
+  await header.selectOption({ index: 1 })
+  await asked
+  assert.equal(await header.inputValue(), own)
 })
 
 test('a configuration is created without JavaScript', async t => {

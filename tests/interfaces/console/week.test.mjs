@@ -248,17 +248,14 @@ const WEEK = {
     assert.equal(await team.served('records.yaml'), yaml(12))
   },
 
-  async 'the undo of a promoted rollout reaches all clients, or says who keeps the content'(team, { ann, say }) {
+  async 'the undo of a promoted rollout reaches all clients'(team, { ann, say }) {
     await team.release('records.yaml', yaml(0), '100')
     await team.openFile(ann, 'records.yaml', '&tab=history')
     await follow(ann, say('Publish to all', '全量发布'))
     await press(ann, say('Publish to all', '全量发布'))
     await ann.locator('#grays .gray').waitFor({ state: 'detached' })
     await follow(ann, say(/^Undo/, /^撤销/))
-    await ann.getByRole('dialog').getByRole('link', { name: say('Keep the gray', '保留灰度') }).click()
-    await sees(ann, say('No client gets the earlier content', '没有客户端会恢复'))
-    await ann.getByRole('dialog').getByRole('link', { name: say('all clients', '全部客户端') }).click()
-    await sees(ann, say('All clients get', '所有客户端都将'))
+    await sees(ann, say('Clients of the main version', '正式版本的客户端'))
     await team.inspect(ann, 'undo-promotion')
     await press(ann, say('Roll back', '回滚'))
     await ann.getByRole('dialog').waitFor({ state: 'hidden' })

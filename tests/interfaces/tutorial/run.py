@@ -12,6 +12,7 @@ The pages share one cluster. If they do not start `muster dev`, this program doe
 
 import os
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -92,6 +93,9 @@ def follow(text: str, folder: Path, terminals: dict[str, list[Job]]) -> int:
                 kill_leader(terminals["1"][0])
                 continue
             command = re.sub(r"(?<=^kill -9 )\d+", lambda shown: processes[shown[0]], line[2:])
+            if number == SHORT_COMMANDS and command.startswith("muster config "):
+                # Only on a terminal does a write show values.
+                command = shlex.join(["script", "--quiet", "--return", "--command", f"{command} < /dev/null", "/dev/null"])
             job = Job(command.removesuffix("&"), folder)
             terminals[number] = [job, *(earlier for earlier in terminals.get(number, []) if earlier.process.poll() is None)]
             is_short = number == SHORT_COMMANDS and not command.endswith("&")

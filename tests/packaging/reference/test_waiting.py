@@ -4,7 +4,7 @@ import re
 import subprocess
 
 from case import ReferenceCase
-from reference import PORT
+from reference import PORT, answers
 from testkit import eventually, send
 
 
@@ -20,6 +20,23 @@ class Waiting(ReferenceCase):
         hanging.pause()
         ended = self.run_at([hanging, leader], "user", "create", "past-a-hanging-node", "--generate")
         self.assertEqual(ended.returncode, 0, ended.stderr)
+
+    def test_a_command_reads_what_the_majority_has_although_the_first_listed_node_is_cut_off(self):
+        leader = self.deployment.leader()
+        alone, other = (node for node in self.nodes if node is not leader)
+        saved = self.deployment.clients.folder / "saved"
+        self.muster("config", "set", "drifting", "--content", "old")
+        self.muster("config", "export", saved, "drifting")
+        self.until("old", lambda: self.run_at([alone], "config", "get", "drifting", "--without-leader").stdout)
+        for node in (leader, other):
+            self.network.cut(alone.machine, [node.machine])
+        self.until(False, lambda: answers(alone.machine, "/health/majority"))
+        self.assertEqual(self.run_at([leader], "config", "set", "drifting", "--content", "new").returncode, 0)
+        nodes = [alone, leader, other]
+        self.assertEqual(self.run_at(nodes, "config", "get", "drifting").stdout, "new")
+        self.assertEqual(self.run_at(nodes, "config", "compare", saved, "--check", "--values").returncode, 2)
+        self.assertIn("--without-leader", self.run_at([alone], "config", "get", "drifting").stderr)
+        self.assertEqual(self.run_at([alone], "config", "get", "drifting", "--without-leader").stdout, "old")
 
     def test_requests_with_long_timeouts_wait_for_a_leader_only_as_long_as_other_writes(self):
         folder = self.deployment.clients.folder / "import/G"

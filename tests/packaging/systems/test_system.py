@@ -133,7 +133,7 @@ class System(Case):
         self.assertFalse((self.folder / "folder").exists())
         self.muster("config", "export", "folder", "--namespace", "a")
         self.assertEqual((self.folder / "folder/g/%78%3Ay").read_text(), "1")
-        self.muster("config", "import", "folder")
+        self.muster("config", "import", "folder", "--namespace", "public")
         self.assertEqual(call(self.address, "/nacos/v1/cs/configs?group=g&dataId=x:y"), "1")
 
     def test_a_second_node_gets_neither_the_folder_nor_the_port_of_a_running_one(self):

@@ -30,10 +30,20 @@ pub async fn check(program: &Program, api: &Api, folder: &Path) -> anyhow::Resul
     fs::write(folder.join("log/SHOP/app.yaml"), "city: edited")?;
     api.ok(&format!("POST {CONFIG}=undone&content=later")).await?;
     let folder = folder.display().to_string();
-    program.ask(
-        api,
-        &["config", "import", &folder, "--policy=overwrite", "--all-namespaces"],
-    )?;
+    // The node lacks the setting for the relaxed names of the folder.
+    let import = [
+        "config",
+        "import",
+        &folder,
+        "--policy=overwrite",
+        "--all-namespaces",
+        "--skip-unreadable",
+    ];
+    let outcome = program.ask(api, &import);
+    ensure!(
+        outcome.as_ref().is_err_and(|it| it.to_string().contains("1 skipped")),
+        "{outcome:?}"
+    );
     for (id, expected) in [("app.yaml", "city: edited"), ("undone", "later")] {
         let content = api.ok(&format!("GET {CONFIG}={id}")).await?;
         ensure!(content == expected, "after the import, {id} is {content}");

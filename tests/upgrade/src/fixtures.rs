@@ -4,13 +4,13 @@ use crate::api::Api;
 use crate::approval;
 use crate::audit;
 use crate::baseline;
+use crate::checkout;
 use crate::content::{self, Content, PARTS, RELAXED_NAMES};
 use crate::contexts;
 use crate::directory::Directory;
 use crate::last_node;
 use crate::nacos;
 use crate::program::{Program, output};
-use crate::receipts;
 use crate::site::Site;
 use crate::stopped_cluster;
 use anyhow::{Context, ensure};
@@ -54,7 +54,7 @@ async fn record_plain(program: &Program, folder: &Path) -> anyhow::Result<()> {
     let exported = cluster.folder().join("configs");
     baseline::export(program, &api, &exported)?;
     pack(&exported, &folder.join(baseline::FOLDER))?;
-    receipts::record(program, &api, folder).await?;
+    checkout::record(program, &api, folder).await?;
     cluster.kill(1).await?;
     pack(&cluster.node(1).data_dir, &folder.join(DATA))
 }

@@ -7,7 +7,7 @@
 //! - [`directory`] lets people log in through LDAP, and [`contexts`] has the files of the command line.
 //! - [`approval`] has protections and proposals, [`audit`] the stored events, and [`baseline`] an exported folder.
 //! - [`last_node`] has the folder of a killed member, and [`stopped_cluster`] the folders of all members.
-//! - [`receipts`] has what imports remember in the home folder, and [`passwords`] checks those for a site and for Nacos.
+//! - [`checkout`] has an exported folder with a hotfix, and [`passwords`] checks those for a site and for Nacos.
 //! - [`rolling`] upgrades a cluster of the previous release node by node while [`load`] writes, and rolls it back.
 //!
 //! `cargo test` needs only the folders. `cargo xtask upgrade` builds the previous release for the rest.
@@ -17,6 +17,7 @@ pub mod approval;
 pub mod audit;
 pub mod baseline;
 pub mod breaks;
+pub mod checkout;
 pub mod content;
 pub mod contexts;
 pub mod directory;
@@ -27,7 +28,6 @@ pub mod load;
 mod nacos;
 pub mod passwords;
 pub mod program;
-pub mod receipts;
 pub mod rolling;
 mod site;
 pub mod standalone;

@@ -34,6 +34,11 @@ pub async fn run(old: &Program) -> anyhow::Result<()> {
 
 async fn upgrade_and_roll_back(cluster: &mut Cluster, old: &Program, new: &Program) -> anyhow::Result<()> {
     let old_level = level(cluster, 1).await?;
+    let write = new.ask(&Api::of(cluster, 1), &["config", "set", "early", "--content", "1"]);
+    ensure!(
+        write.as_ref().is_err_and(|it| it.to_string().contains("cannot plan")),
+        "the new command line at an old node: {write:?}"
+    );
     let mut clients = Clients::start(cluster).await?;
     for (what, program) in [("upgraded", new), ("rolled back", old), ("upgraded again", new)] {
         for id in NODES {

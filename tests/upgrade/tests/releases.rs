@@ -14,7 +14,7 @@ use muster_upgrade::program::Program;
 use muster_upgrade::standalone::Standalone;
 use muster_upgrade::stopped_cluster::{CLUSTER, FOLDERS, StoppedCluster};
 use muster_upgrade::{
-    approval, audit, baseline, breaks, last_node, passwords, previous, receipts, releases, workspace,
+    approval, audit, baseline, breaks, checkout, last_node, passwords, previous, releases, workspace,
 };
 use std::fmt::Debug;
 use std::fs;
@@ -276,10 +276,10 @@ fn the_baseline_of_every_release_keeps_an_import_from_reverting_a_later_change()
 }
 
 #[test]
-fn the_receipts_of_every_release_let_an_edit_follow_a_copied_hotfix() -> anyhow::Result<()> {
-    check_each(&fixtures_with(receipts::RECEIPTS)?, async |release| {
+fn the_checkout_of_every_release_replaces_a_hotfix_only_after_a_new_export() -> anyhow::Result<()> {
+    check_each(&fixtures_with(checkout::CHECKOUT)?, async |release| {
         let (_standalone, api) = open_as_admin(release).await?;
-        receipts::check(&Program::current()?, &api, release).await
+        checkout::check(&Program::current()?, &api, release).await
     })
 }
 

@@ -26,7 +26,7 @@ async fn doctor_names_the_member_with_the_missing_writes_and_its_advice_brings_a
     cluster.voters(PATIENCE).await.unwrap();
     let ask =
         |address: &str, words: &[&str]| run(Command::new(muster().unwrap()).args(words).args(["--server", address]));
-    let (is_done, refusal) = ask(&cluster.address(1), &["cluster", "give-up-writes"]);
+    let (is_done, refusal) = ask(&cluster.address(1), &["cluster", "give-up-writes", "--yes"]);
     assert!(!is_done && refusal.contains("nothing was changed"), "{refusal}");
 
     cluster.kill_all().await.unwrap();
@@ -52,7 +52,7 @@ async fn doctor_names_the_member_with_the_missing_writes_and_its_advice_brings_a
     })
     .await
     .unwrap();
-    let (is_done, said) = ask(&address, &["cluster", "give-up-writes"]);
+    let (is_done, said) = ask(&address, &["cluster", "give-up-writes", "--yes"]);
     assert!(is_done, "{said}");
     cluster.leader_among(&[1, 2], PATIENCE).await.unwrap();
     cluster.start(3).unwrap();

@@ -112,7 +112,7 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
     says(west, "config set a --content local --dry-run", true, "the site east").await;
     says(
         west,
-        "config set new.properties --content a=1 -n test",
+        "config set new.properties --content a=1 -n test --new-namespace",
         true,
         "published",
     )

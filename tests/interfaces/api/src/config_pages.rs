@@ -9,10 +9,17 @@ fn seen(review: &Answer) -> &str {
     start.split_once('"').expect("its end").0
 }
 
+/// The fields that confirm a review. A form without `basis` is a new configuration, so it also agrees to replace a stored one.
+pub(crate) fn confirmation(review: &Answer) -> String {
+    let overtaken = review.body.split_once("name=\"overtaken\" value=\"");
+    let ticked = overtaken.map(|(_, rest)| format!("&overtaken={}", rest.split('"').next().unwrap()));
+    format!("seen={}{}", seen(review), ticked.unwrap_or_default())
+}
+
 /// Sends a form for its review, and confirms that.
 async fn confirm(rig: &Rig, page: &str, headers: &str, form: &str) {
     let review = post(rig, page, headers, form).await;
-    let done = post(rig, page, headers, &format!("{form}&seen={}", seen(&review))).await;
+    let done = post(rig, page, headers, &format!("{form}&{}", confirmation(&review))).await;
     assert_eq!(done.status, 303, "{}", done.body);
 }
 
@@ -90,7 +97,8 @@ async fn the_syntax_of_a_typed_text_is_checked_by_its_format_or_its_id() {
     let check = async |form: &str| post(&rig, "check-config", OWN, form).await.json();
     let mistake = check("id=a.json&content=%7B%0D%0A1").await;
     assert_eq!(mistake["line"], 2, "{mistake}");
-    assert!(check("id=a.json&format=text&content=%7B").await.is_null());
+    assert_eq!(check("id=a.json&format=text&content=%7B").await["line"], 1);
+    assert!(check("id=a&format=text&content=%7B").await.is_null());
     assert!(check("id=a.json&content=%7B%7D").await.is_null());
 }
 
@@ -253,7 +261,7 @@ async fn visitors_see_and_change_only_the_configurations_that_they_may() {
         &rig,
         "edit-config",
         &reader,
-        &format!("id=open&content=mine&seen={}", seen(&review)),
+        &format!("id=open&content=mine&{}", confirmation(&review)),
     )
     .await;
     assert_eq!(refused.status, 403);
@@ -305,7 +313,7 @@ async fn each_form_that_publishes_warns_of_gray_releases_and_cipher_texts() {
             assert!(review.body.contains(part), "{part}: {}", review.body);
         }
         let allowed = post(&rig, page, OWN, &format!("{form}&plain_text=true")).await;
-        post(&rig, page, OWN, &format!("{form}&seen={}", seen(&allowed))).await;
+        post(&rig, page, OWN, &format!("{form}&{}", confirmation(&allowed))).await;
         rig.call("GET", config).await.is(200, "cipher");
         confirm(&rig, page, OWN, &format!("{form}&plain_text=true&end_gray=true")).await;
         rig.call("GET", config).await.is(200, "plain");
@@ -365,14 +373,22 @@ async fn an_editor_keeps_a_share_that_was_changed_meanwhile_and_reports_no_confl
 }
 
 #[tokio::test]
-async fn the_editor_refuses_a_mask_in_place_of_a_secret() {
+async fn the_change_of_a_colleague_is_neither_replaced_by_a_button_nor_deleted_unseen() {
     let rig = Rig::open().await;
-    confirm(&rig, "edit-config", OWN, "id=a&content=password:+hush").await;
-    let refused = post(&rig, "edit-config", OWN, "id=a&content=b:+1%0Apassword:+******").await;
-    assert_eq!(refused.status, 400);
-    assert!(refused.body.contains("Line 2 has the mask") && !refused.body.contains("name=\"seen\""));
-    let warned = post(&rig, "edit-config", OWN, "id=new&content=password:+******").await;
-    assert!(warned.body.contains("Line 1 has the mask") && warned.body.contains("name=\"seen\""));
+    confirm(&rig, "edit-config", OWN, "id=a&content=first").await;
+    let question = get(&rig, "/nacos/ui/delete-configs?key=DEFAULT_GROUP/a", "").await;
+    confirm(&rig, "edit-config", OWN, "id=a&content=theirs").await;
+    let review = post(&rig, "edit-config", OWN, "id=a&content=mine").await;
+    for (page, form) in [
+        ("edit-config", format!("id=a&content=mine&seen={}", seen(&review))),
+        (
+            "delete-configs",
+            format!("key=DEFAULT_GROUP/a&seen={}", seen(&question)),
+        ),
+    ] {
+        assert_eq!(post(&rig, page, OWN, &form).await.status, 409, "{page}");
+        assert!(body(&rig, "config?id=a", "").await.contains("theirs"));
+    }
 }
 
 #[tokio::test]
@@ -389,13 +405,4 @@ async fn an_undo_deletes_only_if_it_is_asked_to() {
     rig.call("POST", "/v3/admin/muster/config/undo?dataId=a").await;
     let served = get(&rig, "/nacos/v3/admin/muster/config?dataId=a", "").await;
     assert!(served.body.contains("before-deletion"), "{}", served.body);
-}
-
-#[tokio::test]
-async fn a_copy_of_stored_stars_gets_a_warning_and_can_be_confirmed() {
-    let rig = Rig::open().await;
-    let publish = "/v1/cs/configs?dataId=a&group=DEFAULT_GROUP&content=password:+******";
-    rig.call("POST", publish).await;
-    let review = post(&rig, "clone-configs", OWN, "into=dev").await.body;
-    assert!(review.contains("Line 1 has the mask") && review.contains("name=\"seen\""));
 }

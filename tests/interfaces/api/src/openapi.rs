@@ -386,7 +386,9 @@ async fn only_a_missing_required_parameter_is_an_error() {
             let rest = filled(endpoint, |parameter| parameter.name != absent.name);
             let answer = send(&rig, endpoint, path, &rest).await;
             conforms(&document, operation, &answer);
-            let missed = answer.status == 400 && answer.body.contains(absent.name);
+            // An undo after an undo needs a version, which depends on the history and not on the request.
+            let is_refused = answer.status == 400 && !answer.body.contains("version_needed");
+            let missed = is_refused && answer.body.contains(absent.name);
             assert_eq!(
                 missed, absent.required,
                 "{method} {path} without {}: {}",

@@ -1,6 +1,7 @@
 //! No route gets around a protection. A new route that writes fails here until it has a case.
 
 use super::access::{bearer, method};
+use super::config_pages::confirmation;
 use super::pages::{get, signed_in};
 use super::rig::{Answer, Rig, endpoints};
 use muster_http::endpoint::{ADMIN_WRITE, Endpoint, Verb, WRITE};
@@ -30,6 +31,8 @@ const REFUSED: &[&str] = &[
     r#"PUT /v3/admin/muster/config?$A {"content":"new"}"#,
     "DELETE /v3/admin/muster/config?$A",
     r#"POST /v3/admin/muster/configs/import?policy=overwrite [{"namespace":"public","group":"DEFAULT_GROUP","id":"a","value":{"content":"new"}}]"#,
+    r#"POST /v3/admin/muster/configs/apply {"intent":{"publish":{"key":"public/DEFAULT_GROUP/a","value":{"content":"new"}}}}"#,
+    r#"POST /v3/admin/muster/configs/apply {"intent":{"delete":{"keys":["public/DEFAULT_GROUP/a"]}}}"#,
     "POST /v3/admin/muster/config/rollback?$A&version=1",
     "POST /v3/admin/muster/config/undo?$A&version=4&toAll=true",
     "PUT /v3/admin/muster/config/rollout?$A&percent=50",
@@ -66,6 +69,8 @@ const FREE: &[&str] = &[
 /// Routes that change no configuration, and those whose rules `muster_config` tests: protections, what follows a proposal, and restores.
 const WITHOUT_CASE: &[&str] = &[
     "/v1/cs/configs/listener",
+    "/v3/admin/muster/configs/plan",
+    "/v3/admin/muster/proposed/configs/plan",
     "/ui/check-config",
     "/ui/approve-proposal",
     "/ui/reject-proposal",
@@ -267,11 +272,11 @@ impl Stage {
             self.rig.raw(&[head.as_bytes(), &body].concat()).await
         };
         let answer = ask(target).await;
-        let Some((_, rest)) = answer.body.split_once("name=\"seen\" value=\"") else {
+        if !answer.body.contains("name=\"seen\"") {
             return answer;
-        };
+        }
         let separator = if target.contains('?') { '&' } else { '?' };
-        ask(&format!("{target}{separator}seen={}", rest.split_once('"').unwrap().0)).await
+        ask(&format!("{target}{separator}{}", confirmation(&answer))).await
     }
 }
 
