@@ -2,11 +2,11 @@
 
 use crate::content::change::{Change, Purpose};
 use crate::content::gray;
-use crate::reading::history::versions;
+use crate::reading::history::{last_write, versions};
 use crate::store::resource;
 use crate::writing::promotion::base_record;
 use crate::writing::rollback_rule::{RollbackError, RollbackStep, current, plan_rollback};
-use crate::{Cause, Entry, Error, Expect, Publication, RollbackTarget, Store};
+use crate::{Cause, Entry, Error, Expect, Operation, Publication, RollbackTarget, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigKey, ErrorKind};
 
@@ -124,10 +124,17 @@ impl Store {
             RollbackTarget::LastChange => undo,
             RollbackTarget::PreviousMain => Purpose::UndoOfMain,
             _ if self.plan_rollback(key, RollbackTarget::LastChange).as_ref() == Ok(plan) => undo,
+            RollbackTarget::Version(number) if self.is_last_deletion(key, number) => undo,
             // The protection checks that this is the previous main content.
             RollbackTarget::Version(_) if plan.main().is_some() => Purpose::UndoOfMain,
             _ => Purpose::Edit,
         }
+    }
+
+    fn is_last_deletion(&self, key: &ConfigKey, number: u64) -> bool {
+        let history = versions(&self.persistent().table(), &key.to_string());
+        let named = last_write(&history).iter().find(|it| it.entry.version == number);
+        named.is_some_and(|it| it.operation == Operation::Removed && it.gray_name().is_none())
     }
 
     pub(crate) fn change_of<'k>(
