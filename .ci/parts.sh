@@ -135,6 +135,7 @@ part_clients() {
   # The step clients has installed the libraries of these examples.
   step examples .ci/isolate tests/interfaces/tutorial/clients.py "$muster"
   step moves tests/compat/moves/run.py "$muster"
+  step tls tests/compat/tls/run.py "$muster"
 }
 
 # The release check runs the steps of the other clients with logins.

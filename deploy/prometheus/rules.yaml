@@ -145,6 +145,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "a certificate of {{ $labels.instance }} ends in less than 14 days; muster doctor says how to renew it"
+      - alert: MusterClientsWithoutTls
+        expr: increase(muster_tls_refused_total{reason="plaintext"}[5m]) >= 10
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} refuses clients that use no TLS; muster doctor names them"
       - alert: MusterLinkFails
         expr: muster_link_delay_seconds > 30 or muster_link_differences > 0 or muster_link_undecided > 0 or muster_link_faulty_servers > 0
         for: 2m

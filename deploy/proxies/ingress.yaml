@@ -4,8 +4,11 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: muster
-  # For ingress-nginx: a long poll waits for up to 60 s, and the nodes limit the size of uploads. Traefik needs no annotations.
+  # For ingress-nginx: a long poll waits for up to 60 s, and the nodes limit the size of uploads.
+  # Nacos's clients put passwords and tokens into their URLs, which the access log would show.
   annotations:
+    traefik.ingress.kubernetes.io/router.observability.accesslogs: "false"
+    nginx.ingress.kubernetes.io/enable-access-log: "false"
     nginx.ingress.kubernetes.io/proxy-read-timeout: "600"
     nginx.ingress.kubernetes.io/proxy-body-size: "0"
     nginx.ingress.kubernetes.io/proxy-connect-timeout: "1"
@@ -28,6 +31,7 @@ kind: Ingress
 metadata:
   name: muster-heartbeats
   annotations:
+    nginx.ingress.kubernetes.io/enable-access-log: "false"
     nginx.ingress.kubernetes.io/proxy-read-timeout: "2"
     nginx.ingress.kubernetes.io/proxy-connect-timeout: "1"
 spec:

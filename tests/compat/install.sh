@@ -90,6 +90,11 @@ install_rust() {
   stamp rust
 }
 
+install_rust_recipe() {
+  need cargo
+  (cd rust && cargo build --quiet --locked --example recipe --features recipe --target-dir "$cache/rust")
+}
+
 install_zipkin() {
   need java mvn python3
   fresh zipkin zipkin/version && return
@@ -138,6 +143,7 @@ install_one() {
     go) install_go ;;
     go2) install_go2 ;;
     rust) install_rust ;;
+    rust-recipe) install_rust_recipe ;;
     java2) install_java2 ;;
     spring) install_spring ;;
     spring-shop) install_spring_shop ;;

@@ -68,7 +68,7 @@ class Reference:
         self.backups = network.folder / "backups"
         self.token = ""
         # For `muster` commands.
-        self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.clients.folder), "MUSTER_SERVER": f"{PROXY_NAME}:{PORT}"}
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(self.clients.folder), "MUSTER_SERVER": f"http://{PROXY_NAME}:{PORT}"}
 
     def add(self, name: str) -> Machine:
         """Adds a machine with a name in DOMAIN."""

@@ -1,7 +1,7 @@
 //! Creates the first administrator from `access.first_admin_password_file`, for installations without a person.
 
 use anyhow::{Context, ensure};
-use muster_auth::{AccountError, Auth, PASSWORD_BYTES_MAX, Request};
+use muster_auth::{AccountError, Auth, FirstPassword, PASSWORD_BYTES_MAX, Request};
 use muster_model::Caller;
 use muster_runtime::{Backoff, Clock};
 use std::net::Ipv4Addr;
@@ -24,7 +24,7 @@ pub(crate) fn read_password(path: &Path) -> anyhow::Result<String> {
 }
 
 /// Tries until the cluster has a user. All nodes do so, and the first one wins.
-pub(crate) async fn create(auth: &Auth, password: &str, clock: &Clock) {
+pub(crate) async fn create(auth: &Auth, password: &FirstPassword, clock: &Clock) {
     let mut retry = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
     while !auth.has_users() {
         let request = Request {
@@ -32,12 +32,9 @@ pub(crate) async fn create(auth: &Auth, password: &str, clock: &Clock) {
             source: Ipv4Addr::LOCALHOST.into(),
             deadline: clock.now() + WRITE_WITHIN,
         };
-        match auth.create_first_admin(&request, Some(password), true, None).await {
-            Ok(_) => return tracing::info!("created the first administrator"),
+        match auth.create_configured_admin(&request, password).await {
+            Ok(()) => return tracing::info!("created the first administrator"),
             Err(AccountError::AdminExists) => return,
-            Err(error @ AccountError::SharedPassword) => {
-                return tracing::error!(%error, "cannot use access.first_admin_password_file");
-            }
             Err(error) => tracing::warn!(%error, "cannot create the first administrator yet"),
         }
         tokio::time::sleep(retry.next_pause()).await;

@@ -65,6 +65,8 @@ ingress:
 # A secret of type kubernetes.io/tls. Clients must use TLS if it is set. If you also set MUSTER_TLS__CLIENT_AUTHORITY below, set
 # MUSTER_TLS__HTTP to tls, because the probes of Kubernetes have no client certificate.
 tlsSecret: ""
+# With tlsSecret, also serves clients without TLS, while you move them one at a time. See docs/guide/tls.md.
+plaintextToo: false
 
 # A secret with the file storage.key, which encrypts the disks of the nodes and the backups. After a change of the secret, restart the
 # pods. See docs/features/encryption.md.

@@ -33,7 +33,7 @@ class Nginx:
         http = (ROOT / "deploy/proxies/nginx.conf").read_text().replace("listen 443 ssl;", f"listen {self.address};")
         http = re.sub(r"ssl_certificate.*", "", http)
         stream = (ROOT / "deploy/proxies/nginx-stream.conf").read_text()
-        stream = stream.replace("listen 9848;", f"listen 127.0.0.1:{self.port + GRPC_OFFSET};")
+        stream = stream.replace("listen 9848;", f"listen 127.0.0.1:{self.port + GRPC_OFFSET};").replace("listen 1443;", "")
         for number, node in enumerate(self.sides.nodes, 1):
             http = http.replace(f"10.0.0.{number}:8848", f"127.0.0.1:{node.port}")
             stream = stream.replace(f"10.0.0.{number}:9848", f"127.0.0.1:{node.port + GRPC_OFFSET}")

@@ -31,5 +31,5 @@ pub(crate) fn scene(bin: &Path) -> Result<Scene> {
     let nginx = std::env::var("MUSTER_SERVER").context("the reference deployment names nginx in MUSTER_SERVER")?;
     let mut variables = accounts::create_by(|arguments, input| operate(Command::new(bin), arguments, input))?;
     variables.push(("COMPAT_MEMBERS".to_owned(), MEMBERS.to_owned()));
-    Scene::new(vec![nginx; 3], variables)
+    Scene::new(vec![nginx.replace("http://", ""); 3], variables)
 }

@@ -20,7 +20,7 @@ class Examples(Rig):
         return re.sub(r"10\.0\.0\.(\d):8848", lambda found: nodes[int(found[1]) - 1], text)
 
     def start_haproxy(self) -> None:
-        text = self.example("haproxy.cfg", self.addresses()).replace(" send-proxy-v2", "").replace("    bind :9848\n", "")
+        text = self.example("haproxy.cfg", self.addresses()).replace(" send-proxy-v2", "").replace("    bind :9848\n", "").replace("    bind :1443\n", "")
         text = re.sub(r"bind :443.*", f"bind 127.0.0.1:{self.port + 2}", text).replace("bind :8848", f"bind 127.0.0.1:{self.port + 1}")
         text = text.replace("\nglobal\n", f"\nglobal\n maxconn 100\n stats socket 127.0.0.1:{self.port + 3}\n")
         self.start("haproxy", "haproxy", "-db", "-f", self.write("haproxy.cfg", text))
@@ -59,7 +59,7 @@ class Examples(Rig):
         self.until_states("clients_majority", ["UP", "UP", "UP"])
 
     def test_nginx_asks_the_node_to_close_exactly_the_connections_without_a_pool(self) -> None:
-        self.node()
+        self.node("access.mode=open")
         self.ready()
         text = re.sub(r"ssl_certificate.*", "", self.example("nginx.conf", [self.address] * 3))
         text = text.replace("listen 443 ssl", f"listen 127.0.0.1:{self.port + 1}; add_header Node-Connection $upstream_http_connection")

@@ -150,8 +150,6 @@ class OpenLdap(Slapd):
             ("role add dev LDAP_alice", "no longer needs a group", "alice", 200),
             ("role remove dev LDAP_alice", "still has the role dev", "alice", 200),
             ("user delete LDAP_alice", "alice can log in again", "alice", 200),
-            ("user create alice", "hides LDAP_alice", "alice", 403),
-            ("user delete alice", "no longer keeps alice", "alice", 200),
             ("user password LDAP_alice", "alice cannot log in", "alice", 403),
         ]:
             self.assertIn(said, self.muster(*command.split(), typed="own\n"))

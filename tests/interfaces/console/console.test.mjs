@@ -14,7 +14,7 @@ import { after, before, test as runTest } from 'node:test'
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { signIn, startBalancer, startProvider } from './provider.mjs'
-import { freePort, LONG, until } from './rig.mjs'
+import { freePort, hasAdministrator, LONG, until } from './rig.mjs'
 
 const { MUSTER, CHROMIUM, SCREENSHOTS, FIGURES } = process.env
 const installed = createRequire(new URL('.cache/package.json', import.meta.url))
@@ -511,7 +511,7 @@ async function startAlone(t, ...settings) {
   const options = ['--listen', `127.0.0.1:${own}`, '--data-dir', mkdtempSync(join(folder, 'alone-')), ...settings.map(it => `--set=${it}`)]
   const node = spawn(MUSTER, ['server', ...options], { stdio: 'ignore' })
   t.after(async () => node.kill('SIGINT') && await once(node, 'exit'))
-  await until('there is an administrator', async () => (await fetch(`${base}/nacos/v1/auth/users/admin?password=test-password`, { method: 'POST' })).ok)
+  await until('there is an administrator', () => hasAdministrator(base, 'test-password'))
   return `${base}/nacos/ui/`
 }
 
@@ -589,7 +589,7 @@ test('the actions of different rows have different names for screen readers', as
 
 // The first call creates the administrator.
 async function openAsAdministrator(t) {
-  await api(0, '/v1/auth/users/admin?password=test-password', 'POST')
+  await hasAdministrator(`http://127.0.0.1:${port}`, 'test-password')
   const tab = await open(t, 'sign-in?to=access')
   await tab.getByLabel('User').fill('nacos')
   await tab.getByLabel('Password').fill('test-password')
@@ -657,8 +657,7 @@ test('people sign in at an identity provider through any node, and a local admin
     if (nodes.kill('SIGINT')) await once(nodes, 'exit')
   })
   for (const node of [0, 10, 20]) await until('a node is ready', async () => (await fetch(`http://127.0.0.1:${own + node}/health/ready`)).ok)
-  const create = () => fetch(`http://127.0.0.1:${own}/nacos/v3/auth/user/admin`, { method: 'POST', body: new URLSearchParams({ password: 'local' }) })
-  await until('there is an administrator', async () => (await create()).status < 500)
+  await until('there is an administrator', () => hasAdministrator(`http://127.0.0.1:${own}`, 'local'))
 
   const visit = async path => {
     const context = await browser.newContext({ locale: 'en-US' })

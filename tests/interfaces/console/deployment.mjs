@@ -8,7 +8,7 @@ import { LONG } from './rig.mjs'
 const { MUSTER_SERVER, FAULTS, HOME, CHROMIUM } = process.env
 export const installed = createRequire(new URL('.cache/package.json', import.meta.url))
 
-export const PROXY = `http://${MUSTER_SERVER}/nacos`
+export const PROXY = `${MUSTER_SERVER}/nacos`
 export const NODES = [1, 2, 3].map(id => `http://node-${id}.muster.test:8848/nacos`)
 // The address of the machine of the clients.
 export const HERE = networkInterfaces().eth0.find(it => it.family === 'IPv4').address

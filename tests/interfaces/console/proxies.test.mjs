@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { signIn, startProvider } from './provider.mjs'
-import { freePort, LONG, until } from './rig.mjs'
+import { freePort, hasAdministrator, LONG, until } from './rig.mjs'
 
 const { MUSTER, MUSTER_EGRESS__ALLOWED, CHROMIUM, PATH } = process.env
 const { chromium } = createRequire(new URL('.cache/package.json', import.meta.url))('playwright-core')
@@ -93,7 +93,7 @@ for (const [name, { proxy, tls, path = '', source = '::1' }] of Object.entries(S
     const settings = ['access.mode=enforced', `access.issuers=[{${issuer}}]`, `sources.proxies=[${source === PROXY ? '' : `"${PROXY}"`}]`]
     start(t, [MUSTER, 'server', '--listen', `127.0.0.1:${port}`, '--data-dir', mkdtempSync(join(folder, 'data')), ...settings.flatMap(it => ['--set', it])])
     const post = async query => (await fetch(`http://127.0.0.1:${port}/nacos/v1/${query}&username=nacos&password=local`, { method: 'POST' })).ok
-    await until('there is an administrator', () => post('auth/users/admin?'))
+    await until('there is an administrator', () => hasAdministrator(`http://127.0.0.1:${port}`, 'local'))
     start(t, proxy(port), 'inherit')
 
     const context = await browser.newContext({ locale: 'en-US', ignoreHTTPSErrors: true })

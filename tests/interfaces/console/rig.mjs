@@ -1,4 +1,5 @@
 // Ports and waiting, for all tests of the console.
+import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:net'
 
 // The end of every wait. Longer than anything takes on a busy machine.
@@ -25,4 +26,14 @@ export async function until(what, isTrue) {
     if (is === true) return
   }
   throw new Error(`${what} did not happen within ${LONG / 1000} s`)
+}
+
+/** Creates the first administrator of a node on this machine, unless there is one. Returns whether there is one now. */
+export async function hasAdministrator(base, password) {
+  const told = await fetch(`${base}/nacos/v3/admin/muster/access/bootstrap`)
+  if (!told.ok) return false
+  const { file } = await told.json()
+  if (!file) return true
+  const body = new URLSearchParams({ password, bootstrapToken: await readFile(file, 'utf8') })
+  return (await fetch(`${base}/nacos/v3/auth/user/admin`, { method: 'POST', body })).ok
 }

@@ -36,6 +36,7 @@ tests:
       - { series: 'muster_auth_clients{login="ended"}', values: 1x30 }
       - { series: 'muster_auth_old_logins_end_timestamp_seconds', values: 50000x30 }
       - { series: 'muster_tls_certificate_end_seconds', values: 100000x30 }
+      - { series: 'muster_tls_refused_total{reason="plaintext"}', values: 0+12x30 }
       - { series: 'muster_link_differences', values: 1x30 }
       - { series: 'muster_auth_unsafe_key_accepted', values: 1x30 }
       - { series: 'muster_site_problems', values: 1x30 }
@@ -76,6 +77,7 @@ tests:
           - { labels: '{alertname="MusterLoginsEnded"}', value: 1 }
           - { labels: '{alertname="MusterOldLoginsEnd"}', value: 1 }
           - { labels: '{alertname="MusterCertificateEnds"}', value: 1 }
+          - { labels: '{alertname="MusterClientsWithoutTls"}', value: 1 }
           - { labels: '{alertname="MusterLinkFails"}', value: 1 }
           - { labels: '{alertname="MusterUnsafeTokenKey"}', value: 1 }
           - { labels: '{alertname="MusterSiteFails"}', value: 1 }

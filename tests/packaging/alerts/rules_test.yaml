@@ -265,6 +265,21 @@ tests:
             exp_annotations:
               summary: "a certificate of a ends in less than 14 days; muster doctor says how to renew it"
 
+  - name: a client that keeps coming without TLS fires, and a single attempt does not
+    interval: 1m
+    input_series:
+      - series: muster_tls_refused_total{job="registry", instance="a", reason="plaintext"}
+        values: 0+12x10
+      - series: muster_tls_refused_total{job="registry", instance="b", reason="plaintext"}
+        values: 0 0 0 1x7
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: MusterClientsWithoutTls
+        exp_alerts:
+          - exp_labels: { severity: warning, job: registry, instance: a, reason: plaintext }
+            exp_annotations:
+              summary: "a refuses clients that use no TLS; muster doctor names them"
+
   - name: a node without a leader fires although another node has one
     interval: 15s
     input_series:

@@ -63,6 +63,21 @@ pub async fn log_in(http: &Http, address: &str, user: &str, password: &str) -> a
     token.context("no accessToken")
 }
 
+/// Returns the token for the first administrator of a node on this machine. It is empty if the node names none.
+///
+/// # Errors
+/// The node does not answer.
+pub async fn bootstrap_token(http: &Http, address: &str) -> anyhow::Result<String> {
+    let answer = http
+        .get(address, "/nacos/v3/admin/muster/access/bootstrap", &[])
+        .await?;
+    let file = answer
+        .json()
+        .ok()
+        .and_then(|it| it["file"].as_str().map(std::fs::read_to_string));
+    Ok(file.transpose()?.unwrap_or_default().trim().to_owned())
+}
+
 /// Creates the first administrator of a new cluster, and lets all clients act as that.
 pub(crate) async fn act_as_admin(http: &Http, node: &Node) -> anyhow::Result<()> {
     act_as(None);

@@ -43,10 +43,11 @@ impl Api {
     /// Fails if the node refuses it for too long.
     pub async fn first_admin(&self) -> anyhow::Result<Self> {
         let mut api = self.clone();
-        let create = format!("POST /nacos/v3/auth/user/admin?password={PASSWORD}");
         let log_in = format!("POST /nacos/v1/auth/login?username=nacos&password={PASSWORD}");
         // An attempt that fails with a timeout can have created the user, so the login decides.
         let token = eventually(PATIENCE, "the first administrator", || async {
+            let token = login::bootstrap_token(&api.http, &api.address).await?;
+            let create = format!("POST /nacos/v3/auth/user/admin?password={PASSWORD}&bootstrapToken={token}");
             let created = api.send(&create).await?;
             let login = api.ok(&log_in).await?;
             let token = login["accessToken"].as_str().filter(|_| login["globalAdmin"] == true);

@@ -1,13 +1,17 @@
 //! What this node tells `muster doctor` beyond its status: its settings, and why its calls fail.
 
 use crate::state::Admin;
-use muster_admin_model::details::{FailedCall, LookupTrouble, NodeDetails, Obstacle};
+use muster_admin_model::details::{FailedCall, LookupTrouble, NodeDetails, Obstacle, PlainClient};
+use muster_naming::Context;
+use muster_net::tls::stragglers::{self, Refusal};
 use muster_resolver::{Cause, Resolver, Trouble};
 use muster_transport::FailureKind;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// In a storm of logins, the report must not wait behind their passwords.
 const HASHING_WAIT: Duration = Duration::from_millis(500);
+const PLAIN_CLIENTS_MAX: usize = 1_000;
 
 /// Leaves out what takes time: the comparison of the secrets with other members, and that of the first password.
 pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
@@ -17,6 +21,13 @@ pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
     details.uptime_ms = clock.now().saturating_duration_since(admin.server.started).as_millis() as u64;
     details.clock_ms = clock.wall_ms();
     details.is_out_of_files = is_out_of_files();
+    details.plain_clients = plain_clients(admin);
+    for (address, refusal) in stragglers::refused_clients() {
+        match refusal {
+            Refusal::Plaintext => details.refused_without_tls.push(address.to_string()),
+            Refusal::Handshake => details.failed_handshakes.push(address.to_string()),
+        }
+    }
     details.lookups = Resolver::shared().troubles().into_iter().map(lookup).collect();
     // So that the next report shows a repair.
     for name in details.lookups.iter().filter_map(|it| it.name.as_deref()) {
@@ -30,6 +41,35 @@ pub(crate) fn own_details(admin: &Admin) -> NodeDetails {
         details.failed_calls.extend(call);
     }
     details
+}
+
+fn plain_clients(admin: &Admin) -> Vec<PlainClient> {
+    if admin.server.config.tls.is_none() && admin.settings.values.get("tls.grpc").is_none_or(|it| it == "off") {
+        return Vec::new();
+    }
+    let now = admin.server.clock.now();
+    let mut clients = BTreeSet::from_iter(admin.server.plain_clients.running(now));
+    for connection in admin.auth.connections_without_tls() {
+        let client = |service| stragglers::PlainClient {
+            user: connection.login.as_ref().map(|login| login.user.to_string()),
+            address: connection.address,
+            is_only_login: connection.has_tls,
+            service,
+        };
+        let published = admin
+            .naming
+            .published_by(&Context::unrestricted(now, now), connection.id);
+        let services = published.iter().map(|(service, _)| Some(service.name().to_string()));
+        clients.extend(services.chain([None]).map(client));
+    }
+    let row = |client: stragglers::PlainClient| {
+        let mut row = PlainClient::default();
+        (row.user, row.address) = (client.user, client.address.to_string());
+        (row.is_only_login, row.service) = (client.is_only_login, client.service);
+        row
+    };
+    // Those with a login come first.
+    clients.into_iter().rev().take(PLAIN_CLIENTS_MAX).map(row).collect()
 }
 
 pub(crate) async fn has_first_password(admin: &Admin) -> bool {

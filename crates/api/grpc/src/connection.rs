@@ -51,6 +51,8 @@ pub(crate) struct Connection {
     pub(crate) peer: SocketAddr,
     /// The address of the HTTP server, if the client has connected there.
     pub(crate) main_port: Option<SocketAddr>,
+    /// Set after the handshake.
+    pub(crate) has_tls: std::sync::OnceLock<bool>,
     /// The id that the client knows: `<millis>_<ip>_<port>`.
     pub(crate) name: Box<str>,
     pub(crate) limits: Limits,
@@ -176,6 +178,7 @@ impl Connection {
             main_port,
             name: format!("{since_ms}_{}_{}", peer.ip(), peer.port()).into(),
             limits,
+            has_tls: std::sync::OnceLock::new(),
             last_token: LastToken::default(),
             last_login: Mutex::default(),
             probe_interval_s: AtomicU8::new(0),

@@ -5,7 +5,7 @@ use crate::frame::SplitPayload;
 use crate::outbox::QueueError;
 use crate::registry::{Backend, ConnectionRegistry};
 use bytes::Bytes;
-use muster_auth::{Auth, ClientInfo, ConnectedClients};
+use muster_auth::{Auth, ClientInfo, ConnectedClients, PlainConnection};
 use muster_model::{ConnectionId, Login};
 use muster_naming::Naming;
 use muster_net::connections::{ConnectionInfo, ConnectionList};
@@ -218,6 +218,20 @@ impl ConnectedClients for ConnectionRegistry {
                 ..ClientInfo::new(&address, &info.app, &info.version)
             };
             Some((login, client))
+        };
+        self.all().iter().filter_map(listed).collect()
+    }
+
+    fn without_tls(&self) -> Vec<PlainConnection> {
+        let listed = |connection: &Arc<Connection>| {
+            let (has_tls, login) = (*connection.has_tls.get()?, connection.login_of_user());
+            let is_login_plain = login.as_ref().is_some_and(|login| login.is_plain);
+            (!has_tls || is_login_plain).then(|| PlainConnection {
+                id: connection.id,
+                address: connection.peer.ip(),
+                login,
+                has_tls,
+            })
         };
         self.all().iter().filter_map(listed).collect()
     }

@@ -71,7 +71,7 @@ pub(crate) async fn serve(
     let connection = guard.connection.clone();
     connection.watch(&socket, registry.len());
     // Boxed, because this future lives as long as the connection, and the handshake is short.
-    let accepting = Box::pin(tls::accept(registry.config.tls.as_ref(), socket));
+    let accepting = Box::pin(tls::accept(registry.config.tls.as_ref(), socket, connection.peer.ip()));
     let accepted = tokio::select! {
         accepted = accepting => accepted,
         _ = poll_fn(|context| connection.poll_closing(context)) => return,
@@ -84,6 +84,7 @@ pub(crate) async fn serve(
             return;
         }
     };
+    let _ = connection.has_tls.set(matches!(socket, tls::Stream::Right(_)));
     let (of_protocol, socket) = Socket::pair(socket);
     let calls = NewCalls::default();
     let service = {
@@ -339,7 +340,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
         let (accepted, peer) = listener.accept().await.unwrap();
-        let (_of_protocol, socket) = Socket::pair(tls::accept(None, accepted).await.unwrap());
+        let (_of_protocol, socket) = Socket::pair(tls::accept(None, accepted, [127, 0, 0, 1].into()).await.unwrap());
         let (connection, _requests) = Connection::stub(ConnectionId(1), peer);
         let (writer, calls) = (Writer::default(), NewCalls::default());
         calls.execute(writer.clone().queue("response"));

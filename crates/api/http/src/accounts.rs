@@ -4,11 +4,9 @@ use crate::call::CheckedRequest;
 use crate::extract::Caller;
 use crate::failure::Failure;
 use crate::sender::sent_token;
-use hyper::header;
 use muster_auth::{Auth, Credentials, Request};
 use muster_model::AuditAction;
 use muster_naming::Context;
-use muster_runtime::Locality;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -58,19 +56,4 @@ impl Caller {
         auth.check_admin(&request, action)?;
         Ok(request.caller)
     }
-}
-
-/// Whether somebody on this machine has sent the request: not through a proxy, and not through a web page in a browser.
-pub fn is_local(call: &CheckedRequest<'_>) -> bool {
-    if Locality::of(call.peer.ip()) != Locality::Local {
-        return false;
-    }
-    // A proxy on this machine can have the address of a local program, so the request itself must not show one either.
-    let is_of_web_page = call.headers.contains_key(header::ORIGIN);
-    let host = call.headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    let names_this_machine = host.is_some_and(|host| {
-        let name = host.rsplit_once(':').map_or(host, |(name, _)| name);
-        ["localhost", "127.0.0.1", "[::1]"].contains(&name)
-    });
-    names_this_machine && !call.shows_proxy() && !is_of_web_page
 }

@@ -8,6 +8,8 @@ use crate::endpoint::{BodyKind, Endpoint, HandlerKind};
 use crate::failure::Failure;
 use crate::metrics::{HTTP_CONNECTIONS, HTTP_REFUSED};
 use crate::origins;
+use crate::plain_clients::Encryption;
+use crate::proxied::has_header_of_proxy;
 use crate::sender::is_admin;
 use crate::stage::Stage;
 use crate::upload;
@@ -23,11 +25,12 @@ use muster_net::limiter::{ConnectionLimiter, OpenConnection};
 use muster_net::link;
 use muster_net::request_bytes::RequestBytes;
 use muster_net::request_rate::RequestRate;
+use muster_net::tls::stragglers;
 use muster_runtime::{Clock, Full, Quota};
 use std::future::poll_fn;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -51,6 +54,8 @@ pub(crate) struct Limits {
 /// An open connection of a client.
 pub(crate) struct ClientConnection {
     pub(crate) peer: SocketAddr,
+    /// Set after the handshake.
+    pub(crate) has_tls: OnceLock<bool>,
     pub(crate) open: OpenConnection,
     pub(crate) request_bytes: Arc<RequestBytes>,
     all_request_bytes: Arc<Quota>,
@@ -84,6 +89,7 @@ impl Limits {
         HTTP_CONNECTIONS.inc();
         Arc::new(ClientConnection {
             peer,
+            has_tls: OnceLock::new(),
             open: self.connections.open(peer.ip()),
             request_bytes: Arc::new(RequestBytes::new(self.request_bytes.clone(), peer.ip())),
             all_request_bytes: self.request_bytes.clone(),
@@ -123,7 +129,15 @@ impl ClientConnection {
                 ErrorKind::NacosIsMuster.with(link::REFUSAL),
             ));
         }
-        let may_send = origins::may_send(head, endpoint, is_page, config);
+        let encryption = self.encryption(head, config);
+        // Only a proxy gets here without TLS.
+        if config.tls.as_ref().is_some_and(|tls| !tls.allows_plaintext()) && !encryption.first_hop {
+            stragglers::note_plaintext(source);
+            return Err(refused(StatusCode::BAD_REQUEST, "tls", ErrorKind::Invalid.with(NO_TLS)));
+        }
+        // A certificate shows that the name in the browser belongs to this cluster.
+        let is_rebound = !encryption.first_hop && origins::may_be_rebound(&head.headers, config);
+        let may_send = !is_rebound && origins::may_send(head, endpoint, is_page, config);
         // Probes of load balancers and supervisors are answered whatever other clients do.
         if !endpoint.is_some_and(|endpoint| matches!(endpoint.handler, HandlerKind::Always)) {
             // Without its beats, an instance that is alive would leave the list. Without answers to their checks, clients would take
@@ -137,12 +151,23 @@ impl ClientConnection {
                 ));
             }
             self.open.placed().await.map_err(no_place)?;
+            if config.is_only_local && has_header_of_proxy(&head.headers) {
+                return Err(refused(
+                    StatusCode::FORBIDDEN,
+                    "proxy",
+                    ErrorKind::NoPermission.with(PROXY),
+                ));
+            }
         }
         if !may_send {
             return Err(NotAdmitted::ForeignPage(failure(
                 StatusCode::FORBIDDEN,
                 "origin",
-                ErrorKind::ForeignOrigin.with(if is_page { PAGE_ORIGIN } else { ORIGIN }),
+                ErrorKind::ForeignOrigin.with(match (is_rebound, is_page) {
+                    (true, _) => REBOUND,
+                    (false, true) => PAGE_ORIGIN,
+                    (false, false) => ORIGIN,
+                }),
             )));
         }
         let bytes_max = endpoint
@@ -160,6 +185,11 @@ impl ClientConnection {
         };
         self.open.client_waits();
         body
+    }
+
+    pub(crate) fn encryption(&self, head: &Parts, config: &Config) -> Encryption {
+        let is_of_named_proxy = config.source_share.proxies.contain(self.peer.ip());
+        Encryption::of(self.has_tls.get() == Some(&true), is_of_named_proxy, &head.headers)
     }
 
     /// Notes that the response is ready.
@@ -276,6 +306,11 @@ async fn collect(mut body: impl Body<Data = Bytes> + Unpin, bytes_max: usize) ->
 }
 
 const HOST: &str = "the request needs exactly one Host header";
+const NO_TLS: &str = "this cluster accepts only TLS: ask the proxy by https";
+const PROXY: &str =
+    "this node asks for no login, so it serves only its own machine, and no proxy; set access.mode = \"enforced\"";
+const REBOUND: &str = "without access control, a browser must use an IP address, localhost, https, or an address in the setting \
+    http.allowed_origins";
 const SNAPSHOT: &str = "another snapshot is being restored; try again later";
 const RATE: &str = "your address sends too many requests in a second; see the setting sources.requests_per_second_max";
 const ORIGIN: &str = "web pages of this origin may not send this request; see the setting http.allowed_origins";

@@ -37,6 +37,8 @@ pub struct CheckedRequest<'a> {
     pub body: &'a Bytes,
     pub headers: &'a HeaderMap,
     pub peer: SocketAddr,
+    /// Whether it has come without TLS, although this node offers that.
+    pub is_plain: bool,
     /// Counts the memory of the request.
     pub bytes: &'a RequestBytes,
     pub context: Context,

@@ -16,6 +16,8 @@ pub const PAGE_ROWS_MAX: usize = 10_000;
 pub struct Config {
     /// Whether permissions count.
     pub access: muster_auth::Mode,
+    /// Whether the node is open only because it listens on loopback.
+    pub is_only_local: bool,
     pub listen: SocketAddr,
     /// One more address with the same endpoints.
     pub also_listen: Option<SocketAddr>,

@@ -121,7 +121,10 @@ async fn serve(
         () = client.open.replaced() => Err(std::io::Error::other("replaced by a newer connection")),
     };
     match accepted {
-        Ok(Some(stream)) => serve_requests(stream, &client, service, stage).await,
+        Ok(Some(stream)) => {
+            let _ = client.has_tls.set(matches!(stream, tls::Stream::Right(_)));
+            serve_requests(stream, &client, service, stage).await;
+        }
         Ok(None) => {}
         Err(error) => tracing::debug!(peer = %client.peer, %error, "connection refused"),
     }
@@ -140,7 +143,7 @@ async fn accept(
         serve_grpc(stream, peer);
         return Ok(None);
     }
-    tls::accept(tls, stream).await.map(Some)
+    tls::accept(tls, stream, peer.ip()).await.map(Some)
 }
 
 async fn serve_requests(

@@ -27,11 +27,12 @@ impl From<LoginError> for Failure {
 impl From<AccountError> for Failure {
     fn from(error: AccountError) -> Self {
         let (status, code) = match error {
-            AccountError::Denied | AccountError::NotAtTheNode => (StatusCode::FORBIDDEN, Code::AccessDenied),
+            AccountError::Denied | AccountError::NoBootstrapToken => (StatusCode::FORBIDDEN, Code::AccessDenied),
             AccountError::AdminExists => (StatusCode::CONFLICT, Code::AdminExists),
             AccountError::BadName(_)
             | AccountError::BadPassword
             | AccountError::SharedPassword
+            | AccountError::NameOfPerson(_)
             | AccountError::BadHash
             | AccountError::BadKeepTime
             | AccountError::TooManyKept(_)

@@ -29,6 +29,7 @@ impl FuzzedHttp {
         let config = Config {
             access: muster_auth::Mode::Open,
             listen: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0),
+            is_only_local: false,
             also_listen: None,
             prefix: "/nacos".to_owned(),
             body_bytes_max: BODY_BYTES_MAX,

@@ -102,6 +102,8 @@ struct CompleteRequest<'a> {
     /// The form, if the body is a file that was uploaded with it.
     fields: Option<Bytes>,
     peer: SocketAddr,
+    /// See [`CheckedRequest::is_plain`].
+    is_plain: bool,
     bytes: &'a Arc<RequestBytes>,
     at: Instant,
     last_token: &'a LastToken,
@@ -163,6 +165,7 @@ impl Guard {
                 body,
                 fields,
                 peer,
+                is_plain: self.stage.config.tls.is_some() && !client.encryption(&head, &self.stage.config).is_whole(),
                 bytes: &client.request_bytes,
                 at,
                 last_token: &client.last_token,
@@ -333,6 +336,7 @@ impl Guard {
             last_token: request.last_token,
         };
         let context = identify(stage, route.api.login, endpoint, &sender).await?;
+        stage.plain_clients.note(&context, &form, request.is_plain);
         unsupported::refuse(endpoint.unsupported, &form, &head.headers)?;
         let (naming, auth) = match (route.target(), &stage.node) {
             (Target::Always(handler), _) => return Ok(handler(stage, &head.headers)),
@@ -353,6 +357,7 @@ impl Guard {
             body: &request.body,
             headers: &head.headers,
             peer: request.peer,
+            is_plain: request.is_plain,
             bytes: request.bytes,
             context,
             endpoint,

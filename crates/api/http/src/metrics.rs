@@ -25,7 +25,7 @@ metric!(pub(crate) HTTP_CONNECTIONS: IntGauge = register_int_gauge!(
 ));
 metric!(pub HTTP_REFUSED: IntCounterVec = register_int_counter_vec!(
     "muster_http_refused_total",
-    "HTTP requests refused before their endpoint was called, by reason (host, origin, rate, connections, request_bytes, listings, budget, event_streams).",
+    "HTTP requests refused before their endpoint was called, by reason (host, origin, proxy, tls, rate, connections, request_bytes, listings, budget, event_streams).",
     &["reason"]
 ));
 metric!(pub(crate) HTTP_PANICS: IntCounter = register_int_counter!(
@@ -41,6 +41,8 @@ pub(crate) fn register() {
     for reason in [
         "host",
         "origin",
+        "proxy",
+        "tls",
         "rate",
         "connections",
         "request_bytes",

@@ -5,8 +5,8 @@
 //! what is meant for operators. Programs other than browsers send no origin.
 //!
 //! The owner of a domain can let its name resolve to the address of this node (DNS rebinding). The browser then treats a page of
-//! that domain as a page of this node. Where requests need no login, such names are therefore accepted only if the settings
-//! contain them.
+//! that domain as a page of this node. Where requests need no login, such names are therefore accepted from browsers only if the
+//! settings contain them.
 //!
 //! A proxy can hide the name that the browser uses, and without TLS the browser does not compare the origins itself. Two cookies of the
 //! console then tell its pages from others: [`SITE_COOKIE`] before a login, and [`ORIGIN_COOKIE`] after it.
@@ -70,6 +70,31 @@ pub(crate) fn may_send(head: &Parts, endpoint: Option<&Endpoint>, is_page: bool,
     let is_for_operators = endpoint.is_some_and(|endpoint| matches!(endpoint.access, Access::Admin(_)));
     let page = Page::of(&head.headers, &config.allowed_origins, config.access);
     page != Page::Foreign || (only_reads && !is_for_operators)
+}
+
+/// Whether a browser calls a node without logins by a name that a website can control. Programs use any alias of the node.
+pub(crate) fn may_be_rebound(headers: &HeaderMap, config: &Config) -> bool {
+    let is_browser = || {
+        // A script can change `Accept-Language`, but not remove it. It cannot touch the headers `Sec-Fetch-*`, of which a browser sends
+        // all or none. Node's `fetch` sends only one.
+        let is_node = headers.contains_key("sec-fetch-mode") && !headers.contains_key("sec-fetch-site");
+        let agent = headers.get(header::USER_AGENT).and_then(|agent| agent.to_str().ok());
+        let is_named = agent.is_some_and(|agent| agent.starts_with("Mozilla/") && !agent.contains("PowerShell/"));
+        is_named || headers.contains_key(header::ACCEPT_LANGUAGE) && !is_node
+    };
+    let is_foreign = |host: &str| {
+        let mut allowed = config
+            .allowed_origins
+            .iter()
+            .filter_map(|origin| origin.split_once("://"));
+        !is_own_name(host, config.access) && !allowed.any(|(_, it)| name_of(it).eq_ignore_ascii_case(name_of(host)))
+    };
+    let is_allowed_page = || {
+        headers
+            .get(header::ORIGIN)
+            .is_some_and(|it| is_allowed(it, &config.allowed_origins))
+    };
+    config.access != Mode::Enforced && is_browser() && host(headers).is_some_and(is_foreign) && !is_allowed_page()
 }
 
 /// Whether a page of the console sends the request. Browsers add the cookie of the console by themselves, so nobody else may change

@@ -20,10 +20,14 @@ const PREFIXES_OF_PROXIES: [&str; 3] = ["x-forwarded-", "x-envoy-", "l5d-"];
 
 /// Whether a request shows that it has passed a proxy.
 pub(crate) fn shows_proxy(version: Version, headers: &HeaderMap) -> bool {
+    // Before 1.29.7, nginx uses this version by default, and adds no header.
+    version == Version::HTTP_10 || has_header_of_proxy(headers)
+}
+
+pub(crate) fn has_header_of_proxy(headers: &HeaderMap) -> bool {
     let is_of_proxies =
         |name: &str| OF_PROXIES.contains(&name) || PREFIXES_OF_PROXIES.iter().any(|prefix| name.starts_with(prefix));
-    // With its defaults, nginx adds no header, but it uses this version.
-    version == Version::HTTP_10 || headers.keys().any(|name| is_of_proxies(name.as_str()))
+    headers.keys().any(|name| is_of_proxies(name.as_str()))
 }
 
 /// How a request has reached this node, as far as its head tells.

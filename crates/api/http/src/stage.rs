@@ -6,6 +6,7 @@ use crate::cut_off::CutOff;
 use crate::document::Document;
 use crate::failure::Failure;
 use crate::listings::Listings;
+use crate::plain_clients::PlainClients;
 use crate::redirects::Redirects;
 use hyper::header::{HeaderMap, HeaderValue};
 use muster_auth::Auth;
@@ -25,6 +26,7 @@ pub struct ServerState {
     pub started: Instant,
     pub listings: Listings,
     pub budget: Budget,
+    pub plain_clients: PlainClients,
     pub(crate) cut_off: CutOff,
     pub(crate) redirects: Redirects,
     /// Begins when the node is about to stop, and ends the requests that wait for changes.
@@ -38,6 +40,7 @@ impl ServerState {
             listings: Listings::new(&config.source_share),
             cut_off: CutOff::new(&config.source_share),
             redirects: Redirects::default(),
+            plain_clients: PlainClients::new(clock.now()),
             config,
             started: clock.now(),
             clock,

@@ -60,7 +60,7 @@ fn of_certificate(error: &CertificateError) -> String {
     let date = |at: &UnixTime| utc_date_time(at.as_secs().saturating_mul(1_000));
     let fault = match error {
         CertificateError::UnknownIssuer | CertificateError::BadSignature => {
-            "is not signed by a trusted authority; name the file with its authority (`--ca`, or the setting `authority`), \
+            "is not signed by a trusted authority; name the file with its authority (`--ca` for a command, or a node's setting `authority`, such as `sites.authority`), \
              and check that the intermediate certificates are sent"
         }
         CertificateError::ExpiredContext { not_after, .. } => &format!("has expired at {}Z; renew it", date(not_after)),

@@ -20,4 +20,4 @@ pub use client::{client_config, client_config_with};
 pub use explain::explain;
 pub use files::{Error, authorities, certificates, private_key};
 pub use flaws::{Flaw, flaw_of_authorities, flaw_of_server};
-pub use provider::crypto_provider;
+pub use provider::{crypto_provider, server_provider};

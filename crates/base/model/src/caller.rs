@@ -9,6 +9,9 @@ pub const NACOS_LDAP_PREFIX: &str = "LDAP_";
 /// The password of these users, and that of the first administrator before Nacos 2.4.
 pub const NACOS_DEFAULT_PASSWORD: &str = "nacos";
 
+/// How the hash of a generated password begins. The digits of its SHA-256 follow.
+pub const QUICK_HASH: &str = "$sha256$";
+
 /// Who sent a request.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub enum Principal {
@@ -34,6 +37,8 @@ pub struct Login {
     pub password_set_ms: u64,
     /// The id by which its token can be revoked. Empty if the password came with the request.
     pub token_id: Arc<str>,
+    /// Whether its token was issued for a password that came without TLS, although the node offers it.
+    pub is_plain: bool,
 }
 
 /// A caller whom another server has authenticated.
@@ -94,6 +99,7 @@ impl Principal {
                 user: bearer.subject.user()?.into(),
                 password_set_ms: bearer.password_set_ms,
                 token_id: Arc::clone(&bearer.token_id),
+                is_plain: false,
             })),
             Principal::Anonymous | Principal::User(_) | Principal::Client(_) | Principal::External(_) => None,
         }

@@ -54,7 +54,7 @@ pub use address::{AddressSet, canonical_host, instance_at, is_same_host};
 pub use attempt::RegistrationAttempt;
 pub use audit_action::AuditAction;
 pub use caller::{
-    Bearer, Caller, External, ExternalSession, Login, NACOS_DEFAULT_PASSWORD, NACOS_LDAP_PREFIX, Principal,
+    Bearer, Caller, External, ExternalSession, Login, NACOS_DEFAULT_PASSWORD, NACOS_LDAP_PREFIX, Principal, QUICK_HASH,
 };
 pub use change::{ChangeId, Stamp, Trace};
 pub use change_sink::ChangeSink;

@@ -200,7 +200,7 @@ impl Port {
 
     pub async fn take(&self) -> io::Result<Stream> {
         let (stream, _) = self.listener.accept().await?;
-        accept(Some(&self.tls), stream).await
+        accept(Some(&self.tls), stream, std::net::Ipv4Addr::LOCALHOST.into()).await
     }
 
     /// Both ends of one handshake.

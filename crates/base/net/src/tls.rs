@@ -16,6 +16,7 @@ mod identity;
 mod members;
 mod refusals;
 mod renewed;
+pub mod stragglers;
 #[cfg(test)]
 mod tests;
 mod validity;

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, anyhow, ensure};
 use std::fmt;
-use std::net::Ipv6Addr;
+use std::net::{IpAddr, Ipv6Addr};
 
 /// Nacos's clients use it for an address without a port and without a scheme.
 const DEFAULT_PORT: u16 = 8848;
@@ -82,6 +82,8 @@ pub(crate) fn without_scheme(server: &str) -> &str {
 pub(crate) struct Addresses {
     /// Each is `host:port` or `https://host:port`.
     pub(crate) servers: Vec<String>,
+    /// Whether each address has `http://` or `https://`, so that the user has decided on TLS.
+    pub(crate) has_schemes: bool,
     /// The prefix of all paths, if an address has a path.
     pub(crate) prefix: Option<String>,
     /// The namespace in a query, as in `nacos://host:8848?namespace=dev` of Dubbo.
@@ -96,7 +98,10 @@ impl Addresses {
             !list.contains('@') && !list.to_ascii_lowercase().contains("password="),
             "the address of a server must not contain a login; give only host:port, and log in separately"
         );
-        let mut all = Self::default();
+        let mut all = Self {
+            has_schemes: true,
+            ..Self::default()
+        };
         let texts = list.split(|c: char| c == ',' || c == ';' || c.is_whitespace());
         for text in texts.filter(|text| !text.is_empty()) {
             all.add(text).map_err(|reason| {
@@ -119,6 +124,7 @@ impl Addresses {
             "https" => ("https://", 443),
             _ => return Err(anyhow!("the scheme must be http or https")),
         };
+        self.has_schemes &= !scheme.eq_ignore_ascii_case("nacos");
         let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
         let rest = rest.split('#').next().unwrap_or_default();
         let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
@@ -138,9 +144,43 @@ impl Addresses {
 }
 
 /// Returns `--from` and `--from-prefix` in the form that the servers take.
-pub(crate) fn source(from: &str, prefix: Option<String>) -> anyhow::Result<(String, Option<String>)> {
+pub(crate) fn source(
+    from: &str,
+    prefix: Option<String>,
+    has_password: bool,
+) -> anyhow::Result<(String, Option<String>)> {
     let parsed = Addresses::parse(from)?;
+    if has_password && !parsed.has_schemes {
+        check_way_of_password(&parsed.servers, "--from")?;
+    }
     Ok((parsed.servers.join(","), prefix.or(parsed.prefix)))
+}
+
+/// Refuses to send a password without TLS to another machine. `option` is what takes the addresses.
+pub(crate) fn check_way_of_password(servers: &[String], option: &str) -> anyhow::Result<()> {
+    let is_loopback = |host: &str| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+    ensure!(
+        servers
+            .iter()
+            .all(|it| it.starts_with("https://") || is_loopback(host_of(it))),
+        "nothing is sent, because the password would travel without TLS: use `{option} {}`, or `{option} {}` to send it in plain text",
+        with_scheme("https", servers),
+        with_scheme("http", servers),
+    );
+    Ok(())
+}
+
+pub(crate) fn with_scheme(scheme: &str, servers: &[String]) -> String {
+    let urls = servers
+        .iter()
+        .map(|server| format!("{scheme}://{}", without_scheme(server)));
+    urls.collect::<Vec<_>>().join(",")
+}
+
+pub(crate) fn host_of(server: &str) -> &str {
+    let address = without_scheme(server);
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    host.trim_matches(['[', ']'])
 }
 
 fn host_and_port(authority: &str) -> anyhow::Result<(&str, Option<u16>)> {

@@ -5,7 +5,7 @@
 //! - The login of a context goes only to the cluster of that context.
 //! - If the person may have meant another target, the choice has a doubt. A write then refuses, and a read warns.
 
-use crate::address::{Addresses, DEFAULT_PREFIX, DEFAULT_SERVER, Endpoint, listed};
+use crate::address::{Addresses, DEFAULT_PREFIX, DEFAULT_SERVER, Endpoint, listed, with_scheme};
 use crate::connection::{Connection, Origin, Rank, Source, Sources};
 use crate::context_file::{Context, Contexts};
 use crate::options::Options;
@@ -77,10 +77,22 @@ pub(crate) fn choose(options: &Options, contexts: &Contexts, logins: &Logins) ->
     );
     ensure!(identity.is_none() || ca.is_some(), "--client-certificate needs --ca");
 
+    let servers = &cluster.addresses.servers;
+    let is_ca_typed = options.ca.is_some() && !options.variables.ca;
+    ensure!(
+        !is_ca_typed || cluster.addresses.has_schemes || servers.iter().any(|it| it.starts_with("https://")),
+        "--ca is for TLS, which needs `--server {}`",
+        with_scheme("https", servers)
+    );
+    let is_allowed_by_context =
+        |it: NamedContext<'_>| it.settings.allows_plain_passwords && it.settings.has(&endpoints);
+    let allows_plain_passwords = cluster.addresses.has_schemes || cluster.context.is_some_and(is_allowed_by_context);
+
     let context_source = cluster.context.map(|it| it.source);
     let connection = Connection {
         prefix: prefix.to_owned(),
         server: cluster.addresses.servers,
+        allows_plain_passwords,
         responsive_server: None,
         origin: cluster.origin,
         sources: Sources {

@@ -256,6 +256,36 @@ impl Command {
         };
         if only_reads { Usage::Reads } else { Usage::Writes }
     }
+
+    /// Whether a password, its hash or the secret of an OAuth2 client travels between this command and the cluster.
+    pub(crate) fn carries_password(&self) -> bool {
+        match self {
+            Command::Login { .. } => true,
+            Command::User { command, .. } => matches!(
+                command,
+                UserCommand::FirstAdmin { .. }
+                    | UserCommand::RecoverAdmin { .. }
+                    | UserCommand::Create { .. }
+                    | UserCommand::Password(_)
+            ),
+            Command::Client { command, .. } => match command {
+                ClientCommand::Create { public, .. } => !public,
+                ClientCommand::Secret { .. } => true,
+                ClientCommand::Update { settings, .. } => settings.secret_file.is_some(),
+                ClientCommand::List | ClientCommand::Delete { .. } => false,
+            },
+            Command::Access { command, .. } => matches!(command, AccessCommand::Import { dry_run: false, .. }),
+            Command::Site { command, .. } => matches!(command, SiteCommand::Add { user: Some(_), .. }),
+            Command::Migrate { command, .. } => match command {
+                MigrateCommand::Plan(source) | MigrateCommand::Start { source, .. } => source.user.is_some(),
+                other => matches!(other, MigrateCommand::Login { .. }),
+            },
+            Command::Config { command, .. } => {
+                matches!(&**command, ConfigCommand::Watch { file, .. } if file.user.is_some())
+            }
+            _ => false,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The cluster that a command uses, and the login for it.
 
-use crate::address::{DEFAULT_PREFIX, Endpoint, listed, without_scheme};
+use crate::address::{DEFAULT_PREFIX, Endpoint, check_way_of_password, listed, without_scheme};
 use crate::context_file::Context;
 use crate::output::{self, Format};
 use crate::tokens::{Login, Logins};
@@ -76,6 +76,8 @@ pub(crate) struct Sources {
 pub struct Connection {
     /// At least one. Each is `host:port` or `https://host:port`.
     pub(crate) server: Vec<String>,
+    /// Whether the user has typed `http://` for the servers without TLS.
+    pub(crate) allows_plain_passwords: bool,
     /// The server that has answered first. Requests begin there.
     pub(crate) responsive_server: Option<String>,
     pub(crate) origin: Origin,
@@ -111,6 +113,15 @@ impl Connection {
              `muster config import` take them"
         );
         Ok(())
+    }
+
+    /// Call it before a password or another lasting secret is read or sent.
+    pub(crate) fn check_way_of_password(&self) -> anyhow::Result<()> {
+        match self.context() {
+            _ if self.allows_plain_passwords => Ok(()),
+            Some(name) => check_way_of_password(&self.server, &format!("muster context set {name} --server")),
+            None => check_way_of_password(&self.server, "--server"),
+        }
     }
 
     /// Returns a client of the servers.
@@ -216,14 +227,15 @@ impl Connection {
     }
 
     pub(crate) fn login_command(&self) -> String {
+        let with_scheme = |server: &String| match server.contains("://") || !self.allows_plain_passwords {
+            true => server.clone(),
+            false => format!("http://{server}"),
+        };
+        let servers = self.server.iter().map(with_scheme).collect::<Vec<_>>().join(",");
         match self.context() {
             Some(name) => format!("muster login USER --context {name}"),
-            None if self.prefix == DEFAULT_PREFIX => format!("muster login USER --server {}", self.server.join(",")),
-            None => format!(
-                "muster login USER --server {} --server-prefix '{}'",
-                self.server.join(","),
-                self.prefix
-            ),
+            None if self.prefix == DEFAULT_PREFIX => format!("muster login USER --server {servers}"),
+            None => format!("muster login USER --server {servers} --server-prefix '{}'", self.prefix),
         }
     }
 
@@ -232,6 +244,8 @@ impl Connection {
         let absolute = |file: &PathBuf| std::path::absolute(file).unwrap_or_else(|_| file.clone());
         Context {
             servers: self.server.clone(),
+            allows_plain_passwords: self.allows_plain_passwords
+                && self.server.iter().any(|it| !it.starts_with("https://")),
             prefix: Some(self.prefix.clone()).filter(|prefix| prefix != DEFAULT_PREFIX),
             ca: self.ca.as_ref().map(absolute),
             client_certificate: self.identity.as_ref().map(|(certificate, _)| absolute(certificate)),

@@ -18,6 +18,9 @@ const FORMAT: u32 = 1;
 pub(crate) struct Context {
     /// Each is `host:port` or `https://host:port`.
     pub(crate) servers: Vec<String>,
+    /// Whether the user has typed `http://` for the servers without TLS.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) allows_plain_passwords: bool,
     pub(crate) prefix: Option<String>,
     pub(crate) ca: Option<PathBuf>,
     pub(crate) client_certificate: Option<PathBuf>,

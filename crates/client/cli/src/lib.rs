@@ -76,6 +76,9 @@ async fn execute(
     client: Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
+    if command.carries_password() {
+        connection.check_way_of_password()?;
+    }
     if matches!(command, Command::Export { .. } | Command::Import { .. }) {
         connection.check_whole_cluster()?;
     }
@@ -97,7 +100,7 @@ async fn execute(
         Command::Version {
             client: only_client, ..
         } => session::version(only_client, &client, output).await,
-        Command::User { command, .. } => accounts::user(command, &client, output).await,
+        Command::User { command, .. } => accounts::user(command, connection, &client, output).await,
         Command::Role { command, .. } => accounts::role(command, &client, output).await,
         Command::Permission { command, .. } => accounts::permission(command, connection, &client, output).await,
         Command::Client { command, .. } => oauth_clients::run(command, &client, output).await,

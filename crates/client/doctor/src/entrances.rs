@@ -39,7 +39,7 @@ pub(crate) async fn collect(connection: &Connection, survey: &Survey, goal: &Goa
     let end = time.end.min(Instant::now() + WAIT);
     let examined = named
         .iter()
-        .map(|(address, client)| examine(address, client, survey, goal, end));
+        .map(|(address, client)| examine(address, connection.uses_tls_at(address), client, survey, goal, end));
     join_all(examined).await.into_iter().flatten().collect()
 }
 
@@ -48,26 +48,27 @@ fn is_on_loopback(address: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
-async fn examine(address: &str, client: &Client, survey: &Survey, goal: &Goal, end: Instant) -> Option<Entrance> {
+async fn examine(
+    address: &str,
+    has_tls: bool,
+    client: &Client,
+    survey: &Survey,
+    goal: &Goal,
+    end: Instant,
+) -> Option<Entrance> {
     let member = survey.nodes.iter().find(|node| node.address == address);
-    let ports = grpc_addresses(address, survey);
+    let grpc_address = grpc_address(address, survey)?;
     let requests = member.map_or(REQUESTS_PER_MEMBER * survey.nodes.len(), |_| 0);
     let samples = match member.is_none() && goal.has(Check::Proxy) {
         true => SAMPLES_PER_MEMBER * survey.nodes.len(),
         false => 0,
     };
-    let (tried, strangers, answered_by) = tokio::join!(
-        join_all(ports.iter().map(|port| try_grpc(port, survey.nodes.len(), end))),
+    let (grpc, strangers, answered_by) = tokio::join!(
+        try_grpc(&grpc_address, has_tls, survey.nodes.len(), end),
         join_all((0..requests).map(|_| reaches_stranger(client, survey, end))),
         // All at once, because those that go to a dead machine hang until the end.
         join_all((0..samples).map(|_| answering_member(client, end)))
     );
-    let tried = ports.into_iter().zip(tried);
-    let (grpc_address, grpc) = tried.min_by_key(|(_, grpc)| match grpc {
-        Grpc::Answers => 0,
-        Grpc::Closes => 1,
-        Grpc::Hangs | Grpc::Unreached(_) => 2,
-    })?;
     // A node or a proxy that has just been stopped closes both ports.
     if !matches!(grpc, Grpc::Answers) && !is_still_ready(address).await {
         return None;
@@ -82,11 +83,9 @@ async fn examine(address: &str, client: &Client, survey: &Survey, goal: &Goal, e
     })
 }
 
-/// A proxy can take HTTPS at any port, and gRPC at that of the members.
-fn grpc_addresses(address: &str, survey: &Survey) -> Vec<String> {
-    let Some((host, port)) = split_port(address) else {
-        return Vec::new();
-    };
+/// Where a client that is given `address` expects gRPC.
+fn grpc_address(address: &str, survey: &Survey) -> Option<String> {
+    let (host, port) = split_port(address)?;
     let told = survey
         .reports()
         .into_iter()
@@ -94,18 +93,14 @@ fn grpc_addresses(address: &str, survey: &Survey) -> Vec<String> {
     let offset = told
         .and_then(|text| text.parse().ok())
         .unwrap_or(i32::from(GRPC_OFFSET));
-    let is_member = survey.nodes.iter().any(|node| node.address == address);
-    let of_members = survey.nodes.first().and_then(|node| split_port(&node.address));
-    // At any other host, that port may belong to another program.
-    let of_members = of_members.filter(|_| !is_member && matches!(port, 80 | 443));
-    let ports = of_members.map(|(_, port)| port).into_iter().chain([port]);
-    let ports = ports.filter_map(|port| u16::try_from(i32::from(port) + offset).ok());
-    ports.map(|port| format!("{host}:{port}")).collect()
+    Some(format!("{host}:{}", u16::try_from(i32::from(port) + offset).ok()?))
 }
 
 /// A proxy can pass a connection to a node that is stopping, so each member gets its chance.
-async fn try_grpc(address: &str, members: usize, end: Instant) -> Grpc {
-    let greetings = [PREFACE.to_vec(), client_hello(address).unwrap_or_default()];
+async fn try_grpc(address: &str, has_tls: bool, members: usize, end: Instant) -> Grpc {
+    let mut greetings = [PREFACE.to_vec(), client_hello(address).unwrap_or_default()];
+    // A node that accepts only TLS would take this command for a client that has not moved.
+    greetings.rotate_left(has_tls.into());
     for greeting in greetings.iter().filter(|it| !it.is_empty()).cycle().take(2 * members) {
         match greet(address, greeting, end).await {
             Grpc::Closes => {}
@@ -187,7 +182,7 @@ mod tests {
                 }
             };
             tokio::select! {
-                grpc = try_grpc(&address, 1, Instant::now() + 30 * WAIT) => {
+                grpc = try_grpc(&address, false, 1, Instant::now() + 30 * WAIT) => {
                     assert_eq!(grpc, if is_expected_to_answer { Grpc::Answers } else { Grpc::Closes });
                 }
                 () = serving => unreachable!("the listener stays open"),

@@ -61,8 +61,13 @@ impl Client {
         self.post_secrets(&path, &[("token", token)]).await.map(drop)
     }
 
-    /// Creates the first administrator. If the server is on another machine, pass the content of the file `bootstrap-token` in its data
-    /// folder as `bootstrap_token`.
+    /// Returns where a server keeps its bootstrap token, unless there is an administrator.
+    pub async fn bootstrap_file(&self) -> Result<Option<String>, Error> {
+        let answer = self.get(&format!("{ACCESS}/bootstrap"), &[]).await?;
+        Ok(answer.json::<crate::answers::Bootstrap>()?.file)
+    }
+
+    /// Creates the first administrator. `bootstrap_token` is the content of the file `bootstrap-token` in the server's data folder.
     ///
     /// To replace the lost password of an administrator, pass the content of the file `recovery-token` instead.
     pub async fn create_first_admin(
@@ -85,9 +90,10 @@ impl Client {
         self.post_secrets(USER, &secrets).await.map(drop)
     }
 
-    /// Sets a new password, which revokes all tokens of the user.
-    pub async fn set_password(&self, user: &str, password: &str) -> Result<(), Error> {
-        let secrets = [("username", user), ("newPassword", password), ("endLogins", "true")];
+    /// Sets a new password, which revokes all tokens of the user. The same password does so only with `always_ends_logins`.
+    pub async fn set_password(&self, user: &str, password: &str, always_ends_logins: bool) -> Result<(), Error> {
+        let ends = always_ends_logins.to_string();
+        let secrets = [("username", user), ("newPassword", password), ("endLogins", &ends)];
         self.send_secrets(Method::PUT, USER, &secrets).await.map(drop)
     }
 

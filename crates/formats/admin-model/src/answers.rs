@@ -598,6 +598,15 @@ impl MemberReport {
     }
 }
 
+/// Where a node keeps the token that creates the first administrator.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct Bootstrap {
+    /// The path on the machine of the node. Null if there is an administrator.
+    pub file: Option<String>,
+}
+
 /// The sender of a request, as a node knows it.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]

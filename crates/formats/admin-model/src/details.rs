@@ -21,10 +21,31 @@ pub struct NodeDetails {
     pub is_out_of_files: bool,
     /// Whether the password in this node's `access.first_admin_password_file` is known to log in as the first administrator.
     pub has_first_password: bool,
+    /// The running clients that use no TLS, although the node offers it. At most 1,000.
+    pub plain_clients: Vec<PlainClient>,
+    /// The addresses that the node keeps refusing because they use no TLS.
+    pub refused_without_tls: Vec<String>,
+    /// The addresses whose TLS handshakes keep failing.
+    pub failed_handshakes: Vec<String>,
     /// The time since the start of the node.
     pub uptime_ms: u64,
     /// The clock of the node, in milliseconds since the epoch.
     pub clock_ms: u64,
+}
+
+/// A client without TLS. One that registers several services is listed once for each.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+#[non_exhaustive]
+pub struct PlainClient {
+    /// Null without a login.
+    pub user: Option<String>,
+    /// Its IP address, as the node or a named proxy sees it.
+    pub address: String,
+    /// Whether its requests use TLS, and its login has not.
+    pub is_only_login: bool,
+    /// A service that it registers.
+    pub service: Option<String>,
 }
 
 /// Whether another member has the same secrets as this node.

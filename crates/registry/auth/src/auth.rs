@@ -313,7 +313,7 @@ impl Auth {
             }
             Credentials::Password { user, password } => {
                 let (user, record) = self.check_password(user, password, source, deadline).await?;
-                Ok(self.caller_of(&user, &record, ""))
+                Ok(self.caller_of(&user, &record, "", false))
             }
         }
     }
@@ -458,12 +458,13 @@ impl Auth {
         self.inner.audit.newest(count, wanted)
     }
 
-    pub(crate) fn caller_of(&self, user: &str, record: &UserRecord, token_id: &str) -> Arc<Caller> {
+    pub(crate) fn caller_of(&self, user: &str, record: &UserRecord, token_id: &str, is_plain: bool) -> Arc<Caller> {
         Arc::new(Caller {
             principal: Principal::Login(Arc::new(Login {
                 user: user.into(),
                 password_set_ms: record.password_set_ms,
                 token_id: token_id.into(),
+                is_plain,
             })),
             permissions: self.permissions_of(&record.roles),
         })
@@ -504,7 +505,10 @@ impl Auth {
                     return Err(Unknown::Refused);
                 }
                 let record = self.user_of(&claims)?;
-                (self.caller_of(&claims.sub, &record, &token_id), claims.exp)
+                (
+                    self.caller_of(&claims.sub, &record, &token_id, claims.plain),
+                    claims.exp,
+                )
             }
             None if token.starts_with(sealed::SESSION.start) => self.provider_session(token)?,
             None => match self.external(token) {

@@ -1,7 +1,7 @@
 //! The clients that this member has seen lately. `running_clients.rs` judges their logins.
 
 use foldhash::quality::RandomState;
-use muster_model::{Login, Principal};
+use muster_model::{ConnectionId, Login, Principal};
 use std::hash::BuildHasher;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -56,6 +56,16 @@ pub enum ClientKind {
 pub trait ConnectedClients: Send + Sync {
     /// Returns those whose last login is wanted.
     fn with_login(&self, is_wanted: &dyn Fn(&Login) -> bool) -> Vec<(Arc<Login>, ClientInfo)>;
+
+    fn without_tls(&self) -> Vec<PlainConnection>;
+}
+
+/// A connection that has no TLS, or whose login had none.
+pub struct PlainConnection {
+    pub id: ConnectionId,
+    pub address: IpAddr,
+    pub login: Option<Arc<Login>>,
+    pub has_tls: bool,
 }
 
 pub(crate) struct RunningClients {

@@ -136,6 +136,8 @@ pub enum AccountError {
     UserNotFound(String),
     #[error("this person logs in as the user '{0}'; give the role to that one")]
     OtherSpelling(String),
+    #[error("the name '{0}' is that of a person of the LDAP directory, who could no longer log in; choose another one")]
+    NameOfPerson(String),
     #[error("role '{0}' not found, give it to a user or client first")]
     RoleNotFound(String),
     #[error("user '{user}' already has the role '{role}'")]
@@ -170,11 +172,8 @@ pub enum AccountError {
     ClientNotFound(String),
     #[error("there is already an administrator")]
     AdminExists,
-    /// The first administrator can be created over loopback, or with the secret in the data folder of the node.
-    #[error(
-        "send the token from the file bootstrap-token in the data folder of this node, or connect to 127.0.0.1 on its machine"
-    )]
-    NotAtTheNode,
+    #[error("send the token from the file bootstrap-token in the data folder of this node")]
+    NoBootstrapToken,
     #[error(transparent)]
     Permission(#[from] PermissionError),
     #[error("the limit of {max} {what} is reached")]
@@ -234,7 +233,7 @@ impl HasKind for AccountError {
     fn kind(&self) -> ErrorKind {
         match self {
             Self::Denied => ErrorKind::AdminOnly,
-            Self::NotAtTheNode => ErrorKind::NoPermission,
+            Self::NoBootstrapToken => ErrorKind::NoPermission,
             Self::BadPassword => ErrorKind::PasswordLength,
             Self::UserExists(_) | Self::ClientExists(_) => ErrorKind::AlreadyExists,
             Self::UserNotFound(_) | Self::RoleNotFound(_) | Self::ClientNotFound(_) => ErrorKind::NotFound,
@@ -245,6 +244,7 @@ impl HasKind for AccountError {
             | Self::BadHash
             | Self::BadKeepTime
             | Self::OtherSpelling(_)
+            | Self::NameOfPerson(_)
             | Self::AdminRole
             | Self::BadClientId
             | Self::BadScope

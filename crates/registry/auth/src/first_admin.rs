@@ -1,14 +1,14 @@
 //! Creates the first administrator, and sets a new password if nobody knows that of an administrator any more.
 //!
-//! Only somebody on the machine of a node can create the first administrator, or somebody who can read the data folder of the node:
-//! it contains a secret in the file `bootstrap-token` as long as there is no administrator.
+//! The first administrator comes from the settings of a node, or from somebody who can read its data folder: that has a secret in the file
+//! `bootstrap-token` as long as there is no administrator.
 //!
 //! Whoever can write to the data folder can replace the password of the administrator at any time: with a secret of their own in the
 //! file `recovery-token`. That folder holds the keys of all tokens, so this gives nobody a new right.
 
 use crate::auth::{Auth, Mode};
 use crate::manage::Request;
-use crate::password::{random, verify};
+use crate::password::{is_quick, random, verify};
 use crate::records::USERS;
 use crate::{AccountError, NAME_BYTES_MAX};
 use muster_model::AuditAction;
@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use ring::hmac;
 use std::fs;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The name of the first administrator, as in Nacos.
@@ -30,7 +30,7 @@ const SECRET_BYTES_MIN: usize = 32;
 
 const _: () = assert!(FIRST_ADMIN.len() <= NAME_BYTES_MAX);
 
-/// The password with which a node creates the first administrator.
+/// The password with which a node creates the first administrator, or the hash of a generated one.
 pub struct FirstPassword {
     text: String,
     /// The administrator's hashes that were last compared, with the result. The console asks every few seconds, and hashing is slow.
@@ -43,10 +43,6 @@ impl FirstPassword {
             text,
             compared: Mutex::default(),
         }
-    }
-
-    pub fn text(&self) -> &str {
-        &self.text
     }
 }
 
@@ -66,10 +62,26 @@ impl Auth {
         Some(is_valid)
     }
 
+    /// Creates the administrator [`FIRST_ADMIN`] from the settings of this node.
+    ///
+    /// # Errors
+    /// [`AccountError`], including [`AccountError::AdminExists`].
+    pub async fn create_configured_admin(&self, request: &Request, first: &FirstPassword) -> Result<(), AccountError> {
+        let created = async {
+            let hash = match is_quick(&first.text) {
+                true => first.text.clone(),
+                false => self.hash(&first.text, request.deadline).await?,
+            };
+            self.store_first_admin(hash, false, request).await
+        };
+        let action = AuditAction::CreateFirstAdministrator;
+        self.recorded(request, action, FIRST_ADMIN.to_owned(), created.await)
+    }
+
     /// Creates the administrator [`FIRST_ADMIN`], if there is no administrator. Returns its password, which is random if none is given.
     ///
-    /// `is_local` says that the request was sent on this machine, and not through a proxy. `secret` is the content of the file
-    /// `bootstrap-token`, or that of `recovery-token`, with which this also replaces the password of an administrator.
+    /// `secret` is the content of the file `bootstrap-token`, or that of `recovery-token`, with which this also replaces the password of
+    /// an administrator.
     ///
     /// # Errors
     /// [`AccountError`], including [`AccountError::NotAtTheNode`] and [`AccountError::AdminExists`].
@@ -77,7 +89,6 @@ impl Auth {
         &self,
         request: &Request,
         password: Option<&str>,
-        is_local: bool,
         secret: Option<&str>,
     ) -> Result<String, AccountError> {
         let bootstrap_file = self.inner.config.bootstrap_file.as_deref();
@@ -87,23 +98,12 @@ impl Auth {
             if self.inner.accounts.has_admin() && !recovers {
                 return Err(AccountError::AdminExists);
             }
-            if !is_local && !recovers && !is_in_file(secret, bootstrap_file).await {
+            if !recovers && !is_in_file(secret, bootstrap_file).await {
                 return Err(AccountError::NotAtTheNode);
             }
             let password = password.map_or_else(|| hex::encode(random::<16>()), str::to_owned);
             let hash = self.hash(&password, request.deadline).await?;
-            let now_ms = self.inner.clock.trusted_ms();
-            let set_ms = if recovers {
-                now_ms
-            } else {
-                self.before_tokens_of_nacos()
-            };
-            let accounts = &self.inner.accounts;
-            accounts
-                .set_first_admin(FIRST_ADMIN, hash, recovers, set_ms, request.deadline)
-                .await?;
-            // So that all members have the key before the first token is used.
-            self.inner.keyring.ensure(now_ms, request.deadline).await?;
+            self.store_first_admin(hash, recovers, request).await?;
             Ok(password)
         };
         let action = if recovers {
@@ -112,6 +112,29 @@ impl Auth {
             AuditAction::CreateFirstAdministrator
         };
         self.recorded(request, action, FIRST_ADMIN.to_owned(), created.await)
+    }
+
+    async fn store_first_admin(&self, hash: String, recovers: bool, request: &Request) -> Result<(), AccountError> {
+        let (accounts, now_ms) = (&self.inner.accounts, self.inner.clock.trusted_ms());
+        let set_ms = if recovers {
+            now_ms
+        } else {
+            self.before_tokens_of_nacos()
+        };
+        accounts
+            .set_first_admin(FIRST_ADMIN, hash, recovers, set_ms, request.deadline)
+            .await?;
+        // So that all members have the key before the first token is used.
+        self.inner.keyring.ensure(now_ms, request.deadline).await.map(drop)
+    }
+
+    /// Returns the file with the bootstrap token, as long as there is no administrator.
+    pub async fn bootstrap_file(&self) -> Option<PathBuf> {
+        let file = self.inner.config.bootstrap_file.as_ref();
+        let file = file.filter(|_| !self.inner.accounts.has_admin())?;
+        // A node answers a moment before it offers the token.
+        self.update_bootstrap_file(true).await;
+        std::path::absolute(file).ok()
     }
 
     /// Whether anybody has an account. If not, the first administrator must be created.
@@ -130,7 +153,7 @@ impl Auth {
         {
             tracing::warn!(
                 file = %file.display(),
-                "nobody can log in, because there is no administrator: run `muster user first-admin --bootstrap-token FILE`"
+                "nobody can log in, because there is no administrator: run `muster user first-admin` on this machine"
             );
         }
         while !self.inner.accounts.has_admin() {
@@ -169,6 +192,8 @@ async fn is_in_file(sent: Option<&str>, file: Option<&Path>) -> bool {
 }
 
 fn update(path: &Path, is_needed: bool) -> io::Result<()> {
+    static WRITING: Mutex<()> = Mutex::new(());
+    let _alone = WRITING.lock();
     if !is_needed {
         return match fs::remove_file(path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),

@@ -7,7 +7,7 @@
 use crate::accounts::{ROLES_PER_USER_MAX, check_room};
 use crate::auth::Auth;
 use crate::ldap::Ldap;
-use crate::people::{NO_PASSWORD, is_own_hash, user_of};
+use crate::people::{NO_PASSWORD, is_own_hash, person_of, user_of};
 use crate::records::{DirectoryRecord, PasswordRecord, USERS, UserRecord, password_key, user_key};
 use crate::users::USERS_MAX;
 use crate::{AccountError, AuditEvent, Outcome, metrics, table};
@@ -59,6 +59,24 @@ impl Auth {
         entered
             .map(|(name, _)| user_of(&name))
             .find(|other| fold(other) == fold(user))
+    }
+
+    /// Refuses a name for a local user that would lock out a person of the directory. While the directory does not answer, only those who
+    /// have logged in are known, so that an administrator can still create an account for that emergency.
+    pub(crate) async fn check_not_of_person(&self, name: &str, deadline: Instant) -> Result<(), AccountError> {
+        let Some(ldap) = self.inner.ldap.as_ref().filter(|_| !self.has_user(name)) else {
+            return Ok(());
+        };
+        let search = Box::pin(async { ldap.connect().await?.find(name).await });
+        let deadline = deadline.min(self.inner.clock.now() + WRITE_WITHIN);
+        let is_person = match timeout_at(deadline.into(), search).await {
+            Ok(Ok(entry)) => entry.is_some(),
+            Ok(Err(_)) | Err(_) => self.other_spelling(&user_of(name)).is_some(),
+        };
+        match is_person || person_of(name).is_some() {
+            true => Err(AccountError::NameOfPerson(name.to_owned())),
+            false => Ok(()),
+        }
     }
 
     /// Tries the servers of the directory now. Returns each URL with the reason why it cannot serve logins, if there is one.

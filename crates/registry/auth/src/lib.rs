@@ -89,7 +89,7 @@ pub use accounts::{Grant, ImportedUser, User};
 pub use audit::{AuditEntry, AuditEvent, Outcome};
 pub use auth::{Auth, Config, Credentials, Mode};
 pub use authorizations::Authorization;
-pub use client_table::{ClientInfo, ClientKind, ConnectedClients, HttpRequest};
+pub use client_table::{ClientInfo, ClientKind, ConnectedClients, HttpRequest, PlainConnection};
 pub use clients::{ChosenSecret, OAuthClient, OAuthClientEdit};
 pub use error::{AccountError, LoginError, OAuthError, ProviderError, TokenFault};
 pub use first_admin::{FIRST_ADMIN, FirstPassword};

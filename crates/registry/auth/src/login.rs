@@ -48,10 +48,22 @@ impl Auth {
         source: IpAddr,
         deadline: Instant,
     ) -> Result<Session, LoginError> {
+        self.login_marked(user, password, source, deadline, false).await
+    }
+
+    /// As [`Auth::login`]. With `is_plain`, the token tells each member that its password has come without TLS.
+    pub async fn login_marked(
+        &self,
+        user: &str,
+        password: &str,
+        source: IpAddr,
+        deadline: Instant,
+        is_plain: bool,
+    ) -> Result<Session, LoginError> {
         if self.mode() == Mode::Open && !self.has_directory() && self.inner.accounts.user(user).is_none() {
             return Ok(self.without_token(user));
         }
-        match self.try_login(user, password, source, deadline).await {
+        match self.try_login(user, password, source, deadline, is_plain).await {
             Err(error) if self.mode() == Mode::Enforced => {
                 self.record_login(Some(user), source, Outcome::Refused, &error);
                 Err(error)
@@ -79,6 +91,7 @@ impl Auth {
         password: &str,
         source: IpAddr,
         deadline: Instant,
+        is_plain: bool,
     ) -> Result<Session, LoginError> {
         let (user, record) = self.check_password(user, password, source, deadline).await?;
         let inner = &self.inner;
@@ -99,6 +112,7 @@ impl Auth {
                 exp: now_ms / 1_000 + ttl.as_secs(),
                 password_set_ms: Some(record.password_set_ms),
                 jti: hex::encode(random::<8>()),
+                plain: is_plain,
             }),
             ttl,
             is_admin: is_admin(&record.roles),

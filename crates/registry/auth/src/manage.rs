@@ -93,6 +93,7 @@ impl Auth {
     pub async fn create_user(&self, request: &Request, name: &str, password: &str) -> Result<(), AccountError> {
         let created = async {
             request.by_admin()?;
+            self.check_not_of_person(name, request.deadline).await?;
             let hash = self.hash_for(name, password, request.deadline).await?;
             let now_ms = self.inner.clock.trusted_ms();
             self.inner
@@ -118,6 +119,7 @@ impl Auth {
             request.by_admin()?;
             let (accounts, deadline) = (&self.inner.accounts, request.deadline);
             if is_new {
+                self.check_not_of_person(name, deadline).await?;
                 let hash = self.hash_for(name, password, deadline).await?;
                 let now_ms = self.inner.clock.trusted_ms();
                 accounts.create_user(name, hash, roles, now_ms, deadline).await?;
@@ -410,7 +412,9 @@ impl Auth {
             outcome: match &outcome {
                 Ok(_) => Outcome::Done,
                 // Equal refusals are one event. Anybody can ask for the first administrator again and again.
-                Err(AccountError::Denied | AccountError::NotAtTheNode | AccountError::AdminExists) => Outcome::Refused,
+                Err(AccountError::Denied | AccountError::NoBootstrapToken | AccountError::AdminExists) => {
+                    Outcome::Refused
+                }
                 Err(_) => Outcome::Failed,
             },
         });

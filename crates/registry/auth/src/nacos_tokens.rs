@@ -86,6 +86,7 @@ impl Auth {
             user: claims.sub.as_str().into(),
             password_set_ms: user.password_set_ms,
             token_id: UNSAFE_TOKEN_ID.into(),
+            is_plain: false,
         };
         Some(Caller {
             permissions: self.permissions_by_unsafe_key(&login)?,

@@ -10,6 +10,7 @@ use crate::records::{BCRYPT_COST_MAX, PASSWORD_BYTES_MAX};
 use argon2::password_hash::PasswordHasher;
 use argon2::{Argon2, Params, PasswordVerifier};
 use bcrypt::HashParts;
+use muster_model::QUICK_HASH;
 use ring::digest;
 use ring::rand::{SecureRandom, SystemRandom};
 use std::collections::HashSet;
@@ -26,8 +27,6 @@ const GENERATED: &str = "muster_";
 const GENERATED_DIGITS: usize = 32;
 /// Random digits almost always contain at least this many different ones. Typed digits often contain fewer.
 const DIFFERENT_DIGITS_MIN: usize = 8;
-/// How a quick hash starts.
-const QUICK: &str = "$sha256$";
 
 /// What the password of an unknown user is compared with, so that the answer takes as long as for a known one.
 static OF_NOBODY: LazyLock<String> = LazyLock::new(|| hash(&hex::encode(random::<16>())));
@@ -77,12 +76,12 @@ pub(crate) fn sha256(text: &str) -> String {
 }
 
 fn quick_hash(password: &str) -> String {
-    format!("{QUICK}{}", sha256(password))
+    format!("{QUICK_HASH}{}", sha256(password))
 }
 
 /// Whether [`verify`] checks this hash within microseconds.
 pub(crate) fn is_quick(hash: &str) -> bool {
-    hash.starts_with(QUICK)
+    hash.starts_with(QUICK_HASH)
 }
 
 /// Returns a new hash. Unless the password was generated, this takes some milliseconds of CPU time and 12 MiB of memory.

@@ -12,6 +12,7 @@ use crate::people::is_own_hash;
 use crate::records::{KeptPasswordRecord, PasswordRecord, UserRecord, password_key};
 use crate::table::Draft;
 use crate::{AccountError, password};
+use muster_model::NACOS_DEFAULT_PASSWORD;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -65,7 +66,12 @@ pub(crate) fn find(sent: &str, valid: &[ValidPassword]) -> Option<u64> {
     if valid.is_empty() {
         password::verify(sent, None);
     }
-    let same = valid.iter().find(|held| password::verify(sent, Some(&held.hash)));
+    // Everybody knows that password. It logs in only where somebody has chosen it in this cluster.
+    // bcrypt repeats a password with NUL between the copies.
+    let is_default = sent.split('\0').next() == Some(NACOS_DEFAULT_PASSWORD);
+    let is_inherited_default = |held: &ValidPassword| is_default && password::is_bcrypt(&held.hash);
+    let is_same = |held: &&ValidPassword| password::verify(sent, Some(&held.hash)) && !is_inherited_default(held);
+    let same = valid.iter().find(is_same);
     same.map(|held| held.set_ms)
 }
 

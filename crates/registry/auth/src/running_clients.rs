@@ -4,7 +4,7 @@
 //! Each use of a login counts, at any API and through any token, because the end of the login would refuse it.
 
 use crate::auth::Auth;
-use crate::client_table::{ClientInfo, ClientKind, ConnectedClients, HttpRequest};
+use crate::client_table::{ClientInfo, ClientKind, ConnectedClients, HttpRequest, PlainConnection};
 use crate::oauth::bearer;
 use crate::{AccessClaims, Credentials, Mode, logouts, metrics};
 use muster_model::{Login, Principal};
@@ -46,6 +46,11 @@ impl Auth {
         let _ = self.inner.running.connected.set(connected);
     }
 
+    pub fn connections_without_tls(&self) -> Vec<PlainConnection> {
+        let connected = self.inner.running.connected.get().and_then(Weak::upgrade);
+        connected.map(|all| all.without_tls()).unwrap_or_default()
+    }
+
     /// Notes that the sender of an HTTP request is a running client.
     pub fn note_client(&self, sender: &Principal, request: HttpRequest<'_>) {
         self.inner.running.note(sender, request, false);
@@ -83,6 +88,7 @@ impl Auth {
                     token_id: logouts::token_id(&claims.sub, token).into(),
                     // A token of Nacos does not say.
                     password_set_ms: claims.password_set_ms?,
+                    is_plain: claims.plain,
                     user: claims.sub.into(),
                 }
             }
@@ -90,6 +96,7 @@ impl Auth {
                 password_set_ms: *self.inner.passwords.pin().get(&self.proof(user, password))?,
                 user: user.into(),
                 token_id: "".into(),
+                is_plain: false,
             },
         };
         (self.state_of(&login) == LoginState::Ended).then(|| Arc::new(login))

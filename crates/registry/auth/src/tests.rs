@@ -65,7 +65,7 @@ impl Member {
         let request = member.request(Caller::anonymous());
         member
             .auth
-            .create_first_admin(&request, Some("top"), true, None)
+            .create_configured_admin(&request, &crate::FirstPassword::new("top".to_owned()))
             .await
             .unwrap();
         member
@@ -392,6 +392,7 @@ async fn a_token_of_nacos_from_before_the_import_works_until_the_password_change
             exp: member.clock.wall_ms() / 1_000 + 600,
             password_set_ms: None,
             jti: String::new(),
+            plain: false,
         });
         assert!(member.identify(&token).await.is_ok(), "{user}");
         member.auth.set_password(&admin, user, "another").await.unwrap();
@@ -535,10 +536,19 @@ async fn a_known_password_passes_the_limit_beside_an_old_one_but_cannot_be_guess
     assert!(!member.token("ann", "pw").await.is_empty(), "at another address");
 }
 
+#[test]
+fn an_imported_default_password_logs_in_under_no_spelling() {
+    let hash = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu".to_owned();
+    let valid = [crate::rotation::ValidPassword { set_ms: 1, hash }];
+    for sent in ["nacos", "nacos\0nacos"] {
+        assert_eq!(crate::rotation::find(sent, &valid), None, "{sent:?}");
+    }
+}
+
 #[tokio::test]
 async fn an_imported_password_works_and_gets_a_new_hash() {
     let member = Member::with_admin(Config::default()).await;
-    let old = "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu";
+    let old = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyoeW";
     let imported = |name: &str, roles: &[&str]| ImportedUser {
         name: name.to_owned(),
         password_hash: old.to_owned(),
@@ -547,7 +557,7 @@ async fn an_imported_password_works_and_gets_a_new_hash() {
     let users = [imported("ann", &["dev"]), imported(FIRST_ADMIN, &[])];
     let existing = member.auth.import_users(&member.admin(), &users).await.unwrap();
     assert_eq!(existing, [FIRST_ADMIN]);
-    let token = member.token("ann", "nacos").await;
+    let token = member.token("ann", "U*U").await;
     let hash = || member.auth.inner.accounts.password_hash("ann").unwrap();
     let rehashed = async {
         while hash() == old {
@@ -560,7 +570,7 @@ async fn an_imported_password_works_and_gets_a_new_hash() {
         member.identify(&token).await.is_ok(),
         "the same password keeps its tokens"
     );
-    assert_eq!(member.login_error(FIRST_ADMIN, "nacos").await, LoginError::Refused);
+    assert_eq!(member.login_error(FIRST_ADMIN, "U*U").await, LoginError::Refused);
 }
 
 #[tokio::test]
@@ -595,27 +605,21 @@ async fn the_first_administrator_is_created_once_and_only_at_the_node() {
     let token = std::fs::read_to_string(&path).unwrap();
 
     let request = member.request(Caller::anonymous());
-    let create = |token| member.auth.create_first_admin(&request, None, false, token);
+    let create = |token| member.auth.create_first_admin(&request, None, token);
     for wrong in [None, Some(""), Some("wrong")] {
-        assert_eq!(create(wrong).await, Err(AccountError::NotAtTheNode));
+        assert_eq!(create(wrong).await, Err(AccountError::NoBootstrapToken));
     }
     let (one, two) = tokio::join!(create(Some(&token)), create(Some(&token)));
     let (created, refused) = if one.is_ok() { (one, two) } else { (two, one) };
     assert!(
-        matches!(refused, Err(AccountError::AdminExists | AccountError::NotAtTheNode)),
+        matches!(refused, Err(AccountError::AdminExists | AccountError::NoBootstrapToken)),
         "{refused:?}"
     );
     offering.await;
     assert!(!path.exists());
     let login = member.token(FIRST_ADMIN, &created.unwrap()).await;
     assert!(member.identify(&login).await.unwrap().permissions.is_admin());
-    for is_local in [true, false] {
-        let again = member
-            .auth
-            .create_first_admin(&request, Some("x"), is_local, None)
-            .await;
-        assert_eq!(again, Err(AccountError::AdminExists));
-    }
+    assert_eq!(create(None).await, Err(AccountError::AdminExists));
     let refused = member.auth.audit(100, |entry| entry.event.outcome != Outcome::Done);
     assert_eq!(refused.len(), 1, "{refused:?}");
 }
@@ -630,7 +634,7 @@ async fn a_secret_in_the_data_folder_replaces_a_lost_password() {
     .await;
     member.user("ann").await;
     let request = member.request(Caller::anonymous());
-    let recover = |secret| member.auth.create_first_admin(&request, Some("new"), true, secret);
+    let recover = |secret| member.auth.create_first_admin(&request, Some("new"), secret);
     let secret = "5".repeat(64);
     assert_eq!(recover(Some(&secret)).await, Err(AccountError::AdminExists));
     for (held, sent) in [("", ""), ("short", "short"), (&secret, "wrong")] {
@@ -995,6 +999,7 @@ async fn a_token_that_an_earlier_release_has_issued_for_an_ldap_row_ends() {
         exp: u64::from(u32::MAX),
         password_set_ms: Some(1),
         jti: "1".to_owned(),
+        plain: false,
     });
     let mut changes = member.auth.changes();
     let ended = async {

@@ -22,6 +22,9 @@ pub(crate) struct Claims {
     /// Random, so that two logins in the same second can be ended separately. Empty in tokens of Nacos.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) jti: String,
+    /// The password has come without TLS, although the node offers it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) plain: bool,
 }
 
 /// A key with its algorithm.
@@ -78,6 +81,7 @@ mod tests {
             exp: 1_700_000_000,
             password_set_ms: Some(7),
             jti: "1f".to_owned(),
+            plain: false,
         }
     }
 

@@ -67,6 +67,15 @@ fn clipped(text: &str) -> String {
     }
 }
 
+/// A secret that somebody has removed from the metadata must not stay readable here.
+fn shown(key: &str, value: &str) -> String {
+    let line = format!("{key}={value}");
+    match muster_config_files::mask(&line) == line {
+        true => clipped(value),
+        false => "******".to_owned(),
+    }
+}
+
 impl ChangedValue {
     fn all(replaced: &Replaced) -> Vec<Self> {
         let (before, after) = replaced.weight;
@@ -81,8 +90,8 @@ impl ChangedValue {
         let keys = removed.chain(after.iter().map(|(key, _)| key));
         let changed = keys.filter(|key| old.get(key) != new.get(key)).map(|key| Self {
             key: Some(clipped(key)),
-            before: old.get(key).map(|value| clipped(value)),
-            after: new.get(key).map(|value| clipped(value)),
+            before: old.get(key).map(|value| shown(key, value)),
+            after: new.get(key).map(|value| shown(key, value)),
         });
         weight.into_iter().chain(changed).take(VALUES_MAX).collect()
     }

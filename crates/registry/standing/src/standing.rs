@@ -5,7 +5,7 @@
 //! 1. **A node that knows that its data is old gives none of it to clients.** A majority exists, so they have a better node.
 //! 2. **A node that only lacks a majority goes on serving.** It may be the last one that runs.
 
-use crate::facts::{Facts, Progress};
+use crate::facts::{Defect, Facts, Progress};
 use muster_membership::Contact;
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub enum Standing {
     Behind,
     /// The node knows of a majority that it cannot reach, as over a link that works in one direction.
     BehindAndCutOff,
-    /// The node has a [`Defect`](crate::Defect), such as a wrong clock. Operators can still use the admin API and the console.
+    /// The node has a [`Defect`], such as a wrong clock. Operators can still use the admin API and the console.
     Unfit,
     UnfitAndBehind,
     /// The node shuts down. It answers, because some clients do not know that yet.
@@ -51,7 +51,9 @@ impl Standing {
     /// The first line that fits decides. The standings that refuse requests come first, so that a shutdown opens nothing.
     pub fn of(facts: &Facts) -> Self {
         let is_unfit = !facts.defects.is_empty();
-        let is_behind = matches!(facts.progress, Progress::Behind | Progress::Returning);
+        // A removed node gets no more writes, so it cannot know who is still a user.
+        let is_removed = facts.defects.contains(&Defect::Removed);
+        let is_behind = is_removed || matches!(facts.progress, Progress::Behind | Progress::Returning);
         match facts.contact {
             _ if !facts.has_started => Self::Starting,
             _ if is_unfit && is_behind => Self::UnfitAndBehind,

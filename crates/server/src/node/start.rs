@@ -316,7 +316,7 @@ impl Node {
         let (password, clock) = (self.reported_settings.first_password.clone(), self.clock.clone());
         let offering = async move {
             if let Some(password) = password {
-                first_admin::create(&auth, password.text(), &clock).await;
+                first_admin::create(&auth, &password, &clock).await;
             }
             auth.offer_bootstrap_token().await;
         };

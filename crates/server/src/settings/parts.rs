@@ -317,6 +317,7 @@ impl Settings {
     ) -> muster_http::Config {
         muster_http::Config {
             access: self.access_mode(),
+            is_only_local: self.access.mode.is_none() && !self.is_reachable(),
             listen: self.listen,
             also_listen: self.eureka.listen,
             prefix: self.http.prefix.clone(),

@@ -50,9 +50,8 @@ fn start(mode: &str) -> Process {
 
 #[test]
 fn a_node_that_enforces_permissions_logs_how_to_create_the_first_administrator() {
-    start("enforced").line(
-        "nobody can log in, because there is no administrator: run `muster user first-admin --bootstrap-token FILE`",
-    );
+    start("enforced")
+        .line("nobody can log in, because there is no administrator: run `muster user first-admin` on this machine");
 }
 
 #[test]
@@ -335,11 +334,11 @@ fn an_import_names_each_row_and_enables_no_disabled_user() {
     let users = format!("username,password\nLDAP_alice,{HASH}\ncarol,{HASH}");
     let (code, said) = admin.runs_with("access import -", &users);
     assert!(
-        code == Some(0) && said.contains("ldap.url: LDAP_alice") && said.contains("change it: carol"),
+        code == Some(0) && said.contains("ldap.url: LDAP_alice") && said.contains("`muster user password`: carol"),
         "{said}"
     );
     assert_eq!(admin.runs_with("login LDAP_alice", "nacos").0, Some(1));
-    assert_eq!(admin.runs_with("login carol", "nacos").0, Some(0));
+    assert_eq!(admin.runs_with("login carol", "nacos").0, Some(1));
 }
 
 #[test]

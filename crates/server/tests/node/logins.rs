@@ -92,7 +92,7 @@ fn a_script_that_sets_a_password_ends_the_logins_and_is_told_how_many_clients_th
     admin.runs("login nacos");
     let token = log_in(&node, "secret").unwrap();
     assert!(is_served(&node, "10.0.0.7", &token));
-    let (code, said) = admin.runs("user password shop --output json");
+    let (code, said) = admin.runs_with("user password shop --output json", "other");
     assert!(
         said.contains(r#""running_clients": 1"#) && said.contains(r#""ok": true"#),
         "{said}"

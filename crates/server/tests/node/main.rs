@@ -27,6 +27,7 @@ mod papers;
 mod process;
 mod releases;
 mod reload;
+mod secrets;
 mod settings;
 mod sidecars;
 mod snapshots;

@@ -206,7 +206,7 @@ fn an_incomplete_opt_in_is_refused_by_name() {
 
 #[test]
 fn a_single_node_takes_the_address_for_hellos_from_the_request_unless_a_proxy_has_sent_it() {
-    let node = Process::start(&[]);
+    let node = Process::start(&["--set=access.mode=open".to_owned()]);
     let named = |headers: &str| {
         let mut stream = TcpStream::connect(&node.http).unwrap();
         let path = "/nacos/v1/ns/instance/list?serviceName=orders&udpPort=9&udpId=a";

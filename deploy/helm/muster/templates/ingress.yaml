@@ -4,6 +4,9 @@
 {{- /* For ingress-nginx: a long poll waits for up to 60 s, and the nodes limit the size of uploads. */}}
 {{- $annotations := dict "nginx.ingress.kubernetes.io/proxy-read-timeout" "600" "nginx.ingress.kubernetes.io/proxy-body-size" "0" }}
 {{- $_ := set $annotations "nginx.ingress.kubernetes.io/proxy-connect-timeout" "1" }}
+{{- /* Nacos's clients put passwords and tokens into their URLs, which the access log would show. */}}
+{{- $_ := set $annotations "nginx.ingress.kubernetes.io/enable-access-log" "false" }}
+{{- $_ := set $annotations "traefik.ingress.kubernetes.io/router.observability.accesslogs" "false" }}
 {{- if and .Values.tlsSecret (ne (get .Values.settings "MUSTER_TLS__HTTP" | toString | lower) "off") }}
   {{- $_ := set $annotations "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS" }}
 {{- end }}

@@ -18,6 +18,10 @@
 {{- if .Values.tlsSecret }}
   {{- $_ := set $settings "MUSTER_TLS__CERTIFICATE" "/etc/muster/tls/tls.crt" }}
   {{- $_ := set $settings "MUSTER_TLS__KEY" "/etc/muster/tls/tls.key" }}
+  {{- if .Values.plaintextToo }}
+    {{- $_ := set $settings "MUSTER_TLS__HTTP_PLAINTEXT_TOO" "true" }}
+    {{- $_ := set $settings "MUSTER_TLS__GRPC_PLAINTEXT_TOO" "true" }}
+  {{- end }}
 {{- end }}
 {{- if .Values.storageKeySecret }}
   {{- $_ := set $settings "MUSTER_STORAGE__KEY_FILE" "/etc/muster/storage/storage.key" }}

@@ -1,14 +1,17 @@
 //! Logins, users, roles and permissions, as consoles and scripts manage them.
 
 use super::pages::{OWN, get, post, signed_in};
-use super::rig::{Answer, Rig};
+use super::rig::Rig;
 use serde_json::{Value, json};
 
 /// A server whose administrator has the password `top`, and the token of the administrator.
 async fn with_admin() -> (Rig, String) {
     let rig = Rig::enforced().await;
-    let created = rig.form("POST", "/v3/auth/user/admin", "password=top").await;
-    assert_eq!(created.json()["data"], json!({"username": "nacos", "password": "top"}));
+    let first = format!(
+        "/v3/auth/user?username=nacos&newPassword=top&accessToken={}",
+        rig.admin_token().await
+    );
+    assert_eq!(rig.call("PUT", &first).await.status, 200);
     let token = login(&rig, "nacos", "top").await;
     (rig, token)
 }
@@ -206,31 +209,11 @@ async fn the_first_administrator_is_created_once() {
 }
 
 #[tokio::test]
-async fn a_web_page_or_a_proxy_cannot_create_the_first_administrator() {
-    let rig = Rig::enforced().await;
-    for headers in [
-        "Host: localhost:8848\r\nOrigin: http://evil.example",
-        "Host: localhost:8848\r\nOrigin: null",
-        "Host: evil.example:8848",
-        "Host: localhost.evil.example",
-        "Host: localhost:8848\r\nX-Forwarded-For: 127.0.0.1",
-        "Host: localhost:8848\r\nForwarded: for=10.0.0.1",
-    ] {
-        let request = format!("POST /nacos/v3/auth/user/admin HTTP/1.1\r\n{headers}\r\nContent-Length: 0\r\n\r\n");
-        let answer: Answer = rig.raw(request.as_bytes()).await;
-        assert_eq!(answer.status, 403, "{headers}: {}", answer.body);
-    }
-    let of_nginx = b"POST /nacos/v3/auth/user/admin HTTP/1.0\r\nHost: 127.0.0.1:8848\r\nContent-Length: 0\r\n\r\n";
-    assert_eq!(rig.raw(of_nginx).await.status, 403);
-    assert_eq!(rig.call("POST", "/v3/auth/user/admin").await.status, 200);
-}
-
-#[tokio::test]
 async fn users_of_nacos_are_imported_with_their_passwords() {
     let (rig, token) = with_admin().await;
     let users = json!([{
         "username": "ann",
-        "password_hash": "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu",
+        "password_hash": "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyoeW",
         "roles": ["dev"],
     }]);
     let path = "/v3/admin/muster/access/users";
@@ -241,7 +224,7 @@ async fn users_of_nacos_are_imported_with_their_passwords() {
         rig.call_by(&token, "POST", path, &body).await.json(),
         json!({"created": 0, "existing": ["ann"]})
     );
-    login(&rig, "ann", "nacos").await;
+    login(&rig, "ann", "U*U").await;
     assert_eq!(rig.call_by(&token, "POST", path, "users=[{}]").await.status, 400);
 }
 

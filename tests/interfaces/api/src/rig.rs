@@ -342,6 +342,7 @@ impl Rig {
         let mut config = Config {
             access: muster_auth::Mode::Open,
             listen: "127.0.0.1:0".parse().unwrap(),
+            is_only_local: false,
             also_listen: None,
             prefix: "/nacos".to_owned(),
             body_bytes_max: BODY_BYTES_MAX,
@@ -391,8 +392,8 @@ impl Rig {
                 source,
                 deadline,
             };
-            let created = self.auth.create_first_admin(&request, Some("secret"), true, None);
-            created.await.unwrap();
+            let password = muster_auth::FirstPassword::new("secret".to_owned());
+            self.auth.create_configured_admin(&request, &password).await.unwrap();
             let login = self.auth.login(FIRST_ADMIN, "secret", source, deadline).await;
             login.map(|session| session.token).unwrap()
         };

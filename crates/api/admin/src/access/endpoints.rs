@@ -3,11 +3,15 @@
 use super::{accounts, clients, session};
 use crate::state::Admin;
 use muster_http::accounts::HASHING;
-use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Endpoint};
+use muster_http::endpoint::{ADMIN_READ, ADMIN_WRITE, AUTHENTICATED, Endpoint, PUBLIC};
 use muster_http::routes::Routes;
 
 pub(crate) fn routes() -> Routes<Admin> {
     Routes::new()
+        .route(
+            Endpoint::get("/v3/admin/muster/access/bootstrap", PUBLIC, session::bootstrap)
+                .named("admin_bootstrap", "Says where the token for the first administrator is"),
+        )
         .route(
             Endpoint::get("/v3/admin/muster/access/identity", AUTHENTICATED, session::identity)
                 .named("admin_identity", "Says who the caller is")

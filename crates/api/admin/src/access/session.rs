@@ -3,7 +3,7 @@
 use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
-use muster_admin_model::answers::Identity;
+use muster_admin_model::answers::{Bootstrap, Identity};
 use muster_admin_model::envelopes::{DONE, Done};
 use muster_auth::Mode;
 use muster_http::extract::{Caller, Params};
@@ -12,6 +12,12 @@ use muster_model::AuditAction;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::sync::Arc;
+
+pub(super) async fn bootstrap(State(admin): State<Arc<Admin>>) -> Result<Json<Bootstrap>, Failure> {
+    let mut bootstrap = Bootstrap::default();
+    bootstrap.file = admin.auth.bootstrap_file().await.map(|file| file.display().to_string());
+    Ok(Json(bootstrap))
+}
 
 /// Goes by the token, also where the mode of access control lets everybody in.
 pub(super) async fn identity(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<Identity>, Failure> {

@@ -84,7 +84,7 @@ async fn accept(listener: TcpListener, config: GrpcConfig, shared: Arc<Shared>, 
         tasks.spawn_until_shutdown("span connection", TaskKind::Contained, async move {
             tokio::select! {
                 () = client.open.replaced() => {}
-                served = serve(stream, tls, client.clone(), stop) => if let Err(error) = served {
+                served = serve(stream, peer.ip(), tls, client.clone(), stop) => if let Err(error) = served {
                     tracing::debug!(%peer, %error, "connection failed");
                 }
             }
@@ -92,9 +92,15 @@ async fn accept(listener: TcpListener, config: GrpcConfig, shared: Arc<Shared>, 
     }
 }
 
-async fn serve(stream: TcpStream, tls: Option<Tls>, client: Arc<Client>, stop: Shutdown) -> io::Result<()> {
+async fn serve(
+    stream: TcpStream,
+    peer: std::net::IpAddr,
+    tls: Option<Tls>,
+    client: Arc<Client>,
+    stop: Shutdown,
+) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let stream = tls::accept(tls.as_ref(), stream).await?;
+    let stream = tls::accept(tls.as_ref(), stream, peer).await?;
     let responding = service_fn(move |request| {
         let client = client.clone();
         async move { Ok::<_, Infallible>(respond(client, request).await) }

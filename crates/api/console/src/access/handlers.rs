@@ -188,7 +188,7 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
         kind,
         is_new: name.is_empty(),
         name: name.to_owned(),
-        roles: String::new(),
+        roles: Vec::new(),
         permissions: String::new(),
         scopes: String::new(),
         audiences: String::new(),
@@ -200,7 +200,7 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
     match kind {
         AccountKind::User => {
             if let Some(found) = auth.users(visitor)?.into_iter().find(|user| user.name == name) {
-                question.roles = found.roles.join(", ");
+                question.roles = found.roles;
             }
         }
         AccountKind::Role => {
@@ -209,7 +209,8 @@ fn present(call: &Visit, visitor: &Request, kind: AccountKind, name: &str) -> Re
         }
         AccountKind::Client => {
             if let Some(found) = auth.clients(visitor)?.iter().find(|client| client.id == name) {
-                [question.roles, question.scopes, question.audiences] = client_lists(found);
+                question.roles.clone_from(&found.roles);
+                [_, question.scopes, question.audiences] = client_lists(found);
             }
         }
     }
@@ -243,8 +244,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     } else {
         let saved = match kind {
             AccountKind::User => {
-                let kept = hit.filter(|_| choice == Some(LoginsChoice::Keep));
-                let saved = save_user(&call, &visitor, name, is_new, password, kept).await;
+                let saved = save_user(&call, &visitor, name, is_new, password, choice).await;
                 saved.map(|()| generated.clone())
             }
             AccountKind::Role => save_role(&call, &visitor, name, is_new).await.map(|()| None),
@@ -260,7 +260,7 @@ pub(super) async fn save(call: Visit) -> Result<Reply, Failure> {
     let typed = |name| form.verbatim(name).unwrap_or_default().to_owned();
     let question = AccountQuestion {
         is_new,
-        roles: parts(form, "roles", ',').join(", "),
+        roles: chosen_roles(form),
         permissions: permissions::typed(form),
         scopes: typed("scopes"),
         audiences: typed("audiences"),
@@ -281,20 +281,36 @@ fn parts(form: &Form<'_>, name: &str, by: char) -> Vec<String> {
     wanted.map(str::to_owned).collect()
 }
 
-/// `kept` has the logins that a new password shall not end.
+/// The ticked roles, whose names can have commas, and the typed ones.
+fn chosen_roles(form: &Form<'_>) -> Vec<String> {
+    let mut roles: Vec<_> = form
+        .all("role")
+        .map(str::to_owned)
+        .chain(parts(form, "roles", ','))
+        .collect();
+    let mut seen = HashSet::new();
+    roles.retain(|role| seen.insert(role.clone()));
+    roles
+}
+
 async fn save_user(
     call: &Visit,
     visitor: &Request,
     name: &str,
     is_new: bool,
     password: &str,
-    kept: Option<&Logins>,
+    choice: Option<LoginsChoice>,
 ) -> Result<(), Failure> {
-    if is_new && password.is_empty() {
+    // Running clients would log in again with the old password.
+    if password.is_empty() && (is_new || choice == Some(LoginsChoice::End)) {
         return Err(Refusal::Required("password").into());
     }
-    let old_logins = kept.map_or(OldLogins::End, |_| OldLogins::Keep(KEEP_DEFAULT));
-    let roles = parts(&call.form, "roles", ',');
+    let old_logins = match choice {
+        Some(LoginsChoice::Keep) => OldLogins::Keep(KEEP_DEFAULT),
+        Some(LoginsChoice::End) => OldLogins::End,
+        None => OldLogins::EndIfChanged,
+    };
+    let roles = chosen_roles(&call.form);
     let saved = call
         .auth
         .save_user(visitor, name, is_new, (password, old_logins), &roles);
@@ -342,7 +358,7 @@ async fn save_client(call: &Visit, visitor: &Request, id: &str, is_new: bool) ->
     // Without scopes or audiences, a new client gets the defaults and another one keeps its own.
     let words = |name| Some(parts(&call.form, name, ' ')).filter(|words| !words.is_empty());
     let edit = OAuthClientEdit {
-        roles: Some(parts(&call.form, "roles", ',')),
+        roles: Some(chosen_roles(&call.form)),
         scopes: words("scopes"),
         audiences: words("audiences"),
         ..OAuthClientEdit::default()

@@ -234,8 +234,8 @@ pub(crate) struct AccountQuestion {
     pub kind: AccountKind,
     pub is_new: bool,
     pub name: String,
-    /// Of users and clients, separated by commas.
-    pub roles: String,
+    /// Of users and clients.
+    pub roles: Vec<String>,
     /// Of roles, one on each line.
     pub permissions: String,
     /// Of clients, separated by spaces.
@@ -258,10 +258,10 @@ impl AccountQuestion {
     /// The error for a concurrent change, with the current content of the account.
     pub(crate) fn conflict(self) -> FormError {
         FormError::Conflict(match self.kind {
-            AccountKind::User => vec![(Texts::roles, self.roles)],
+            AccountKind::User => vec![(Texts::roles, self.roles.join(", "))],
             AccountKind::Role => vec![(Texts::permissions, self.permissions)],
             AccountKind::Client => vec![
-                (Texts::roles, self.roles),
+                (Texts::roles, self.roles.join(", ")),
                 (Texts::scopes, self.scopes),
                 (Texts::audiences, self.audiences),
             ],
@@ -269,18 +269,16 @@ impl AccountQuestion {
     }
 
     fn role_fields(&self, texts: Texts) -> Html {
-        let held = self.roles.split(", ");
-        let (known, others): (Vec<_>, Vec<_>) =
-            held.partition(|role| self.known_roles.iter().any(|known| known == role));
+        let others = self.roles.iter().filter(|role| !self.known_roles.contains(role));
         html! {
             fieldset {
                 legend { b { (texts.roles()) } }
-                div.choices { @for role in &self.known_roles {
-                    label { input type="checkbox" name="roles" value=(role) checked[known.contains(&role.as_str())]; (role) }
+                div.choices { @for role in self.known_roles.iter().chain(others) {
+                    label { input type="checkbox" name="role" value=(role) checked[self.roles.contains(role)]; (role) }
                 } }
             }
             label { b { (texts.other_roles()) }
-                input name="roles" value=(others.join(", ")) autocomplete="off" spellcheck="false";
+                input name="roles" autocomplete="off" spellcheck="false";
                 small { (texts.roles_are()) }
             }
         }

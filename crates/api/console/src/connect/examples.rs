@@ -121,8 +121,34 @@ impl Connection {
         format!("{scheme}://{login}{node}")
     }
 
+    /// The nodes for a library that logs in with TLS only if their addresses say so.
+    fn servers(&self) -> String {
+        let scheme = if self.has_tls { "https://" } else { "" };
+        let urls: Vec<_> = self.nodes.iter().map(|node| format!("{scheme}{node}")).collect();
+        urls.join(",")
+    }
+
+    fn if_tls(&self, text: &'static str) -> &'static str {
+        if self.has_tls { text } else { "" }
+    }
+
+    /// The commands to run before an example with TLS. `docs/guide/tls.md` has the same ones.
+    pub(crate) fn preparation(&self, library: Library) -> &'static str {
+        self.if_tls(match library {
+            Library::Spring | Library::Java => TLS_OF_JAVA,
+            Library::Eureka => "keytool -importcert -noprompt -file ca.crt -keystore ca.p12 -storepass changeit",
+            Library::Python => TLS_OF_PYTHON,
+            Library::Node => "export NODE_EXTRA_CA_CERTS=ca.crt",
+            Library::Rust => {
+                "cargo add nacos-sdk --features tls\nexport NACOS_CLIENT_TLS_CA_CERT=ca.crt SSL_CERT_FILE=ca.crt"
+            }
+            Library::Curl => "export CURL_CA_BUNDLE=ca.crt",
+            Library::Go => "",
+        })
+    }
+
     pub(crate) fn example(&self, library: Library) -> String {
-        let (service, servers) = (self.service(), self.nodes.join(","));
+        let (service, servers) = (self.service(), self.servers());
         let names = ["namespace", "username", "password"];
         match library {
             Library::Spring => {
@@ -140,21 +166,31 @@ impl Connection {
                     .iter()
                     .map(|node| self.url(login, node) + "/eureka/")
                     .collect();
-                format!("eureka.client.service-url.defaultZone={}", urls.join(","))
+                let trust = self.if_tls(TRUST_OF_EUREKA);
+                format!("eureka.client.service-url.defaultZone={}{trust}", urls.join(","))
             }
             Library::Java => self.java(&self.options(names, ["        settings.put(\"", "\", \"", "\");\n"])),
             Library::Go => self.go(),
             Library::Python => {
-                let options = self.options(["namespace_id", "username", "password"], [".", "(\"", "\")"]);
+                let options = self.options(["namespace_id", "username", "password"], [".", "(\"", "\")"])
+                    + self.if_tls(SETTINGS_OF_PYTHON);
                 let group = self.group("group_name=\"", "\", ", "");
-                let values = [("$servers", &*servers), ("$options", &options), ("$group", &group)];
+                let values = [
+                    ("$servers", &*servers),
+                    ("$options", &options),
+                    ("$group", &group),
+                    ("$import", self.if_tls(", TLSConfig")),
+                ];
                 fill(PYTHON, service, &values)
             }
             Library::Node => {
                 let servers: Vec<_> = self.nodes.iter().map(|node| format!("'{node}'")).collect();
                 let values = [
                     ("$servers", &*servers.join(", ")),
-                    ("$options", &self.options(names, [", ", ": '", "'"])),
+                    (
+                        "$options",
+                        &(self.options(names, [", ", ": '", "'"]) + self.if_tls(", ssl: true")),
+                    ),
                     ("$group", &self.group(", '", "'", "")),
                     (
                         "$asked",
@@ -172,7 +208,7 @@ impl Connection {
                 };
                 let group = self.group("Some(\"", "\".into())", "None");
                 let values = [
-                    ("$servers", &*servers),
+                    ("$servers", &*self.nodes.join(",")),
                     ("$options", &options),
                     ("$login", login),
                     ("$group", &group),
@@ -185,7 +221,7 @@ impl Connection {
 
     /// `options` are lines that put further settings.
     fn java(&self, options: &str) -> String {
-        let (servers, group) = (self.nodes.join(","), self.group("\"", "\", ", ""));
+        let (servers, group) = (self.servers(), self.group("\"", "\", ", ""));
         let (import, settings, given) = if options.is_empty() {
             ("", String::new(), format!("\"{servers}\""))
         } else {
@@ -205,13 +241,14 @@ impl Connection {
     fn go(&self) -> String {
         let server = |node: &String| {
             let (host, port) = node.rsplit_once(':').unwrap_or((node.as_str(), "8848"));
-            format!("\t\t\t*constant.NewServerConfig(\"{host}\", {port}),\n")
+            let scheme = self.if_tls(", constant.WithScheme(\"https\")");
+            format!("\t\t\t*constant.NewServerConfig(\"{host}\", {port}{scheme}),\n")
         };
         let servers: String = self.nodes.iter().map(server).collect();
         let options = self.options(
             ["NamespaceId", "Username", "Password"],
             ["constant.With", "(\"", "\"), "],
-        );
+        ) + self.if_tls(SETTINGS_OF_GO);
         let values = [
             ("$servers", &*servers),
             ("$options", options.trim_end_matches(", ")),
@@ -250,6 +287,19 @@ fn fill(template: &str, service: &str, values: &[(&str, &str)]) -> String {
         .fold(template.to_owned(), |text, (word, value)| text.replace(word, value));
     filled.replace("$service", service)
 }
+
+const TLS_OF_JAVA: &str = r#"export JAVA_TOOL_OPTIONS="-Dtls.enable=true -Dtls.client.authServer=true -Dtls.client.trustCertPath=ca.crt \
+  -Dnacos.remote.client.rpc.tls.enable=true -Dnacos.remote.client.rpc.tls.trustAll=false \
+  -Dnacos.remote.client.rpc.tls.trustCollectionChainPath=file:ca.crt""#;
+const TLS_OF_PYTHON: &str =
+    "openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=client -keyout client.key -out client.crt";
+const SETTINGS_OF_PYTHON: &str =
+    r#".tls_config(TLSConfig(enabled=True, ca_file="ca.crt", cert_file="client.crt", key_file="client.key"))"#;
+const SETTINGS_OF_GO: &str = r#"constant.WithTLS(constant.TLSConfig{Enable: true, CaFile: "ca.crt"})"#;
+const TRUST_OF_EUREKA: &str = "
+eureka.client.tls.enabled=true
+eureka.client.tls.trust-store=file:ca.p12
+eureka.client.tls.trust-store-password=changeit";
 
 const JAVA: &str = r#"import com.alibaba.nacos.api.NacosFactory;
 import com.alibaba.nacos.api.naming.NamingService;
@@ -296,7 +346,7 @@ $asked		SubscribeCallback: func(instances []model.Instance, err error) { fmt.Pri
 }"#;
 
 const PYTHON: &str = r#"import asyncio
-from v2.nacos import ClientConfigBuilder, NacosNamingService, RegisterInstanceParam, SubscribeServiceParam
+from v2.nacos import ClientConfigBuilder, NacosNamingService, RegisterInstanceParam, SubscribeServiceParam$import
 
 async def changed(instances):
     print(instances)
@@ -361,6 +411,30 @@ mod tests {
             let example = dev().example(library);
             assert!(documented.contains(&format!("\n{example}\n```")), "{example}");
             assert!(documented.contains(library.needs()), "{}", library.needs());
+        }
+    }
+
+    #[test]
+    fn examples_with_tls_follow_the_recipes_of_the_guide() {
+        let guide = include_str!("../../../../../docs/guide/tls.md");
+        let connection = Connection { has_tls: true, ..dev() };
+        for library in Library::ALL {
+            assert!(guide.contains(connection.preparation(library)), "{library:?}");
+        }
+        for (library, part) in [
+            (Library::Spring, "server-addr=https://"),
+            (Library::Java, "\"https://"),
+            (Library::Eureka, TRUST_OF_EUREKA),
+            (Library::Go, SETTINGS_OF_GO),
+            (Library::Go, "constant.WithScheme(\"https\")"),
+            (Library::Python, SETTINGS_OF_PYTHON),
+            (Library::Python, "server_address(\"https://"),
+            (Library::Node, "ssl: true"),
+        ] {
+            assert!(
+                connection.example(library).contains(part) && guide.contains(part),
+                "{part}"
+            );
         }
     }
 

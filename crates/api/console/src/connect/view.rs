@@ -29,6 +29,7 @@ impl ConnectPage {
         // Eureka clients see only these services.
         let is_usual = connection.namespace == NamespaceId::public() && connection.group == GroupName::default_group();
         let shown = |library: &Library| is_usual || *library != Library::Eureka;
+        let preparation = connection.preparation(self.library);
         let content = html! {
             p.path {
                 a href=(frame.link("services")) { (texts.services()) }
@@ -45,6 +46,8 @@ impl ConnectPage {
             }
             section #list {
                 @if !needs.is_empty() { p.add { (texts.needs()) " " code.long { (needs) } } }
+                @if connection.has_tls { p.dim { (texts.tls_needs_ca()) } }
+                @if !preparation.is_empty() { pre #preparation { (preparation) } }
                 pre #example { (connection.example(self.library)) }
                 p.add { button.small type="button" data-copy="example" { (texts.copy()) } }
                 @if is_program { p.dim { (texts.address_is_example()) } }

@@ -7,8 +7,7 @@ use maud::{Html, html};
 use muster_model::ErrorMessage;
 
 /// Creates the first administrator, on the machine of any node and in every mode of access control.
-const CREATE_ADMIN: &str =
-    "export MUSTER_SERVER=HOST:PORT\nmuster user first-admin --bootstrap-token DATA_DIR/bootstrap-token";
+const CREATE_ADMIN: &str = "muster user first-admin --server http://HOST:PORT";
 
 /// The form to sign in.
 #[derive(Clone, Debug)]

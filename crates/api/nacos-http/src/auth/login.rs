@@ -24,7 +24,7 @@ pub(super) async fn login(call: &Call<'_>) -> Result<Reply, Failure> {
     let (user, password) = (USERNAME.value(&call.form)?, PASSWORD.value(&call.form)?);
     let is_person = PERSON.truth(&call.form)?.unwrap_or(false);
     let (auth, source) = (call.auth, call.peer.ip());
-    let login = auth.login(user, password, source, call.context.deadline);
+    let login = auth.login_marked(user, password, source, call.context.deadline, call.is_plain);
     let login = login.await;
     if login.is_err() {
         // A node that is behind may not know a new user or password.

@@ -18,7 +18,7 @@ pub(super) const OLD_PASSWORD: Parameter = Parameter::text("oldPassword", "the p
 pub(super) const FIRST_PASSWORD: Parameter = Parameter::text("password", "its password; a random one if absent");
 pub(super) const BOOTSTRAP_TOKEN: Parameter = Parameter::text(
     "bootstrapToken",
-    "content of the file bootstrap-token in the data folder of the node; needed if the request comes from another machine",
+    "content of the file bootstrap-token in the data folder of the node",
 );
 pub(super) const ROLE: Parameter = Parameter::text("role", "name of the role").required();
 pub(super) const ROLE_ASKED: Parameter = Parameter::text("role", "name of the role; all if absent");

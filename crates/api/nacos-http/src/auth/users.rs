@@ -7,7 +7,7 @@ use crate::auth::parameters::{
 use crate::pages::PageRequest;
 use crate::state::Call;
 use muster_auth::{Credentials, FIRST_ADMIN, OldLogins, Request};
-use muster_http::accounts::{is_local, request};
+use muster_http::accounts::request;
 use muster_http::failure::Failure;
 use muster_model::Caller;
 use muster_wire::Form;
@@ -66,7 +66,7 @@ pub(super) async fn create_first_admin(call: &Call<'_>) -> Result<Value, Failure
         source: call.peer.ip(),
         deadline: call.context.deadline,
     };
-    let created = call.auth.create_first_admin(&sender, password, is_local(call), token);
+    let created = call.auth.create_first_admin(&sender, password, token);
     Ok(json!({ "username": FIRST_ADMIN, "password": created.await? }))
 }
 

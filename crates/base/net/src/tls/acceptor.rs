@@ -3,9 +3,12 @@
 use super::config::{Config, Protocol};
 use super::files::{Files, Flaws, LoadError};
 use super::renewed::{Reloadable, Source, check};
+use super::stragglers::NoTls;
+use super::stragglers::{self, Refusal};
 use crate::metrics::TLS_REFUSED;
 use muster_runtime::Tasks;
 use std::io::{self, ErrorKind};
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -112,15 +115,22 @@ impl std::fmt::Debug for Tls {
     }
 }
 
-/// Accepts a connection. Without `tls` it is plaintext.
+/// Accepts a connection of the client at `address`. Without `tls` it is plaintext.
 ///
 /// # Errors
 /// The connection does not use TLS although it has to, or the handshake fails or takes more than 10 s.
-pub async fn accept(tls: Option<&Tls>, stream: TcpStream) -> io::Result<Stream> {
+pub async fn accept(tls: Option<&Tls>, stream: TcpStream, address: IpAddr) -> io::Result<Stream> {
     let Some(tls) = tls else {
         return Ok(Stream::Left(stream));
     };
-    accept_with(tls.acceptor.current(), tls.protocol, tls.plaintext_too, stream).await
+    let accepted = accept_with(tls.acceptor.current(), tls.protocol, tls.plaintext_too, stream).await;
+    accepted.inspect_err(|error| match error.get_ref() {
+        Some(cause) if cause.is::<NoTls>() => stragglers::note(address, Refusal::Plaintext, cause),
+        Some(cause) if cause.is::<tokio_rustls::rustls::Error>() => {
+            stragglers::note(address, Refusal::Handshake, cause)
+        }
+        _ => {}
+    })
 }
 
 /// Accepts a connection with `acceptor`, or in plaintext if that is allowed.
@@ -159,12 +169,10 @@ async fn handshake(
         }
         TLS_REFUSED.with_label_values(&["plaintext"]).inc();
         if protocol == Protocol::Http {
-            refuse_plaintext(&mut stream).await?;
+            // The client may have left already.
+            let _ = refuse_plaintext(&mut stream).await;
         }
-        return Err(io::Error::new(
-            ErrorKind::InvalidData,
-            "plaintext on a port that requires TLS",
-        ));
+        return Err(io::Error::new(ErrorKind::InvalidData, NoTls));
     }
     match acceptor.accept(stream).await {
         Ok(stream) => Ok(Stream::Right(Box::new(stream))),

@@ -65,7 +65,7 @@ pub(super) fn server_config(
     clients: Option<RootCertStore>,
     protocol: Protocol,
 ) -> Result<ServerConfig, rustls::Error> {
-    let provider = muster_certificates::crypto_provider();
+    let provider = muster_certificates::server_provider();
     let builder = ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions()?;
     let builder = match clients {
         Some(roots) => {

@@ -79,6 +79,8 @@ impl Settings {
         if !self.server.is_empty() {
             addresses = Addresses::parse(&self.server.join(","))?;
             context.servers = addresses.servers;
+            context.allows_plain_passwords =
+                addresses.has_schemes && context.servers.iter().any(|it| !it.starts_with("https://"));
         }
         context.prefix = self.prefix.or(addresses.prefix).or(context.prefix.take());
         if let Some(namespace) = self.namespace.or(addresses.namespace) {

@@ -90,7 +90,7 @@ pub(crate) async fn run(command: SiteCommand, client: &Client, output: &mut Outp
             from_prefix: prefix,
             force,
         } => {
-            let (from, prefix) = crate::address::source(&from, prefix)?;
+            let (from, prefix) = crate::address::source(&from, prefix, user.is_some())?;
             let password = user
                 .as_ref()
                 .map(|user| password::read(&format!("Password of {user} at {name}")))

@@ -22,6 +22,7 @@ mod surroundings;
 mod symptoms;
 #[cfg(test)]
 mod tests;
+mod tls;
 mod unsettled;
 
 pub(crate) use addresses::ON_LOOPBACK;
@@ -72,6 +73,7 @@ pub fn judge(facts: &Facts, goal: &Goal) -> Verdict {
     migration::judge(reports, *now_ms, &mut found);
     leftovers::judge(facts, &mut found);
     logins::judge(facts, &mut found);
+    tls::judge(reports, &mut found);
     pods::judge(&data.pods, &mut found);
     ldap::judge(&data.ldap, &mut found);
     production::judge(facts, goal, &mut found);

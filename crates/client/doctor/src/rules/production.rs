@@ -1,8 +1,8 @@
 //! The checklist for production, as far as a program can check it.
 
-use super::backups;
 use super::entrances::{Spread, missing_grpc, spread};
 use super::symptoms::{DAY_SECONDS, certificate_ends, ending_certificate};
+use super::{backups, tls};
 use crate::facts::Facts;
 use crate::finding::{Findings, Stage, members};
 use crate::report::NodeReport;
@@ -22,7 +22,7 @@ pub enum Check {
     Nodes,
     /// Access control is enforced
     Access,
-    /// Clients can use TLS, and the members do
+    /// The members use TLS, and so do all running clients that log in
     Tls,
     /// All certificates are valid for four more weeks
     Certificates,
@@ -75,6 +75,7 @@ pub(super) fn judge(facts: &Facts, goal: &Goal, found: &mut Findings) {
             passed.push(name);
         }
     }
+    found.note(tls::last_step(&facts.survey.reports()).filter(|_| goal.has(Check::Tls)));
     found.note(first_password(&facts.survey.reports()));
     // Beside a dead member, "passed" would read as a good result.
     if found.has_cause_of(Stage::Production) {
@@ -91,7 +92,14 @@ impl Check {
         let gaps = match self {
             Self::Nodes => vec![too_few_nodes(reports)],
             Self::Access => vec![untold(reports), open_access(reports)],
-            Self::Tls => vec![untold(reports), plain_clients(reports), plain_members(reports)],
+            Self::Tls => {
+                let of_settings = [untold(reports), plain_clients(reports), plain_members(reports)];
+                return of_settings
+                    .into_iter()
+                    .flatten()
+                    .chain(tls::exposed_users(reports))
+                    .collect();
+            }
             Self::Certificates => return short_certificates(facts),
             Self::Encryption => vec![plain_folders(reports), plain_backups(reports)],
             Self::Backups => return backups::gaps(reports),

@@ -50,6 +50,7 @@ impl Member {
             exp: u64::from(u32::MAX),
             password_set_ms,
             jti: "1".to_owned(),
+            plain: false,
         }))
     }
 

@@ -23,6 +23,7 @@ impl Member {
             exp: (self.clock.trusted_ms() / 1_000).saturating_add(hours.saturating_mul(3_600)),
             password_set_ms: None,
             jti: String::new(),
+            plain: false,
         })
     }
 

@@ -58,8 +58,8 @@ async fn a_password_its_tokens_and_its_streams_are_valid_and_end_together_after_
         };
         let member = Member::start(Config::default());
         let anybody = member.request(Caller::anonymous());
-        let first = member.auth.create_first_admin(&anybody, Some(PASSWORDS[0]), true, None);
-        first.await.unwrap();
+        let first = crate::FirstPassword::new(PASSWORDS[0].to_owned());
+        member.auth.create_configured_admin(&anybody, &first).await.unwrap();
         member
             .auth
             .create_user(&member.admin(), "ann", PASSWORDS[0])

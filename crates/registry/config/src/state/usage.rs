@@ -45,6 +45,20 @@ impl Default for Limits {
     }
 }
 
+impl Limits {
+    /// Returns the limits for an administrator. They are a tenth higher, so that nobody who fills the store can keep a repair out.
+    pub(crate) fn with_reserve(&self) -> Self {
+        let raised = |max: usize| max.saturating_add(max.div_ceil(10));
+        Self {
+            entries_max: raised(self.entries_max),
+            bytes_max: raised(self.bytes_max),
+            namespace_entries_max: raised(self.namespace_entries_max),
+            namespace_bytes_max: raised(self.namespace_bytes_max),
+            ..self.clone()
+        }
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 struct Amount {
     entries: usize,

@@ -36,12 +36,22 @@ pub(crate) enum Attempt {
 
 impl Store {
     /// Checks that the store has room for the changes. Returns whether any of them stores a new record.
-    pub(crate) fn check_room(&self, changes: &[Change<'_>]) -> Result<bool, Error> {
+    pub(crate) fn check_room(&self, context: &Context, changes: &[Change<'_>]) -> Result<bool, Error> {
         let table = self.persistent().table();
         let sized = |change: &Change<'_>| Some((change.stored.key(), change.bytes(&table)?));
         let sizes: Vec<_> = changes.iter().filter_map(sized).collect();
-        self.usage().lock().check(&sizes, self.limits())?;
+        self.check_sizes(context, &sizes)?;
         Ok(!sizes.is_empty())
+    }
+
+    pub(crate) fn check_sizes(&self, context: &Context, sizes: &[(String, usize)]) -> Result<(), Error> {
+        // Without access control, anonymous callers have all permissions.
+        let caller = &context.caller;
+        let has_reserve = caller.permissions.is_admin() && caller.principal != muster_model::Principal::Anonymous;
+        let raised = has_reserve.then(|| self.limits().with_reserve());
+        self.usage()
+            .lock()
+            .check(sizes, raised.as_ref().unwrap_or(self.limits()))
     }
 
     /// Writes the changes of a plan in as many commands as they need. Those of one configuration follow each other, and stay together.
@@ -120,7 +130,7 @@ impl Store {
         changes: Vec<Change<'_>>,
     ) -> Result<bool, Error> {
         if self.mode() == WriteMode::Propose {
-            self.check_room(&changes)?;
+            self.check_room(context, &changes)?;
             self.collect(&changes)?;
             return Ok(false);
         }
@@ -157,7 +167,7 @@ impl Store {
         changes: &[Change<'_>],
         clearance: Clearance,
     ) -> Result<Attempt, Error> {
-        let stores = self.check_room(changes)?;
+        let stores = self.check_room(context, changes)?;
         let audit = |(name, key): &(AuditAction, &ConfigKey)| self.rights().audit(context, *name, resource(key));
         let audited: Vec<_> = changes.iter().map(|change| (change.audited_as, change.key)).collect();
         let changes: Vec<_> = changes.iter().map(|change| change.stored.clone()).collect();

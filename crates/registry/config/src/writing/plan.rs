@@ -122,7 +122,7 @@ impl Store {
         self.persistent().request_barrier(context.deadline).await?;
         long_work(|| {
             let (mut plan, changes) = self.draw_up(context, intent)?;
-            self.check_room(&changes)?;
+            self.check_room(context, &changes)?;
             plan.cautions.extend(self.cautions_of(&changes));
             Ok((plan, changes))
         })

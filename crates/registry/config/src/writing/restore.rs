@@ -80,7 +80,7 @@ impl Store {
         let names = sizes.iter().filter_map(|(key, _)| muster_persistent::config_name(key));
         self.check_home(names.clone())?;
         let review = self.check_restored(context, saved, names)?;
-        self.usage().lock().check(&sizes, self.limits())?;
+        self.check_sizes(context, &sizes)?;
         let replaced = sizes
             .iter()
             .filter_map(|(key, _)| Some(table.get(key)?.history_bytes_if_replaced(key)));

@@ -90,7 +90,7 @@ fn unsafe_key_note(lifetime_ms: u64) -> String {
     )
 }
 
-/// Names the users that anybody can log in as.
+/// Names the users whose password is published.
 pub(super) async fn default_passwords(accounts: &Accounts) -> Vec<String> {
     let mut users: Vec<_> = accounts.users.iter().filter(|user| !user.is_ldap_row()).collect();
     users.sort_by_key(|user| !user.roles.iter().any(|role| role == ADMIN_ROLE));
@@ -107,7 +107,7 @@ pub(super) async fn default_passwords(accounts: &Accounts) -> Vec<String> {
     let _ = tokio::time::timeout(PASSWORDS_WITHIN, checking).await;
     let found = (!names.is_empty()).then(|| {
         format!(
-            "these users have Nacos's default password, which anybody knows; change it: {}",
+            "these users have Nacos's default password, which does not log in here; set another with `muster user password`: {}",
             names.join(", ")
         )
     });

@@ -48,6 +48,9 @@ impl Feed {
             ));
         }
         let may_read = parts.naming.visible(context).shows(Resource::Anything);
+        if may_read && matches!(request.query, Query::Hello | Query::Instances { .. }) {
+            readers::check_admitted(parts, context, request.key)?;
+        }
         let answer = Reply { parts, context, site };
         match &request.query {
             Query::Hello => answer.with(may_read),

@@ -113,6 +113,18 @@ fn known(parts: &Parts, context: &Context, reader: u64) -> Option<Reader> {
         .filter(|known: &Reader| known.user.as_deref() == context.caller.principal.user())
 }
 
+/// Drains wait for each reader, so a new one needs more than a permission of an application.
+pub(super) fn check_admitted(parts: &Parts, context: &Context, reader: u64) -> Result<(), Error> {
+    let is_site =
+        parts.auth.mode() != Mode::Enforced || context.caller.permissions.allow(Action::Read, Resource::Cluster);
+    if is_site || known(parts, context, reader).is_some() {
+        return Ok(());
+    }
+    Err(Error::Invalid(
+        "the user of a site needs one more permission there: run `muster permission add ROLE cluster r`".to_owned(),
+    ))
+}
+
 /// Notes that a reader has only the copies that the caller may read.
 pub(super) async fn note_rights(parts: &Parts, context: &Context, reader: u64) {
     let readable = readable(parts, context, Some(&BTreeSet::new()));

@@ -147,7 +147,8 @@ async fn set_up(server: &Program, with_login: bool) -> Result<()> {
         let path = format!("/nacos/v3/auth/{path}");
         http.post(&address, &path, parameters).await?.ok()
     };
-    post("user/admin", &[("password", PASSWORD)]).await?;
+    let token = login::bootstrap_token(&http, &address).await?;
+    post("user/admin", &[("password", PASSWORD), ("bootstrapToken", &token)]).await?;
     login::act_as(Some(login::log_in(&http, &address, "nacos", PASSWORD).await?));
     switch_checks_off(server.http).await?;
     post("user", &[("username", "load"), ("password", PASSWORD)]).await?;

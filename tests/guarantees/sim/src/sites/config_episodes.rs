@@ -164,7 +164,8 @@ impl Stage {
         west.sites
             .follow(&context, "east", PATTERN, false, Some(&plan.confirmation))
             .await?;
-        auth.set_permissions(&self.request(), "site", &[grant("*:*:*")]).await?;
+        auth.set_permissions(&self.request(), "site", &[grant("*:*:*"), grant("cluster")])
+            .await?;
         seconds(10).await;
         ensure!(content(&west, "a") == Some(own), "it is replaced unasked");
 

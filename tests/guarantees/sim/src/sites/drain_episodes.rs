@@ -135,7 +135,9 @@ impl Stage {
         self.set_weather(Weather::Calm);
         seconds(20).await;
         self.is_drained_at_once("unused", Weather::Cut).await?;
-        Ok(auth.set_permissions(&self.request(), "site", &[grant("*:*:*")]).await?)
+        Ok(auth
+            .set_permissions(&self.request(), "site", &[grant("*:*:*"), grant("cluster")])
+            .await?)
     }
 
     /// A user who may read one service asks for the feed once, and is deleted.
@@ -148,21 +150,26 @@ impl Stage {
             role: user.to_owned(),
             ..grant("*:*:naming/pay")
         };
-        auth.set_permissions(&request, user, &[pay]).await?;
+        auth.set_permissions(&request, user, std::slice::from_ref(&pay)).await?;
         let password = PASSWORD;
-        let caller = auth.caller(
-            Credentials::Password { user, password },
-            request.source,
-            request.deadline,
-        );
-        let context = Context {
-            caller: caller.await?,
-            access: Access::Authenticated,
-            ..self.clusters.context()
+        let context = async || {
+            let login = Credentials::Password { user, password };
+            anyhow::Ok(Context {
+                caller: auth.caller(login, request.source, request.deadline).await?,
+                access: Access::Authenticated,
+                ..self.clusters.context()
+            })
         };
         let feed = r#"{"format":1,"site":1,"key":2,"takes_minority":false,"has_quorum":true,
             "query":{"Instances":{"cursor":{"epoch":0,"change":0},"is_complete":false,"drains":[]}}}"#;
-        node.sites.feed(&context, feed).await?;
+        let posed = node.sites.feed(&context().await?, feed).await;
+        ensure!(posed.is_err(), "an application poses as a site");
+        let cluster = Grant {
+            role: user.to_owned(),
+            ..grant("cluster")
+        };
+        auth.set_permissions(&request, user, &[pay, cluster]).await?;
+        node.sites.feed(&context().await?, feed).await?;
         auth.delete_user(&self.request(), user).await?;
         seconds(32).await;
         self.is_drained_at_once("orders", Weather::Calm).await?;

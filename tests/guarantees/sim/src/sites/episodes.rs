@@ -245,7 +245,8 @@ impl Stage {
         auth.set_permissions(&self.request(), "site", &[]).await?;
         within(1, async || self.lists(WEST, "everywhere", &[NORTH, WEST])).await?;
         self.reports("may read nothing").await?;
-        auth.set_permissions(&self.request(), "site", &[grant("*:*:*")]).await?;
+        auth.set_permissions(&self.request(), "site", &[grant("*:*:*"), grant("cluster")])
+            .await?;
         self.settle().await?;
         // A new password is no reason to drop anything.
         auth.set_password(&self.request(), "site", "muster_fedcba9876543210fedcba9876543210")

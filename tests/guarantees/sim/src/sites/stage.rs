@@ -151,7 +151,9 @@ impl Stage {
         let (auth, request) = (&self.at(site).core.auth, self.request());
         auth.create_user(&request, "site", PASSWORD).await?;
         auth.add_role(&request, "site", "site").await?;
-        Ok(auth.set_permissions(&request, "site", &[grant("*:*:*")]).await?)
+        Ok(auth
+            .set_permissions(&request, "site", &[grant("*:*:*"), grant("cluster")])
+            .await?)
     }
 
     /// Gives a new cluster its user, and its service with the rule `all`.

@@ -127,6 +127,7 @@ impl Logins {
             user: "ann".into(),
             password_set_ms,
             token_id: "".into(),
+            is_plain: false,
         };
         Arc::new(Caller {
             principal: Principal::Login(Arc::new(login)),

@@ -28,7 +28,7 @@ pub struct PasswordArgs {
     /// The most hours for which they are kept, up to 720. Default: 168
     #[arg(long, value_name = "HOURS", requires = "keep_logins", value_parser = clap::value_parser!(u64).range(1..=720))]
     pub keep_hours: Option<u64>,
-    /// End all logins without asking, as in a script. For a password that somebody has stolen
+    /// End all logins without asking, also if the password stays the same. For a password that somebody has stolen
     #[arg(long, conflicts_with = "keep_logins")]
     pub end_logins: bool,
 }
@@ -55,7 +55,7 @@ pub(super) async fn set_password(wanted: &PasswordArgs, client: &Client, output:
         let time = wanted.keep_hours.map(|hours| Duration::from_secs(hours * 3_600));
         client.rotate_password(name, &password, time).await?;
     } else {
-        client.set_password(name, &password).await?;
+        client.set_password(name, &password, wanted.end_logins || asks).await?;
     }
 
     let mut result = json!({ "running_clients": logins.as_ref().map(|_| running.len()) });
@@ -84,7 +84,12 @@ pub(super) async fn set_password(wanted: &PasswordArgs, client: &Client, output:
         ));
     } else if !running.is_empty() {
         note(format!(
-            "this has ended the logins of {}: restart them with the new password. --keep-logins lets clients go on",
+            "{}this has ended the logins of {}: restart them with the new password. --keep-logins lets clients go on",
+            if wanted.end_logins || wanted.generate || asks {
+                ""
+            } else {
+                "unless the password is the same as before, "
+            },
             named_clients(&running)
         ));
     }

@@ -11,7 +11,7 @@ use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
 use crate::output::{Output, Table, note};
 use crate::password;
-use anyhow::{Context, bail, ensure};
+use anyhow::{bail, ensure};
 use clap::{Args, Subcommand};
 use muster_model::NACOS_LDAP_PREFIX;
 use muster_sdk::Client;
@@ -26,7 +26,7 @@ use std::path::PathBuf;
 pub enum UserCommand {
     /// Create the first administrator, who is called nacos
     FirstAdmin {
-        /// The file `bootstrap-token` in the data folder of the server. Needed unless the server is 127.0.0.1
+        /// The file `bootstrap-token` in the data folder of the server. On the machine of the server, the command finds it by itself
         #[arg(long, value_name = "FILE")]
         bootstrap_token: Option<PathBuf>,
     },
@@ -125,18 +125,16 @@ fn action(text: &str) -> Result<String, String> {
     }
 }
 
-pub(crate) async fn user(command: UserCommand, client: &Client, output: &mut Output) -> anyhow::Result<()> {
+pub(crate) async fn user(
+    command: UserCommand,
+    connection: &Connection,
+    client: &Client,
+    output: &mut Output,
+) -> anyhow::Result<()> {
     match command {
-        UserCommand::FirstAdmin { bootstrap_token } => {
-            let token = bootstrap_token.as_ref().map(muster_text::read_secret).transpose();
-            let token = token.context("cannot read the token, which exists only until there is an administrator")?;
-            let password = password::read_new()?;
-            let admin = client.create_first_admin(Some(&password), token.as_deref()).await?;
-            output.done(&format!("created the administrator {}", admin.username))
-        }
+        UserCommand::FirstAdmin { bootstrap_token } => recovery::first_admin(bootstrap_token, connection, output).await,
         UserCommand::RecoverAdmin { data_dir } => recovery::recover_admin(&data_dir, client, output).await,
         UserCommand::Create { name, generate } => {
-            warn(Change::Create(&name), client).await;
             let password = password::new(generate)?;
             client.create_user(&name, &password).await?;
             report(&format!("created user {name}"), generate.then_some(&password), output)

@@ -8,7 +8,6 @@ pub(super) const END_GROUP_ROLE: &str = "change the group in the directory, or t
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Change<'a> {
-    Create(&'a str),
     SetPassword(&'a str),
     Delete(&'a str),
     AddRole { user: &'a str },
@@ -24,8 +23,8 @@ enum Name<'a> {
     TakenOver,
     /// `LDAP_<name>`, which does not exist.
     Unused,
-    /// The name that the person with this user types to log in.
-    TypedBy(&'a str),
+    /// The name that a person types to log in.
+    Typed,
     Unrelated,
 }
 
@@ -40,9 +39,9 @@ fn classify<'a>(name: &str, users: &'a [User]) -> Name<'a> {
     // Directories usually ignore the case.
     let folded = format!("{NACOS_LDAP_PREFIX}{name}").to_lowercase();
     let mut people = users.iter().filter(|it| it.ldap_roles.is_some());
-    match people.find(|it| it.username.to_lowercase() == folded) {
-        Some(person) => Name::TypedBy(&person.username),
-        None => Name::Unrelated,
+    match people.any(|it| it.username.to_lowercase() == folded) {
+        true => Name::Typed,
+        false => Name::Unrelated,
     }
 }
 
@@ -61,8 +60,7 @@ pub(super) fn effects(change: Change<'_>, users: &[User]) -> Vec<String> {
             let people = users.iter().filter(|it| it.ldap_roles.is_some());
             people.filter_map(|person| without_role(person, role)).collect()
         }
-        Change::Create(user)
-        | Change::SetPassword(user)
+        Change::SetPassword(user)
         | Change::Delete(user)
         | Change::AddRole { user }
         | Change::RemoveRole { user, .. } => effect(change, user, classify(user, users)).into_iter().collect(),
@@ -72,18 +70,15 @@ pub(super) fn effects(change: Change<'_>, users: &[User]) -> Vec<String> {
 fn effect(change: Change<'_>, user: &str, kind: Name<'_>) -> Option<String> {
     let name = user.strip_prefix(NACOS_LDAP_PREFIX).unwrap_or(user);
     match (change, kind) {
-        (Change::Create(_), Name::Unused) | (Change::SetPassword(_), Name::Person(_)) => Some(format!(
+        (Change::SetPassword(_), Name::Person(_)) => Some(format!(
             "a password makes {user} a local user, which gets no roles from groups and outlasts the account in the directory; \
              {name} cannot log in through LDAP until you delete this user"
-        )),
-        (Change::Create(_), Name::TypedBy(person)) => Some(format!(
-            "a local user {name} hides {person}: a login as {name} is not checked through LDAP until you delete the local user"
         )),
         (Change::Delete(_), Name::Person(_)) => Some(format!(
             "the tokens of {name} have ended, but {name} can log in again whenever a group gives a role; to prevent that, lock the \
              account in the LDAP directory"
         )),
-        (Change::Delete(_), Name::TakenOver | Name::TypedBy(_)) => {
+        (Change::Delete(_), Name::TakenOver | Name::Typed) => {
             Some(format!("this user no longer keeps {name} from logging in through LDAP"))
         }
         (Change::AddRole { .. }, Name::Unused) => Some(format!(
@@ -125,9 +120,6 @@ mod tests {
         let users: Vec<User> = serde_json::from_value(users).unwrap();
         let remove = |role, user| Change::RemoveRole { role, user };
         for (change, expected) in [
-            (Change::Create("ann"), Some("hides LDAP_Ann")),
-            (Change::Create("LDAP_eve"), Some("eve cannot log in")),
-            (Change::Create("shop"), None),
             (Change::SetPassword("LDAP_Ann"), Some("Ann cannot log in")),
             (Change::SetPassword("LDAP_dee"), None),
             (Change::Delete("LDAP_Ann"), Some("can log in again")),

@@ -484,7 +484,7 @@ pub struct FileArgs {
     pub(super) overwrite: bool,
     /// Log in as this user, and again when the token expires. The password is asked for, or read from standard input
     #[arg(long, requires = "out")]
-    pub(super) user: Option<String>,
+    pub(crate) user: Option<String>,
 }
 
 #[derive(Clone, Debug, Args)]

@@ -23,7 +23,7 @@ pub(super) fn password_of(user: &str) -> anyhow::Result<String> {
 }
 
 fn source(given: SourceArgs, keep_minutes: Option<u32>) -> anyhow::Result<NacosSource> {
-    let (from, prefix) = crate::address::source(&given.from, given.from_prefix)?;
+    let (from, prefix) = crate::address::source(&given.from, given.from_prefix, given.user.is_some())?;
     Ok(NacosSource {
         password: given.user.as_deref().map(password_of).transpose()?,
         from,

@@ -162,7 +162,7 @@ async fn create_users<'a>(
     Ok(fates)
 }
 
-/// Names the people of an LDAP directory, and the logins that anybody can use.
+/// Names the people of an LDAP directory, and the users whose password is published.
 fn warnings(accounts: &BTreeMap<&str, (Place<'_>, Account<'_>)>) -> Vec<String> {
     let enabled = accounts
         .iter()
@@ -187,7 +187,7 @@ fn warnings(accounts: &BTreeMap<&str, (Place<'_>, Account<'_>)>) -> Vec<String> 
             of_ldap,
         ),
         (
-            "these users have Nacos's default password, which anybody knows; change it",
+            "these users have Nacos's default password, which does not log in here; set another with `muster user password`",
             open,
         ),
     ];

@@ -19,7 +19,7 @@ const VALID_BEFORE: Duration = Duration::days(1);
 
 /// Returns a private key for ECDSA with P-256 in PEM, which all clients support.
 pub(super) fn new_key() -> anyhow::Result<String> {
-    Ok(KeyPair::generate()?.serialize_pem())
+    Ok(KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?.serialize_pem())
 }
 
 pub(super) struct Authority {

@@ -7,6 +7,7 @@ use super::plan::Plan;
 use super::{nginx, texts};
 use crate::password;
 use anyhow::{Context, ensure};
+use muster_model::QUICK_HASH;
 use time::OffsetDateTime;
 
 /// Collects the changes that lead from the files of `old` to those of `new`.
@@ -59,7 +60,8 @@ impl Run<'_> {
     fn shared_secrets(&mut self) -> anyhow::Result<()> {
         let of_cluster = age(self.old.is_some());
         let password = self.folder.secret("admin-password", of_cluster, new_password)?;
-        self.copy_to_nodes("admin-password", &password)?;
+        let digest = ring::digest::digest(&ring::digest::SHA256, password.trim().as_bytes());
+        self.copy_to_nodes("admin-password.hash", &format!("{QUICK_HASH}{}\n", hex::encode(digest)))?;
         self.shared_key("cluster.key", of_cluster)?;
         if self.new.backup_dir.is_some() {
             self.shared_key("backup.key", age(self.old.is_some_and(|old| old.backup_dir.is_some())))?;
@@ -104,6 +106,14 @@ impl Run<'_> {
         let (server, stem) = (format!("node {id}"), format!("node-{id}/tls"));
         self.certificate(&server, &stem, old.map(hosts), hosts(new))?;
 
+        let password = format!("node-{id}/admin-password");
+        if self.folder.read(&password)?.is_some() {
+            self.folder.warnings.push(format!(
+                "{} has a password that no node needs: write admin-password.hash in first_admin_password_file, and delete the file, \
+                 here and on the machine",
+                self.folder.shown(&password)
+            ));
+        }
         let settings = |plan| texts::node_settings(plan, id);
         self.folder
             .update(&format!("node-{id}/muster.toml"), old.map(settings), settings(new))
@@ -114,6 +124,13 @@ impl Run<'_> {
             let hosts = |plan: &Plan| plan.proxy.iter().map(Host::without_brackets).collect();
             let old = self.old.filter(|old| !old.proxy.is_empty());
             self.certificate("proxy", "proxy", old.map(hosts), hosts(self.new))?;
+        }
+        let lacks_port = |text: String| text.contains("listen 443") && !text.contains("1443");
+        if self.folder.read("nginx.conf")?.is_some_and(lacks_port) {
+            self.folder.warnings.push(format!(
+                "{} lacks the port 1443, which applications with TLS need: delete the file, and run this command again",
+                self.folder.shown("nginx.conf")
+            ));
         }
         self.folder
             .update("nginx.conf", self.old.map(nginx::whole), nginx::whole(self.new))

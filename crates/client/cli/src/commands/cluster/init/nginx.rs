@@ -183,6 +183,10 @@ fn stream(upstreams: &Upstreams, has_ipv6: bool, is_named_proxy: bool) -> String
     list += &servers(&nodes, " max_fails=0 backup");
     list += &servers(upstreams.listeners().map(Address::grpc), " max_fails=0 backup");
     let mut server = listen(HTTP_PORT + GRPC_PORT_OFFSET, "", has_ipv6);
+    if is_named_proxy {
+        server += "# Clients add 1000 to the port for HTTPS.\n";
+        server += &listen(PROXY_TLS_PORT + GRPC_PORT_OFFSET, "", has_ipv6);
+    }
     server += "proxy_pass muster_grpc;\nproxy_connect_timeout 1s;\n";
     if is_named_proxy {
         server += "proxy_protocol on;\n";

@@ -118,7 +118,7 @@ impl Out {
 }
 
 fn is_secret(name: &str) -> bool {
-    name.ends_with(".key") || name.ends_with("-password")
+    name.ends_with(".key") || name.ends_with("-password") || name.ends_with(".hash")
 }
 
 #[test]
