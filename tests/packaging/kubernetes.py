@@ -388,9 +388,6 @@ def check_restore() -> None:
         until("the operator logs in", lambda: subprocess.run(login, input=password, text=True, capture_output=True).returncode == 0)
         return forward
 
-    def select(label: str | None) -> None:
-        run("kubectl", "patch", "service", "muster", "--patch", json.dumps({"spec": {"selector": {"restoring": label}}}))
-
     def is_reached() -> bool:
         return succeeds(*IN_APPLICATION, "curl", "-fsS", "--max-time", "5", "--cacert", "/login/ca.crt", f"https://{ADDRESS}:8848/health/live")
 
@@ -398,11 +395,11 @@ def check_restore() -> None:
     run(*operator, "snapshot", "save", "muster.backup")
     forward.terminate()
     run(*operator, "snapshot", "inspect", "muster.backup")
-    select("true")
     run("kubectl", "scale", "statefulset/muster", "--replicas=0")
     run("kubectl", "delete", "pvc", "--selector", "app=muster")
+    run("kubectl", "set", "env", "statefulset/muster", "MUSTER_BACKUP__AWAIT_RESTORE=true")
     run("kubectl", "scale", "statefulset/muster", "--replicas=3")
-    rolled_out()
+    until("the cluster waits", lambda: "waits for the backup" in subprocess.run(["kubectl", "logs", "muster-0"], text=True, capture_output=True).stdout)
     forward = connect()
     if succeeds(*operator, "config", "get", "kept"):
         sys.exit("the new cluster has the old data before the restore")
@@ -410,7 +407,7 @@ def check_restore() -> None:
         sys.exit("the application reaches the empty cluster")
     run(*operator, "snapshot", "restore", "muster.backup")
     forward.terminate()
-    select(None)
+    rolled_out()
     until("the application reaches the cluster", is_reached)
     in_application("sh", "-c", "muster login nacos < /login/password")
     if muster("config", "get", "kept").strip() != "old":
@@ -617,10 +614,10 @@ def check_cluster_at(case: str, patterns: list[str]) -> None:
     servers = {address: f"[{address}]:8848" if ":" in address else f"{address}:8848" for pod in pods for address in pod}
     for server in servers.values():
         until(f"{server} is ready", lambda: succeeds("curl", "-fsS", "--noproxy", "*", f"http://{server}/health/ready"))
-    # As with `kubectl exec`, this needs no token.
+    # As with `kubectl exec`, the command finds the token by itself.
     run("ip", "netns", "exec", f"{case}-0", "./muster", "user", "first-admin", text="secret\n")
     for address, server in servers.items():
-        os.environ["MUSTER_SERVER"] = server
+        os.environ["MUSTER_SERVER"] = f"http://{server}"
         run("./muster", "login", "nacos", text="secret\n")
         # This write needs a majority.
         run("./muster", "namespace", "create", f"at-{address.encode().hex()}")

@@ -45,7 +45,8 @@ class NameServers:
         self.replace("/etc/resolv.conf", "".join(f"nameserver {server.machine.ip}\n" for server in self.servers))
         self.replace("/etc/hosts", f"127.0.0.1 localhost {socket.gethostname()}\n")
         # The resolvers of systemd and nscd run outside of the network.
-        self.replace("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n")
+        # As with Red Hat's `myhostname`, the source after `dns` makes an outage look like "no such name".
+        self.replace("/etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns files\n")
         if Path("/run/nscd").is_dir():
             mount("--types=tmpfs", "nscd", "/run/nscd")
         for server in self.servers:

@@ -190,7 +190,7 @@ impl Core {
     }
 
     /// Waits until this node has all instances (G7, G8): it has copied the ephemeral ones from a peer and applied all
-    /// committed changes. If there is no leader for `leader_wait`, or if the node is cut off, it continues with the persistent data on its
+    /// committed changes. If no leader commits for `leader_wait`, or if the node is cut off, it continues with the persistent data on its
     /// disk, because reads and ephemeral instances need no leader. A node that belongs to no group keeps waiting, and so does
     /// one whose state differs from that of the others (G14).
     pub async fn loaded(&self, leader_wait: Duration) -> Loaded<'_> {
@@ -224,7 +224,7 @@ impl Core {
                     break;
                 }
                 Err(error) if self.ends_wait_for_leader(now >= give_up) => {
-                    tracing::warn!(%error, "no leader, so this node has only the persistent data on its disk");
+                    tracing::warn!(%error, "no working leader, so this node has only the persistent data on its disk");
                     if !self.membership.view().quorum {
                         self.naming.standing().note_started_alone();
                     }
@@ -255,7 +255,8 @@ impl Core {
         let has_data = has_log && !status.levels.needs_upgrade;
         // A leader that such a node reaches has lost its quorum, or will tell the node that it is behind.
         let is_cut_off = self.membership.contact(self.clock.now()) == Contact::CutOff;
-        has_data && (is_cut_off || has_waited && status.leader.is_none())
+        // A leader can be unable to commit, as with full disks. If it commits, this node is behind until it has caught up.
+        has_data && (is_cut_off || has_waited && (status.leader.is_none() || !status.health.is_behind))
     }
 
     /// Starts to move connections to other members whenever this node has too many.

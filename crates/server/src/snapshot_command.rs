@@ -72,6 +72,8 @@ pub enum SnapshotCommand {
     },
     /// Forget an interrupted restore, so that `muster doctor`, the console and the alert no longer name it. What it has written stays
     Dismiss,
+    /// Let a new cluster serve without the restore for which it waits. Applications then learn that their users and configurations are gone
+    StartEmpty,
 }
 
 impl SnapshotCommand {
@@ -79,7 +81,7 @@ impl SnapshotCommand {
         match self {
             Self::Inspect { .. } => Usage::Offline,
             Self::Save { .. } | Self::Diff { .. } => Usage::Reads,
-            Self::Restore { .. } | Self::Dismiss => Usage::Writes,
+            Self::Restore { .. } | Self::Dismiss | Self::StartEmpty => Usage::Writes,
         }
     }
 }
@@ -130,6 +132,14 @@ pub async fn run(command: SnapshotCommand, connection: &Connection) -> anyhow::R
                 (Format::Json, _) => serde_json::to_string_pretty(&dismissed)?,
                 (Format::Table, 0) => "no restore is unfinished".to_owned(),
                 (Format::Table, count) => format!("dismissed unfinished restores: {count}"),
+            };
+            Ok(writeln!(Stdout, "{text}")?)
+        }
+        SnapshotCommand::StartEmpty => {
+            let text = match (format, connection.client()?.start_empty().await?) {
+                (Format::Json, has_waited) => serde_json::json!({ "waited": has_waited }).to_string(),
+                (Format::Table, true) => "the cluster serves, without the old data".to_owned(),
+                (Format::Table, false) => "the cluster waits for no restore".to_owned(),
             };
             Ok(writeln!(Stdout, "{text}")?)
         }

@@ -128,7 +128,9 @@ APPS: dict[str, Callable[[], App]] = {
 }
 
 
-def works(deployment: Reference, service: str, app: App, host: str, port: int) -> bool:
+def launch(deployment: Reference, service: str, app: App, host: str, port: int) -> subprocess.Popen[bytes] | None:
+    """Returns the running application, if it has done its work."""
+
     def filled(text: str) -> str:
         text = text.replace("registry.example:443", f"{host}:{port}").replace('"registry.example", 443', f'"{host}", {port}')
         return re.sub(r"\b(USER|PASSWORD|SERVICE)\b", lambda word: {"USER": USER, "PASSWORD": PASSWORD, "SERVICE": service}[word[0]], text)
@@ -146,10 +148,11 @@ def works(deployment: Reference, service: str, app: App, host: str, port: int) -
         return all(part in log.read_text(errors="replace") for part in wanted)
 
     poll(True, lambda: has_printed() or process.poll() is not None)
+    if has_printed():
+        return process
     kill(process)
-    if not has_printed():
-        print(log.read_text(errors="replace")[-3000:])
-    return has_printed()
+    print(log.read_text(errors="replace")[-3000:])
+    return None
 
 
 def prepare(deployment: Reference) -> None:
@@ -190,8 +193,10 @@ def main() -> None:
         for name in given.only or APPS:
             for way, host, port in (("nginx", PROXY_NAME, 443), ("node", deployment.nodes[0].name, PORT)):
                 before = packets.stat().st_size
-                is_good = works(deployment, f"{name.replace('.', '')}-{way}", APPS[name](), host, port)
-                is_good &= not any(secret in packets.read_bytes()[before:] for secret in secrets)
+                process = launch(deployment, f"{name.replace('.', '')}-{way}", APPS[name](), host, port)
+                if process:
+                    kill(process)
+                is_good = process is not None and not any(secret in packets.read_bytes()[before:] for secret in secrets)
                 print("ok    " if is_good else "FAILED", name, "at", way, flush=True)
                 failed += [] if is_good else [f"{name} at {way}"]
 

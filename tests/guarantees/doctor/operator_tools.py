@@ -36,7 +36,9 @@ class Diagnosis:
 
 
 def doctor(deployment: Reference, *words: object, machine: Machine | None = None) -> Diagnosis:
-    command = (machine or deployment.clients).inside(deployment.program, "doctor", *words)
+    # The rig itself calls the nodes without TLS.
+    waived = ["--waive=tls"] if "--production" in words else []
+    command = (machine or deployment.clients).inside(deployment.program, "doctor", *words, *waived)
     begun = time.monotonic()
     ended = subprocess.run(command, env=deployment.environment, text=True, capture_output=True, timeout=WAIT_SECONDS, check=False)
     findings = [line.removeprefix("- ") for line in ended.stdout.splitlines() if line.startswith("- ")]
@@ -80,11 +82,14 @@ def wipe(node: Node) -> None:
     if node.is_running():
         node.kill()
     shutil.rmtree(node.machine.folder / "data", ignore_errors=True)
+    # Beside them, a new cluster would wait for a restore.
+    for backups in node.machine.folder.parent.glob(f"backups/{node.machine.name}-*"):
+        shutil.rmtree(backups)
 
 
 def log_in(deployment: Reference, servers: str) -> None:
     """For a new cluster, which knows no earlier token."""
-    command = deployment.clients.inside(deployment.program, "login", ADMIN, "--server", servers)
+    command = deployment.clients.inside(deployment.program, "login", ADMIN, "--server", ",".join(f"http://{it}" for it in servers.split(",")))
 
     def succeeds() -> bool:
         return subprocess.run(command, input=deployment.password(), env=deployment.environment, text=True, capture_output=True, check=False).returncode == 0

@@ -52,6 +52,7 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "admin_drain_verdict",
                     "Says whether instances are safe to stop, or what still uses them",
                 )
+                .fails_with(&[404])
                 .within(within),
         )
 }
@@ -134,8 +135,7 @@ async fn verdict(
     only_writes(&admin, &caller, &service)?;
     let _turn = turn(&admin, &caller, Resource::Service(&service))?;
     let unrestricted = Context::unrestricted(caller.received, caller.deadline);
-    let addresses = as_registered(&*admin.naming.snapshot(&unrestricted, &service)?, &addresses);
-    let services = Services::from([(service, addresses)]);
+    let services = in_service(&admin, &unrestricted, service, addresses)?;
     judge(&admin, &caller, services, &terms).await.map(Json)
 }
 
@@ -198,11 +198,11 @@ fn as_registered(list: &ServiceSnapshot, addresses: &BTreeSet<InstanceKey>) -> V
 /// An instance that has just deregistered can be drained, too. An address that the service never had is a mistake.
 fn in_service(
     admin: &Admin,
-    caller: &Caller,
+    context: &Context,
     service: ServiceKey,
     addresses: BTreeSet<InstanceKey>,
 ) -> Result<Services, Failure> {
-    let list = admin.naming.snapshot(caller, &service)?;
+    let list = admin.naming.snapshot(context, &service)?;
     let addresses = as_registered(&list, &addresses);
     for address in &addresses {
         let was_listed = || {

@@ -37,6 +37,7 @@ pub(crate) fn routes() -> Routes<Admin> {
                 )
                 .answers(Answer::Binary)
                 .fails_with(&[403, 504])
+                .for_recovery()
                 .within(SNAPSHOT_WAIT),
         )
         .route(
@@ -47,11 +48,13 @@ pub(crate) fn routes() -> Routes<Admin> {
                 )
                 .reads(BodyKind::Snapshot)
                 .fails_with(&[403, 409, 504])
+                .for_recovery()
                 .within(SNAPSHOT_WAIT),
         )
         .route(
             Endpoint::get("/v3/admin/muster/snapshot/unfinished", ADMIN_READ, unfinished)
-                .named("admin_restores", "Lists the restores that run or were interrupted"),
+                .named("admin_restores", "Lists the restores that run or were interrupted")
+                .for_recovery(),
         )
         .route(
             Endpoint::delete("/v3/admin/muster/snapshot/unfinished", ADMIN_WRITE, dismiss)
@@ -59,6 +62,16 @@ pub(crate) fn routes() -> Routes<Admin> {
                     "admin_restores_dismiss",
                     "Forgets the unfinished restores, and returns them",
                 )
+                .for_recovery()
+                .fails_with(&[504]),
+        )
+        .route(
+            Endpoint::delete("/v3/admin/muster/snapshot/awaited", ADMIN_WRITE, start_empty)
+                .named(
+                    "admin_start_empty",
+                    "Lets a new cluster serve without the restore for which it waits, and says whether it has waited",
+                )
+                .for_recovery()
                 .fails_with(&[504]),
         )
         .meet_protections(|it| it.verb == Verb::Post)
@@ -188,6 +201,11 @@ async fn restore(
     }
     let mut change = admin.naming.audit(&context, AuditAction::RestoreSnapshot, "");
     let policy = restore.policy();
+    if admin.naming.conduct().awaits_restore() && (policy == RestorePolicy::Skip || saved.is_new()) {
+        let text = "this cluster waits for a whole backup with data: choose one with `muster snapshot inspect`, and restore it without \
+                    --only-missing";
+        return Err(Refusal::Text(text.to_owned()).into());
+    }
     if policy == RestorePolicy::Skip {
         // The barrier of `saved_state` would wait for a leader until the deadline of the whole restore.
         admin.naming.read_barrier(&context).await?;
@@ -215,6 +233,7 @@ async fn restore(
     let restored = admin.link.during_restore(context.deadline, restoring).await;
     restored.map_err(migration::failure)???;
     change.done();
+    admin.naming.standing().publish();
     tracing::warn!(by = %context.caller.principal, "a snapshot was restored into the cluster");
     Ok(Json(summary(saved.summary())))
 }
@@ -227,6 +246,10 @@ async fn unfinished(State(admin): State<Arc<Admin>>, caller: Caller) -> Unfinish
 
 async fn dismiss(State(admin): State<Arc<Admin>>, caller: Caller) -> Unfinished {
     listed(admin.naming.dismiss_restores(&caller).await?)
+}
+
+async fn start_empty(State(admin): State<Arc<Admin>>, caller: Caller) -> Result<Json<bool>, Failure> {
+    Ok(Json(admin.naming.start_empty(&caller).await?))
 }
 
 fn listed(restores: Vec<UnfinishedRestore>) -> Unfinished {

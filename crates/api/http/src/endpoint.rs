@@ -126,6 +126,10 @@ pub struct Endpoint<H = HandlerKind> {
     /// Answers although a majority has gone on without the node, so that its permissions can be old. For beats, and for what an
     /// operator needs to find the cause.
     pub while_behind: bool,
+    /// Answers while a new cluster waits for its restore.
+    pub for_recovery: bool,
+    /// For a long poll: how long it waits in such a cluster, before it gets an empty answer. Nobody's login is known there.
+    pub hold: Option<fn(&hyper::HeaderMap) -> Duration>,
     pub body: BodyKind,
     /// The body may have this length, also if the configured limit is lower.
     pub body_bytes_allowed: usize,
@@ -166,6 +170,8 @@ impl<H> Endpoint<H> {
             only_body: false,
             while_closed: false,
             while_behind: false,
+            for_recovery: false,
+            hold: None,
             body: BodyKind::Form,
             body_bytes_allowed: 0,
             is_expensive: false,
@@ -263,6 +269,16 @@ impl<H> Endpoint<H> {
         self
     }
 
+    pub const fn for_recovery(mut self) -> Self {
+        self.for_recovery = true;
+        self
+    }
+
+    pub const fn held_for(mut self, hold: fn(&hyper::HeaderMap) -> Duration) -> Self {
+        self.hold = Some(hold);
+        self
+    }
+
     pub const fn reads(mut self, body: BodyKind) -> Self {
         self.body = body;
         self
@@ -333,6 +349,8 @@ impl<H> Endpoint<H> {
             only_body: self.only_body,
             while_closed: self.while_closed,
             while_behind: self.while_behind,
+            for_recovery: self.for_recovery,
+            hold: self.hold,
             body: self.body,
             body_bytes_allowed: self.body_bytes_allowed,
             is_expensive: self.is_expensive,

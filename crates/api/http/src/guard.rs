@@ -241,7 +241,8 @@ impl Guard {
             Ok(route) => {
                 let handled = self.handle(route, request, next).await.map_err(|failure| {
                     // Another node may accept the login. Only the console asks for a new one.
-                    let is_doubtful = failure.denial().is_some() && api.login != Login::Session;
+                    let is_doubtful =
+                        failure.denial().is_some() && api.login != Login::Session && !route.endpoint().for_recovery;
                     is_doubtful
                         .then(|| self.stage.check_current().err())
                         .flatten()
@@ -326,6 +327,12 @@ impl Guard {
             Node::Serving { naming, .. } => naming.conduct(),
             Node::Starting(_) => Standing::Starting.conduct(),
         };
+        if conduct.awaits_restore()
+            && let (Some(hold), Node::Serving { naming, .. }) = (endpoint.hold, &stage.node)
+        {
+            // Boxed, so that the other calls need no room for it.
+            return Ok(Box::pin(hold_until_restored(stage, naming, hold(&head.headers))).await);
+        }
         // Before the login: the node may not know a new user, and clients do not try another node after a refused login.
         self.check_current(conduct, endpoint)?;
         let sender = Sender {
@@ -383,7 +390,8 @@ impl Guard {
     fn check_current(&self, conduct: Conduct, endpoint: &Endpoint) -> Result<(), Failure> {
         let is_exempt =
             endpoint.while_behind || endpoint.takes_spans || matches!(endpoint.handler, HandlerKind::Always);
-        if conduct.authorizes || is_exempt {
+        let is_recovery = endpoint.for_recovery && conduct.awaits_restore();
+        if conduct.authorizes || is_exempt || is_recovery {
             Ok(())
         } else {
             self.stage.check_current()
@@ -398,10 +406,21 @@ impl Guard {
         }
         match conduct.requests {
             Requests::All => Ok(()),
-            Requests::Beats if endpoint.while_behind => Ok(()),
-            Requests::Beats | Requests::Refused => Err(self.stage.refusal()),
+            Requests::Beats | Requests::Recovery if endpoint.while_behind => Ok(()),
+            Requests::Recovery if endpoint.for_recovery => Ok(()),
+            Requests::Beats | Requests::Recovery | Requests::Refused => Err(self.stage.refusal()),
         }
     }
+}
+
+/// Answers a long poll with "no change". After an error, Java 1.x would report its application as `DOWN`.
+async fn hold_until_restored(stage: &Stage, naming: &Naming, wait: Duration) -> Reply {
+    tokio::select! {
+        () = tokio::time::sleep(wait) => {}
+        () = naming.standing().until_pushing() => {}
+        () = stage.stopping.begun() => {}
+    }
+    Reply::plain(String::new()).not_cached()
 }
 
 /// Calls a handler within its time, and in its turn if it is expensive.

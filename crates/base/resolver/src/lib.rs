@@ -13,6 +13,7 @@
 //! [`Resolver::troubles`] and [`Resolver::working_addresses`].
 
 mod connect;
+mod denial;
 mod name;
 mod resolver;
 mod service;
@@ -22,5 +23,6 @@ pub mod testing;
 mod tests;
 
 pub use connect::ConnectError;
+pub use denial::name_servers;
 pub use name::{Cause, DOUBT, SLOW};
 pub use resolver::{LookupError, Resolver, Trouble, split_port};

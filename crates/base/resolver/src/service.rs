@@ -1,5 +1,6 @@
 //! Asks the resolver of the operating system.
 
+use crate::denial;
 use crate::name::{Answer, Cause};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
@@ -89,7 +90,18 @@ fn work(queue: &Mutex<Queue>) {
             continue;
         }
         let found = (name.as_str(), 0).to_socket_addrs().map_err(|error| cause_of(&error));
+        let found = found.map_err(|cause| confirmed(cause, &name));
         on_answer(found.map(|found| found.map(|address| address.ip()).collect()));
+    }
+}
+
+fn confirmed(cause: Cause, name: &str) -> Cause {
+    let servers = || Vec::from_iter(denial::name_servers().into_iter().map(|ip| (ip, 53).into()));
+    match cause {
+        Cause::NoSuchName if denial::all_fail(&servers(), name) => {
+            Cause::Failed("none answers for this name".to_owned())
+        }
+        cause => cause,
     }
 }
 

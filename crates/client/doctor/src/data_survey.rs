@@ -23,6 +23,9 @@ use tokio_rustls::rustls::pki_types::ServerName;
 /// The largest page that a server returns.
 const PAGE_SIZE: u64 = 1_000;
 
+const UNANSWERED: &str =
+    "some questions got no answer in time; check the network and the proxies between this machine and the nodes";
+
 /// Sends the questions, and notes those without an answer.
 struct Asker {
     time: Time,
@@ -76,12 +79,16 @@ impl Asker {
             Err(error) if error.is_not_found() => Ok(T::default()),
             answer => answer,
         };
-        let why = match self.time.run(route.ask(tolerant)).await {
+        let (what, why) = match self.time.run(route.ask(tolerant)).await {
             Some(Ok(answer)) => return Some(answer),
-            Some(Err(error)) => error.to_string(),
-            None => "no answer in time".to_owned(),
+            Some(Err(error @ Error::Refused { status: ..502, .. })) => (what, error.to_string()),
+            // That says nothing about the subject, which the cluster may not even have.
+            Some(Err(_)) | None => ("some details", UNANSWERED.to_owned()),
         };
-        self.data.borrow_mut().unexamined.push((what.to_owned(), why));
+        let (unexamined, entry) = (&mut self.data.borrow_mut().unexamined, (what.to_owned(), why));
+        if !unexamined.contains(&entry) {
+            unexamined.push(entry);
+        }
         None
     }
 

@@ -89,6 +89,12 @@ impl Client {
             .json()
     }
 
+    /// Lets a new cluster serve without the restore for which it waits. Returns whether it has waited.
+    pub async fn start_empty(&self) -> Result<bool, Error> {
+        let path = "/v3/admin/muster/snapshot/awaited";
+        self.call(Method::DELETE, path, &[], Repeat::Harmless).await?.json()
+    }
+
     async fn restore_with(&self, snapshot: Bytes, parameters: &[(&'static str, String)]) -> Result<Restored, Error> {
         let call = Call {
             method: Method::POST,

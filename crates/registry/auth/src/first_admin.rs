@@ -56,7 +56,10 @@ impl Auth {
             return Some(is_valid);
         }
         let (text, stored) = (first.text.clone(), hashes.clone());
-        let compare = move || stored.iter().any(|hash| verify(&text, Some(hash)));
+        let compare = move || match is_quick(&text) {
+            true => stored.contains(&text),
+            false => stored.iter().any(|hash| verify(&text, Some(hash))),
+        };
         let is_valid = self.inner.hashing.run(wait, compare).await.ok()?;
         *first.compared.lock() = Some((hashes, is_valid));
         Some(is_valid)
@@ -84,7 +87,7 @@ impl Auth {
     /// an administrator.
     ///
     /// # Errors
-    /// [`AccountError`], including [`AccountError::NotAtTheNode`] and [`AccountError::AdminExists`].
+    /// [`AccountError`], including [`AccountError::NoBootstrapToken`] and [`AccountError::AdminExists`].
     pub async fn create_first_admin(
         &self,
         request: &Request,
@@ -99,7 +102,7 @@ impl Auth {
                 return Err(AccountError::AdminExists);
             }
             if !recovers && !is_in_file(secret, bootstrap_file).await {
-                return Err(AccountError::NotAtTheNode);
+                return Err(AccountError::NoBootstrapToken);
             }
             let password = password.map_or_else(|| hex::encode(random::<16>()), str::to_owned);
             let hash = self.hash(&password, request.deadline).await?;

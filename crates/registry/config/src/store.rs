@@ -277,9 +277,18 @@ impl Store {
     /// Returns all versions of a configuration that clients get.
     ///
     /// # Errors
-    /// [`Error::Denied`], and [`Error::Invalid`] for an empty namespace in which nobody could publish.
+    /// [`Error::Denied`], and [`Error::Invalid`] for an empty namespace in which nobody could publish. [`Error::Consensus`] if
+    /// the configuration may only be missing because this node lacks writes.
     pub fn current(&self, context: &Context, key: &ConfigKey) -> Result<Current, Error> {
         self.check_read(context, resource(key))?;
+        let current = self.cached(key)?;
+        if current.is_absent() {
+            self.persistent().check_complete()?;
+        }
+        Ok(current)
+    }
+
+    fn cached(&self, key: &ConfigKey) -> Result<Current, Error> {
         let (cache, table) = (&self.inner.cache, self.persistent().table());
         if let Some(current) = cache.get(&table, key) {
             return Ok(current);

@@ -39,6 +39,19 @@ impl Naming {
         Ok(dismissed)
     }
 
+    /// Ends the wait of a new cluster for its restore. Returns whether it has waited.
+    ///
+    /// # Errors
+    /// [`Error::Denied`], [`Error::Consensus`].
+    pub async fn start_empty(&self, context: &Context) -> Result<bool, Error> {
+        self.check_administration(context)?;
+        let mut change = self.audit(context, AuditAction::DismissRestore, "start empty");
+        let has_waited = self.persistent().start_empty(context.deadline).await?;
+        change.done();
+        self.standing().publish();
+        Ok(has_waited)
+    }
+
     /// Writes a saved state into the cluster, as [`muster_persistent::Persistent::restore`] does.
     ///
     /// # Errors

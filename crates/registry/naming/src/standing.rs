@@ -136,7 +136,11 @@ impl StandingTracker {
         let mut published = self.published.lock();
         self.resume_held_pushes(&mut published);
         let facts = self.facts();
-        let is_open = facts.has_started && !self.is_held_back();
+        if facts.awaits_restore {
+            // The providers can register only afterwards.
+            self.isolation().note_opened(self.now());
+        }
+        let is_open = facts.has_started && !facts.awaits_restore && !self.is_held_back();
         // The shutdown itself tells the members that this node is not ready.
         if !facts.is_stopping && std::mem::replace(&mut published.is_open, is_open) != is_open {
             self.components.membership.set_ready(is_open);
@@ -224,6 +228,7 @@ impl StandingTracker {
             has_started: self.has_started.load(Ordering::Acquire),
             is_stopping: self.is_stopping.load(Ordering::Acquire),
             awaits_majority: false,
+            awaits_restore: self.components.persistent.table().awaits_restore(),
             contact,
             progress: self.progress(&status),
             defects: self.defects(&status),

@@ -8,6 +8,9 @@ use std::fmt;
 const REJOINING: &str = "this node was stopped while a majority ran, and has not reached it again: it serves the data on its disk. \
     Start the other members or repair the connection to them; if they cannot come back, start this node once with --force-open";
 
+const AWAITS_RESTORE: &str = "this new cluster waits for the backup of a lost one, and knows only its first administrator: run \
+    `muster snapshot restore FILE`, or `muster snapshot start-empty` to go on without the old data";
+
 /// What the [`Standing`](crate::Standing) of a node follows from.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Facts {
@@ -16,6 +19,8 @@ pub struct Facts {
     pub is_stopping: bool,
     /// See [`Verdict::AwaitMajority`](crate::Verdict::AwaitMajority).
     pub awaits_majority: bool,
+    /// Whether the cluster stands in for a lost one, and does not have its data yet.
+    pub awaits_restore: bool,
     /// The answer of the failure detector of `membership`.
     pub contact: Contact,
     /// The answer of Raft's failure detector.
@@ -85,6 +90,7 @@ impl Facts {
             has_started: false,
             is_stopping: false,
             awaits_majority: false,
+            awaits_restore: false,
             contact: Contact::Lost,
             progress: Progress::OutOfStep,
             defects: Vec::new(),
@@ -100,7 +106,8 @@ impl Facts {
             Progress::Returning => Some("this node has caught up, and waits for up to 15 s to see whether that lasts"),
         };
         let rejoining = (self.has_started && self.awaits_majority).then_some(REJOINING);
-        let own = progress.into_iter().chain(rejoining).map(str::to_owned);
+        let restore = self.awaits_restore.then_some(AWAITS_RESTORE);
+        let own = progress.into_iter().chain(rejoining).chain(restore).map(str::to_owned);
         let defects = self.defects.iter().map(ToString::to_string);
         let warnings = self.warnings.iter().map(ToString::to_string);
         defects.chain(own).chain(warnings).collect()
@@ -109,6 +116,7 @@ impl Facts {
     /// The [problems](Self::problems) of the start that wait for an operator. No other part logs them.
     pub fn start_problems(&self) -> Vec<String> {
         let mut problems = Vec::from_iter(self.awaits_majority.then(|| REJOINING.to_owned()));
+        problems.extend(self.awaits_restore.then(|| AWAITS_RESTORE.to_owned()));
         let exclusions = self.defects.iter().filter(|it| matches!(it, Defect::Excluded(_)));
         problems.extend(exclusions.map(ToString::to_string));
         let mistakes = self.warnings.iter().filter(|it| matches!(it, Warning::Mistake(_)));

@@ -6,7 +6,7 @@ use prometheus::{IntGaugeVec, register_int_gauge_vec};
 
 metric!(pub(crate) STANDING: IntGaugeVec = register_int_gauge_vec!(
     "muster_node_standing",
-    "1 for the standing of this node, and 0 for the others: starting, serving, unconfirmed, cut_off, rejoining, behind, unfit, leaving",
+    "1 for the standing of this node, and 0 for the others: starting, serving, unconfirmed, cut_off, rejoining, behind, unfit, awaiting_restore, leaving",
     &["standing"]
 ));
 

@@ -29,13 +29,15 @@ pub enum Standing {
     /// The node has a [`Defect`], such as a wrong clock. Operators can still use the admin API and the console.
     Unfit,
     UnfitAndBehind,
+    /// The cluster is empty, because it stands in for a lost one. Clients are told nothing, so they keep what they have.
+    AwaitingRestore,
     /// The node shuts down. It answers, because some clients do not know that yet.
     Leaving,
 }
 
 impl Standing {
     /// In the order of the declaration.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Starting,
         Self::Serving,
         Self::Unconfirmed,
@@ -45,6 +47,7 @@ impl Standing {
         Self::BehindAndCutOff,
         Self::Unfit,
         Self::UnfitAndBehind,
+        Self::AwaitingRestore,
         Self::Leaving,
     ];
 
@@ -56,7 +59,8 @@ impl Standing {
         let is_behind = is_removed || matches!(facts.progress, Progress::Behind | Progress::Returning);
         match facts.contact {
             _ if !facts.has_started => Self::Starting,
-            _ if is_unfit && is_behind => Self::UnfitAndBehind,
+            _ if (is_unfit || facts.awaits_restore) && is_behind => Self::UnfitAndBehind,
+            _ if facts.awaits_restore => Self::AwaitingRestore,
             _ if is_unfit => Self::Unfit,
             Contact::CutOff if is_behind => Self::BehindAndCutOff,
             _ if is_behind => Self::Behind,
@@ -76,7 +80,7 @@ impl Standing {
     pub const fn conduct(self) -> Conduct {
         use Clients::{Drained, Evicted, Invited, Kept, SentAway};
         use Probes::{Live, Preferred, Ready};
-        use Requests::{All, Beats, Refused};
+        use Requests::{All, Beats, Recovery, Refused};
 
         let                          (probes,    requests, authorizes, pushes, grpc_clients, invites_http_clients) = match self {
             Self::Starting        => (Live,      Refused,  false,      false,  Kept,         false),
@@ -88,6 +92,7 @@ impl Standing {
             Self::BehindAndCutOff => (Live,      Beats,    false,      false,  SentAway,     true),
             Self::Unfit           => (Live,      Refused,  true,       true,   Evicted,      true),
             Self::UnfitAndBehind  => (Live,      Refused,  false,      false,  Evicted,      true),
+            Self::AwaitingRestore => (Live,      Recovery, false,      false,  Evicted,      false),
             Self::Leaving         => (Live,      All,      true,       true,   Drained,      false),
         };
         Conduct { probes, requests, authorizes, pushes, grpc_clients, invites_http_clients }
@@ -106,6 +111,7 @@ impl Standing {
                 "this node lacks writes of the cluster, and sends its clients to other nodes"
             }
             Self::Unfit | Self::UnfitAndBehind => "this node refuses clients; /health/ready says why",
+            Self::AwaitingRestore => "this node refuses clients until its cluster is restored",
             Self::Leaving => "this node shuts down, and sends its clients to other nodes",
         }
     }
@@ -120,6 +126,7 @@ impl Standing {
             Self::Rejoining => "rejoining",
             Self::Behind | Self::BehindAndCutOff => "behind",
             Self::Unfit | Self::UnfitAndBehind => "unfit",
+            Self::AwaitingRestore => "awaiting_restore",
             Self::Leaving => "leaving",
         }
     }
@@ -166,6 +173,11 @@ impl Conduct {
         self.invites_http_clients || !has_majority
     }
 
+    /// Whether the cluster is empty, because it stands in for a lost one.
+    pub fn awaits_restore(self) -> bool {
+        self.requests == Requests::Recovery
+    }
+
     /// Whether the node shuts down, and still answers.
     pub fn is_leaving(self) -> bool {
         self.grpc_clients == Clients::Drained
@@ -190,6 +202,8 @@ pub enum Requests {
     All,
     /// Only beats of known instances, which keep them listed at all members.
     Beats,
+    /// Beats, and the calls that restore the cluster. Listeners for configurations wait, and hear of no change.
+    Recovery,
     Refused,
 }
 

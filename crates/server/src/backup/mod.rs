@@ -2,6 +2,7 @@
 
 mod amounts;
 mod name;
+mod recovery;
 mod series;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use anyhow::{Context, bail, ensure};
 use muster_persistent::SavedState;
 use muster_runtime::{Backoff, Clock, background, blocking};
 use muster_storage::{Identity, RealDisk};
+pub(crate) use recovery::{await_restore, expects_restore};
 use series::{Policy, Series};
 use std::path::{Path, PathBuf};
 use std::pin::pin;
@@ -68,6 +70,10 @@ impl Backups {
 
     /// Never returns, and can be cancelled at any time.
     pub(crate) async fn run(self, core: Core, clock: Clock) {
+        while core.persistent.table().awaits_restore() {
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+        core.naming.standing().publish();
         let after_failure = Backoff::new(RETRY_MIN, RETRY_MAX.min(Duration::from_millis(self.interval_ms)));
         let mut backoff = after_failure.clone();
         loop {

@@ -18,6 +18,9 @@ section! {
         /// A file with a key of `muster key new`, which encrypts the backups. It is read again for each backup. Older backups still
         /// need their old key. Unset: backups are not encrypted.
         key_file: Option<PathBuf> = None,
+        /// A new, empty cluster refuses applications until a backup is [restored](../operations/backups.md#restore-a-backup). So does
+        /// one that is founded beside other backups in `backup.dir`. This counts only when the cluster is founded.
+        await_restore: bool = false,
     }
 }
 

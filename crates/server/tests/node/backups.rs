@@ -34,6 +34,27 @@ fn backup_with(node: &mut Process, configs: u64, folder: &Path) -> PathBuf {
     }
 }
 
+fn assert_waits_for_its_restore(node: &Process) {
+    for target in ["/health/ready", "/nacos/v1/cs/configs?dataId=a&group=DEFAULT_GROUP"] {
+        let answer = node.ask("GET", target, "");
+        assert!(
+            answer.contains(" 503 ") && answer.contains("waits for the backup"),
+            "{answer}"
+        );
+    }
+    let login = node.ask("POST", "/nacos/v1/auth/login?username=shop&password=secret", "");
+    assert!(login.contains(" 503 "), "{login}");
+    let beat = node.ask(
+        "PUT",
+        "/nacos/v1/ns/instance/beat?serviceName=s&ip=10.0.0.1&port=80",
+        "",
+    );
+    assert!(beat.contains("20404"), "{beat}");
+    let listening = "/nacos/v1/cs/configs/listener?Listening-Configs=a%02DEFAULT_GROUP%02d41d%01";
+    let poll = node.ask("POST", listening, "");
+    assert!(poll.contains(" 200 ") && !poll.contains("DEFAULT_GROUP"), "{poll}");
+}
+
 #[test]
 fn a_new_cluster_with_the_same_settings_keeps_the_backup_of_the_lost_one_and_restores_it() {
     let folder = tempfile::tempdir().unwrap();
@@ -52,6 +73,8 @@ fn a_new_cluster_with_the_same_settings_keeps_the_backup_of_the_lost_one_and_res
     drop(lost);
 
     let mut new = start(folder);
+    assert_waits_for_its_restore(&new);
+    expect(&new, &[("snapshot start-empty", true, "serves, without")]);
     for count in 1..=2 {
         run(&new, &format!("config set new{count} --content x"), true);
         backup_with(&mut new, count, folder);

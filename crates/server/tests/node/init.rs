@@ -48,6 +48,45 @@ impl Operator {
 }
 
 #[tokio::test]
+async fn a_lost_cluster_comes_back_in_three_commands_and_denies_nothing_meanwhile() {
+    let operator = Operator(tempfile::tempdir().unwrap());
+    let ports = [(); 2].map(|()| free_port().unwrap());
+    let [old, new] = ports.map(|port| format!("127.0.0.1:{port}"));
+    let backups = operator.path().join("backups");
+    std::fs::create_dir(&backups).unwrap();
+    let init = format!("cluster init {old} --out prod --backup-dir {}", backups.display());
+    let steps = operator.run(&init).unwrap();
+    let lost = operator.start(1, ports[0]);
+    operator.follow(&steps, "login").await;
+    operator.follow(&steps, "user create").await;
+    let at = |address: &str| format!("--server https://{address} --ca prod/ca.crt");
+    let save = format!("snapshot save FILE --key prod/backup.key {}", at(&old));
+    operator.run(&save).unwrap();
+    drop(lost);
+    let read = |name: &str| std::fs::read_to_string(operator.path().join("prod").join(name)).unwrap();
+    let (authority, password) = (read("ca.crt"), read("prometheus-password"));
+
+    let steps = operator
+        .run(&format!("cluster init {new} --out prod --recover"))
+        .unwrap();
+    assert_eq!((read("ca.crt"), read("prometheus-password")), (authority, password));
+    let _node = operator.start(2, ports[1]);
+    operator.follow(&steps, "login").await;
+    let login = format!("login prometheus {} < prod/prometheus-password", at(&new));
+    operator.run(&login).unwrap_err();
+    let refused = operator
+        .run(&format!("config get orders.yaml {}", at(&new)))
+        .unwrap_err()
+        .to_string();
+    assert!(refused.contains("waits for the backup"), "{refused}");
+    let found = operator.run(&format!("doctor {}", at(&new))).unwrap_err().to_string();
+    assert!(found.contains("muster snapshot restore"), "{found}");
+
+    operator.follow(&steps, "snapshot restore").await;
+    operator.run(&login).unwrap();
+}
+
+#[tokio::test]
 async fn the_printed_steps_start_an_encrypted_cluster_with_logins_and_tls_and_replace_a_node() {
     let operator = Operator(tempfile::tempdir().unwrap());
     let ports = [(); 4].map(|()| free_port().unwrap());

@@ -5,7 +5,7 @@
 //! [`Config::disk_reserve_bytes`](crate::Config::disk_reserve_bytes):
 //!
 //! - A leader below its reserve refuses commands, and hands over the leadership if a majority has space.
-//! - A follower below its reserve reports that to the leader. Below half of it, the follower accepts no entries, but
+//! - A follower below its reserve reports that to the leader. Below half of it, the follower accepts no commands, but
 //!   still follows the leader.
 //! - A leader refuses commands with [`ProposeError::DiskFull`](crate::ProposeError) if no majority has space.
 //!

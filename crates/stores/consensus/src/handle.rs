@@ -24,9 +24,6 @@ use tracing::Instrument;
 const REMOVAL_ELECTIONS: u32 = 5;
 /// Largest command. With the rest of its message it must fit into a call to another member, which has at most 16 MiB.
 const COMMAND_BYTES_MAX: usize = 15 << 20;
-/// How long a write waits until this member has applied it, after the leader has acknowledged it. Usually that takes
-/// one round trip. A member that is slow or cut off must not delay the answer.
-const APPLIED_HERE_WITHIN: Duration = Duration::from_millis(500);
 /// Timeout for one attempt to leave the group. The leader waits up to two seconds for a majority.
 const LEAVE_ATTEMPT_WITHIN: Duration = Duration::from_secs(3);
 /// Pause between two attempts to leave the group.
@@ -50,8 +47,7 @@ impl Consensus {
     /// Proposes a command, and waits until it is committed and the leader has applied it. Any member can do this: it
     /// forwards the command to the leader.
     ///
-    /// This member has applied the command, too, when the call returns, unless it is more than 500 ms behind. So the
-    /// caller can read its own write here.
+    /// This member has applied the command, too, when the call succeeds. So the caller can read its own write here.
     ///
     /// # Errors
     /// [`ProposeError`]. After `OutcomeUnknown` the command may still be carried out; after all others it is not.
@@ -114,6 +110,11 @@ impl Consensus {
     /// Returns [`Health::is_behind`](crate::Health::is_behind). Much cheaper than [`Consensus::status`].
     pub fn is_behind(&self) -> bool {
         self.node.participation.is_behind.load(Ordering::Acquire)
+    }
+
+    /// Whether this member has not applied a write of whose commit it has known for half a second.
+    pub fn lacks_writes(&self) -> bool {
+        self.node.participation.lacks_writes.load(Ordering::Acquire)
     }
 
     /// Syncs the log, so that [`Status::health`] names a slow disk also while nothing is written.
@@ -377,8 +378,12 @@ impl Node {
                     index = committed.index,
                     "the leader has applied it"
                 );
-                self.wait_applied_here(committed.index, deadline).await;
-                tracing::debug!(stage = "applied", "this member has applied it, or is late");
+                if !self.wait_applied(committed.index, deadline).await {
+                    metrics::NOT_SHOWN_HERE.inc();
+                    let waited = self.waited(started);
+                    return Err(ProposeError::OutcomeUnknown { waited });
+                }
+                tracing::debug!(stage = "applied", "this member has applied it");
                 Ok(Some(Committed {
                     index: committed.index,
                     response: committed.response,
@@ -405,14 +410,6 @@ impl Node {
     fn overloaded(&self) -> ProposeError {
         ProposeError::Overloaded {
             waiting: self.config.proposals_waiting_max,
-        }
-    }
-
-    /// Waits for a moment until this member has applied a write that the leader has acknowledged.
-    async fn wait_applied_here(&self, index: u64, deadline: Instant) {
-        let until = deadline.min(self.clock.now() + APPLIED_HERE_WITHIN);
-        if !self.wait_applied(index, until).await {
-            metrics::NOT_SHOWN_HERE.inc();
         }
     }
 }

@@ -70,7 +70,7 @@ metric!(pub FORWARDED: IntCounter = register_int_counter!(
 ));
 metric!(pub NOT_SHOWN_HERE: IntCounter = register_int_counter!(
     "muster_raft_not_shown_here_total",
-    "Writes that were acknowledged before this member had applied them, because it was too far behind."
+    "Committed writes whose callers got an unknown outcome, because this member was too far behind to show them."
 ));
 
 /// Registers the metrics of this crate and of storage, so that they are exported as 0 from the start.

@@ -114,6 +114,8 @@ pub(crate) struct Participation {
     pub(crate) is_removed: AtomicBool,
     /// What [`Node::monitor`] has decided, for requests that must not wait for its lock. It changes only under that lock.
     pub(crate) is_behind: AtomicBool,
+    /// See [`Consensus::lacks_writes`](crate::Consensus::lacks_writes).
+    pub(crate) lacks_writes: AtomicBool,
     /// Begins when this member leaves the group. From then on, it does not add itself any more.
     pub(crate) leaving: Shutdown,
     /// See [`Consensus::give_up_waiting`](crate::Consensus::give_up_waiting).

@@ -203,6 +203,7 @@ impl Consensus {
                 catches_up: Arc::new(AtomicBool::new(catches_up)),
                 is_removed: AtomicBool::new(identity.is_removed && !is_empty),
                 is_behind: AtomicBool::new(false),
+                lacks_writes: AtomicBool::new(false),
                 leaving: Shutdown::new(),
                 has_given_up: AtomicBool::new(false),
             },

@@ -76,7 +76,7 @@ impl Conflicts {
 
 /// Whether a cluster has nothing but its keys and its first administrator, as one write has created it. That account is needed to
 /// restore a backup with users, and gives way to them.
-fn is_new(SavedState(state): &SavedState) -> bool {
+pub(crate) fn is_new(SavedState(state): &SavedState) -> bool {
     let table = &state.key_values;
     let accounts = ACCOUNT_KINDS.iter().flat_map(|(start, _)| table.starting_with(start));
     let writes: BTreeSet<_> = accounts.map(|(_, held)| held.revision).collect();

@@ -342,6 +342,17 @@ impl Persistent {
         self.proposer()?.read_barrier(deadline).await
     }
 
+    /// Checks that what this member does not have can be taken for absent (G8).
+    ///
+    /// # Errors
+    /// The member knows of committed writes that it has not got for a while.
+    pub fn check_complete(&self) -> Result<(), ProposeError> {
+        match self.proposer().is_ok_and(|proposer| proposer.lacks_writes()) {
+            true => Err(ProposeError::Stopped("it lacks acknowledged writes".to_owned())),
+            false => Ok(()),
+        }
+    }
+
     /// Sets how long [`Persistent::request_barrier`] waits for a leader: the timeout of an ordinary write.
     pub fn limit_leader_wait(&self, wait: Duration) {
         self.inner.leader_wait.get_or_init(|| wait);

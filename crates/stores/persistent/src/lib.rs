@@ -38,6 +38,7 @@ mod outcome;
 mod proposer;
 mod proto;
 mod record;
+mod recovery;
 mod restore;
 mod retry;
 mod rules;

@@ -16,6 +16,11 @@ pub(crate) trait Proposer: Send + Sync + 'static {
     fn founding_level(&self) -> Option<Level>;
     fn has_leader(&self) -> bool;
 
+    /// See [`Consensus::lacks_writes`].
+    fn lacks_writes(&self) -> bool {
+        false
+    }
+
     /// The id that the founders have chosen.
     fn cluster_id(&self) -> Option<u64> {
         None
@@ -46,6 +51,10 @@ impl Proposer for Consensus {
 
     fn cluster_id(&self) -> Option<u64> {
         self.cluster_id()
+    }
+
+    fn lacks_writes(&self) -> bool {
+        self.lacks_writes()
     }
 
     fn has_leader(&self) -> bool {

@@ -80,7 +80,7 @@ impl Persistent {
         restore.write_protections().await?;
         restore.write_configs().await?;
         restore.write_services().await?;
-        let end = unfinished::end(saved.0.stamp.millis(), policy == RestorePolicy::Skip);
+        let end = unfinished::end(&self.table(), saved.0.stamp.millis(), policy == RestorePolicy::Skip);
         self.transact(end, deadline).await?;
         Ok(())
     }

@@ -3,6 +3,7 @@
 //! ```text
 //! cluster/restore/STAMP/all       the time at which the restore of the backup with this stamp began
 //! cluster/restore/STAMP/missing   the same for a restore that adds only what the cluster lacks
+//! cluster/restore/awaited         `yes` while a new cluster waits for the backup of a lost one, and `no` afterwards
 //! ```
 
 use crate::key_values::{KeyValues, Transaction, Write};
@@ -10,6 +11,7 @@ use crate::{Persistent, WriteError};
 use std::time::Instant;
 
 pub(crate) const RESTORES: &str = "cluster/restore/";
+pub(crate) const AWAITED: &str = "cluster/restore/awaited";
 
 /// A restore that runs, or that was interrupted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,17 +42,32 @@ pub(crate) fn beginning(last_change_ms: u64, only_missing: bool, at_ms: u64) -> 
     transaction([(key(last_change_ms, only_missing), Some(at_ms))])
 }
 
-/// A restore of everything also finishes one that has added only what was missing.
-pub(crate) fn end(last_change_ms: u64, only_missing: bool) -> Transaction {
+pub(crate) fn awaited(answer: &'static str) -> Write {
+    Write {
+        key: AWAITED.to_owned(),
+        value: Some(answer.into()),
+    }
+}
+
+/// A restore of everything also finishes one that has added only what was missing. Only it brings the accounts, and so ends the wait.
+pub(crate) fn end(table: &KeyValues, last_change_ms: u64, only_missing: bool) -> Transaction {
     let mut keys = vec![key(last_change_ms, only_missing), key(last_change_ms, true)];
     keys.dedup();
-    transaction(keys.into_iter().map(|key| (key, None)))
+    let mut end = transaction(keys.into_iter().map(|key| (key, None)));
+    end.writes
+        .extend((table.awaits_restore() && !only_missing).then(|| awaited("no")));
+    end
 }
 
 impl KeyValues {
     /// Returns the revision at which an unfinished restore began.
     pub(crate) fn restore_beginning(&self, last_change_ms: u64, only_missing: bool) -> Option<u64> {
         Some(self.get(&key(last_change_ms, only_missing))?.revision)
+    }
+
+    /// Whether the cluster stands in for a lost one, and does not have its data yet.
+    pub fn awaits_restore(&self) -> bool {
+        self.get(AWAITED).is_some_and(|held| *held.value == *b"yes")
     }
 
     pub fn unfinished_restores(&self) -> Vec<UnfinishedRestore> {
@@ -72,10 +89,14 @@ impl Persistent {
     pub async fn dismiss_restores(&self, deadline: Instant) -> Result<Vec<UnfinishedRestore>, WriteError> {
         self.read_barrier(deadline).await?;
         let table = self.table();
-        let removal = transaction(table.starting_with(RESTORES).map(|(key, _)| (key.to_string(), None)));
-        if !removal.writes.is_empty() {
+        let unfinished = table.unfinished_restores();
+        if !unfinished.is_empty() {
+            let keys = unfinished
+                .iter()
+                .map(|it| (key(it.last_change_ms, it.only_missing), None));
+            let removal = transaction(keys);
             self.transact(removal, deadline).await?;
         }
-        Ok(table.unfinished_restores())
+        Ok(unfinished)
     }
 }

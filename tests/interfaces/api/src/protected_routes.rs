@@ -83,6 +83,7 @@ const WITHOUT_CASE: &[&str] = &[
     "/v3/admin/muster/proposal/reject",
     "/v3/admin/muster/proposal/withdraw",
     "/v3/admin/muster/snapshot",
+    "/v3/admin/muster/snapshot/awaited",
     "/v3/admin/muster/snapshot/unfinished",
 ];
 

@@ -10,11 +10,13 @@ pub(crate) fn routes() -> Routes<Admin> {
     Routes::new()
         .route(
             Endpoint::get("/v3/admin/muster/access/bootstrap", PUBLIC, session::bootstrap)
-                .named("admin_bootstrap", "Says where the token for the first administrator is"),
+                .named("admin_bootstrap", "Says where the token for the first administrator is")
+                .for_recovery(),
         )
         .route(
             Endpoint::get("/v3/admin/muster/access/identity", AUTHENTICATED, session::identity)
                 .named("admin_identity", "Says who the caller is")
+                .for_recovery()
                 .fails_with(&[403]),
         )
         .route(

@@ -55,6 +55,7 @@ pub(crate) fn apis(state: Option<&Arc<Nacos>>) -> Vec<Api> {
 static OF_V1: &[Endpoint] = &[
     Endpoint::post("/v1/auth/users/login", PUBLIC, future!(login::login))
         .named("v1_login", "Checks a password and returns a token")
+        .for_recovery()
         .while_behind()
         .also_at(&["/v1/auth/login"])
         .takes(&[&[USERNAME, PASSWORD]])
@@ -63,6 +64,7 @@ static OF_V1: &[Endpoint] = &[
         .within(HASHING),
     Endpoint::post("/v1/auth/users/admin", PUBLIC, bare!(users::create_first_admin))
         .named("v1_first_admin", "Creates the first administrator")
+        .for_recovery()
         .also_at(&["/v1/auth/admin"])
         .takes(&[&[FIRST_PASSWORD, BOOTSTRAP_TOKEN]])
         .answers(Json(first_admin))
@@ -151,6 +153,7 @@ static OF_V1: &[Endpoint] = &[
 static OF_V3: &[Endpoint] = &[
     Endpoint::post("/v3/auth/user/login", PUBLIC, future!(login::login))
         .named("v3_login", "Checks a password and returns a token")
+        .for_recovery()
         .while_behind()
         .takes(&[&[USERNAME, PASSWORD, PERSON]])
         .answers(Json(derived::<login::Token>))
@@ -158,6 +161,7 @@ static OF_V3: &[Endpoint] = &[
         .within(HASHING),
     Endpoint::post("/v3/auth/user/admin", PUBLIC, wrapped!(users::create_first_admin))
         .named("v3_first_admin", "Creates the first administrator")
+        .for_recovery()
         .takes(&[&[FIRST_PASSWORD, BOOTSTRAP_TOKEN]])
         .answers(Result(first_admin))
         .fails_with(&[403, 409])

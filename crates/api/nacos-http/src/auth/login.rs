@@ -24,9 +24,14 @@ pub(super) async fn login(call: &Call<'_>) -> Result<Reply, Failure> {
     let (user, password) = (USERNAME.value(&call.form)?, PASSWORD.value(&call.form)?);
     let is_person = PERSON.truth(&call.form)?.unwrap_or(false);
     let (auth, source) = (call.auth, call.peer.ip());
+    // The restore would revoke an application's token, and its failures would use up its attempts.
+    let awaits_restore = call.naming.conduct().awaits_restore();
+    if awaits_restore && !is_person {
+        call.server.check_current()?;
+    }
     let login = auth.login_marked(user, password, source, call.context.deadline, call.is_plain);
     let login = login.await;
-    if login.is_err() {
+    if login.is_err() && !awaits_restore {
         // A node that is behind may not know a new user or password.
         call.server.check_current()?;
     }

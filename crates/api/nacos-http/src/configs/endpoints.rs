@@ -161,6 +161,7 @@ static OF_V1: &[Endpoint] = &[
             "Waits until a configuration differs from the client's copy, as long as the header Long-Pulling-Timeout says",
         )
         .takes(&[&[LISTENING]])
+        .held_for(|headers| listeners::wait(headers).unwrap_or_default())
         .answers(Text(text))
         .within(WAIT_MAX),
     Endpoint::get("/v1/cs/configs/listener", READ, with!(listeners::of_config, V1))

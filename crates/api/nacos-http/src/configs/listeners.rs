@@ -3,14 +3,14 @@
 use super::parameters::{NAMESPACE_NAMES, client, named_namespace, resolve};
 use super::version::Version;
 use crate::state::Call;
-use hyper::StatusCode;
+use hyper::{HeaderMap, StatusCode};
 use muster_http::code::Code;
 use muster_http::cut_off::Dispensable;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigKey, Host, NamespaceId, Resource, is_same_host};
 use muster_operations::config_listeners::{self, Delivery, ListenerStatus};
-use muster_wire::{Parameter, Refusal, changed_configs, listening_configs};
+use muster_wire::{Library, Parameter, Refusal, changed_configs, listening_configs};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -47,7 +47,7 @@ pub(super) async fn listen(call: &Call<'_>) -> Result<Reply, Failure> {
         .listen_to(&call.context, &client, &configs, |config| (&config.key, &config.md5))
         .await?;
     if changed.is_empty()
-        && let Some(wait) = wait(call)
+        && let Some(wait) = wait(call.headers)
     {
         if let Some(reply) = send_on(call) {
             return Ok(reply);
@@ -98,13 +98,14 @@ fn send_on(call: &Call<'_>) -> Option<Reply> {
 }
 
 /// How long the client wants to wait. `None` if it wants an answer at once.
-fn wait(call: &Call<'_>) -> Option<Duration> {
-    if call.header("Long-Pulling-Timeout-No-Hangup") == Some("true") {
+pub(super) fn wait(headers: &HeaderMap) -> Option<Duration> {
+    let header = |name: &str| headers.get(name)?.to_str().ok();
+    if header("Long-Pulling-Timeout-No-Hangup") == Some("true") {
         return None;
     }
-    let wanted = call.header("Long-Pulling-Timeout")?.trim().parse().ok()?;
+    let wanted = header("Long-Pulling-Timeout")?.trim().parse().ok()?;
     let wait = Duration::from_millis(wanted).min(WAIT_MAX).saturating_sub(ANSWER_AHEAD);
-    let wait = if call.library().needs_exact_timeout {
+    let wait = if Library::of_headers(header("user-agent"), header("client-version")).needs_exact_timeout {
         wait
     } else {
         wait.max(WAIT_MIN)

@@ -190,6 +190,11 @@ pub fn raise_open_files() -> u64 {
     getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
+/// Whether this process has reached its limit of open files.
+pub fn has_no_free_files() -> bool {
+    rustix::io::fcntl_dupfd_cloexec(io::stderr(), 0).is_err_and(|error| error == rustix::io::Errno::MFILE)
+}
+
 /// Lowers the priority of the calling thread to this nice value. Only Linux has one for each thread.
 ///
 /// # Errors

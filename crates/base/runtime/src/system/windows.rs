@@ -120,6 +120,10 @@ pub fn raise_open_files() -> u64 {
     u64::MAX
 }
 
+pub fn has_no_free_files() -> bool {
+    false
+}
+
 pub(crate) fn lower_thread_priority(_: i32) -> io::Result<()> {
     Ok(())
 }

@@ -15,7 +15,9 @@ pub(super) fn nearly_reached(id: u64, metrics: &BTreeMap<String, f64>) -> Vec<St
         let (limit, scope) = labels.strip_suffix("\"}")?.split_once("\",scope=\"")?;
         let percent = (ratio * 100.0).floor();
         // Only the names of settings contain a dot.
-        let remedy = if limit.contains('.') {
+        let remedy = if limit.ends_with("connections_max") && is_bound_by_files(metrics) {
+            "raise its limit of open files (ulimit -n, or LimitNOFILE in systemd), which lowers that setting"
+        } else if limit.contains('.') {
             "raise that setting"
         } else {
             "add nodes"
@@ -30,6 +32,15 @@ pub(super) fn nearly_reached(id: u64, metrics: &BTreeMap<String, f64>) -> Vec<St
     };
     let high = metrics.iter().filter(|(_, ratio)| **ratio >= LIMIT_WARN_FROM);
     high.filter_map(sentence).collect()
+}
+
+/// Whether the node allows as many connections as its open files do. It keeps 256 files for other uses, and rounds down.
+fn is_bound_by_files(metrics: &BTreeMap<String, f64>) -> bool {
+    let is_of_listener = |series: &str| series.starts_with("muster_connections_max{") && series.contains("door=\"\"");
+    let limits = metrics.iter().filter(|(series, _)| is_of_listener(series));
+    let connections: f64 = limits.map(|(_, max)| max).sum();
+    let files = metrics.get("muster_open_files_max");
+    files.is_some_and(|files| connections + 258.0 >= *files)
 }
 
 /// A node that is close to the memory limit of its cgroup still works. Scripts wait for `doctor` to pass between the restarts that raise

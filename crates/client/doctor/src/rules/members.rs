@@ -51,6 +51,7 @@ fn of_failure(node: &Node, failure: &Failure, survey: &Survey, found: &mut Findi
         FailureKind::Starting if mentions(reason, ErrorKind::MemberUnusable) => {
             return found.add(Stage::Trust, format!("member {id}: {}", of_start(reason)));
         }
+        FailureKind::Starting if mentions(reason, ErrorKind::DiskFull) => format!("member {id}: {}", of_start(reason)),
         FailureKind::Starting => format!(
             "member {id} is starting: wait until it is ready. It says: {}",
             of_start(reason)

@@ -41,6 +41,10 @@ impl fmt::Debug for ServedVersion {
 }
 
 impl Current {
+    pub(crate) fn is_absent(&self) -> bool {
+        self.0.all.is_empty()
+    }
+
     pub(crate) fn read(table: &KeyValues, key: &ConfigKey) -> Self {
         let name = key.to_string();
         let entry = |stored| Entry::new(&name, stored);

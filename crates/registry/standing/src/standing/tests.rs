@@ -6,7 +6,9 @@ type Change = fn(&mut Facts);
 const LOADS: Change = |facts| facts.has_started = false;
 const STOPS: Change = |facts| facts.is_stopping = true;
 const AWAITS: Change = |facts| facts.awaits_majority = true;
-const DEFECT: Change = |facts| facts.defects.push(Defect::Removed);
+const DEFECT: Change = |facts| facts.defects.push(Defect::Disputed);
+const REMOVED: Change = |facts| facts.defects.push(Defect::Removed);
+const EMPTY: Change = |facts| facts.awaits_restore = true;
 const WARNING: Change = |facts| facts.warnings.push(Warning::NoLeader);
 const FADING: Change = |facts| facts.contact = Contact::Fading;
 const LOST: Change = |facts| facts.contact = Contact::Lost;
@@ -51,8 +53,12 @@ fn the_gravest_fact_decides_the_standing() {
         (&[DEFECT], Standing::Unfit),
         (&[DEFECT, CUT_OFF], Standing::Unfit),
         (&[DEFECT, STOPS], Standing::Unfit),
+        (&[REMOVED], Standing::UnfitAndBehind),
         (&[DEFECT, BEHIND], Standing::UnfitAndBehind),
         (&[DEFECT, BEHIND, CUT_OFF], Standing::UnfitAndBehind),
+        (&[EMPTY], Standing::AwaitingRestore),
+        (&[EMPTY, DEFECT, CUT_OFF, STOPS], Standing::AwaitingRestore),
+        (&[EMPTY, BEHIND], Standing::UnfitAndBehind),
         (&[LOADS], Standing::Starting),
         (&[LOADS, DEFECT, BEHIND, CUT_OFF, STOPS], Standing::Starting),
     ];
@@ -65,7 +71,8 @@ fn the_gravest_fact_decides_the_standing() {
 #[test]
 fn each_thing_is_done_in_exactly_these_standings() {
     use Standing::{
-        Behind, BehindAndCutOff, CutOff, Leaving, Rejoining, Serving, Starting, Unconfirmed, Unfit, UnfitAndBehind,
+        AwaitingRestore, Behind, BehindAndCutOff, CutOff, Leaving, Rejoining, Serving, Starting, Unconfirmed, Unfit,
+        UnfitAndBehind,
     };
     let all =
         |does: fn(Conduct) -> bool| -> Vec<_> { Standing::ALL.into_iter().filter(|it| does(it.conduct())).collect() };
@@ -74,7 +81,7 @@ fn each_thing_is_done_in_exactly_these_standings() {
     assert_eq!(all(Conduct::serves), [Serving, Unconfirmed, CutOff, Rejoining, Leaving]);
     assert_eq!(all(Conduct::serves_as_last_resort), [Unconfirmed, CutOff, Rejoining]);
     assert_eq!(all(|it| it.requests == Requests::Beats), [Behind, BehindAndCutOff]);
-    let with_old_data = [Starting, Behind, BehindAndCutOff, UnfitAndBehind];
+    let with_old_data = [Starting, Behind, BehindAndCutOff, UnfitAndBehind, AwaitingRestore];
     assert_eq!(all(|it| !it.authorizes), with_old_data);
     assert_eq!(all(|it| !it.pushes), with_old_data);
     assert_eq!(all(|it| it.grpc_clients == Clients::Invited), [CutOff, Rejoining]);
@@ -82,7 +89,10 @@ fn each_thing_is_done_in_exactly_these_standings() {
         all(|it| it.grpc_clients == Clients::SentAway),
         [Behind, BehindAndCutOff]
     );
-    assert_eq!(all(|it| it.grpc_clients == Clients::Evicted), [Unfit, UnfitAndBehind]);
+    assert_eq!(
+        all(|it| it.grpc_clients == Clients::Evicted),
+        [Unfit, UnfitAndBehind, AwaitingRestore]
+    );
     assert_eq!(all(|it| it.grpc_clients == Clients::Drained), [Leaving]);
     assert_eq!(
         all(|it| it.invites_http_clients),
@@ -92,7 +102,7 @@ fn each_thing_is_done_in_exactly_these_standings() {
 
 #[test]
 fn a_node_that_is_not_ready_says_why_before_it_warns() {
-    for change in [LOADS, STOPS, AWAITS, DEFECT, BEHIND, RETURNING] {
+    for change in [LOADS, STOPS, AWAITS, EMPTY, DEFECT, BEHIND, RETURNING] {
         let facts = healthy_but(&[WARNING, change]);
         assert!(!Standing::of(&facts).conduct().is_ready());
         assert_eq!(facts.reasons()[1..], [Warning::NoLeader.to_string()], "{facts:?}");

@@ -14,6 +14,8 @@ const PROBES_KEPT: usize = 40;
 const FAILURES_MIN: u32 = 4;
 /// Small probes that must pass while all large ones fail. After a cut, one connection can work some seconds before another one.
 const SMALL_ANSWERS_MIN: u32 = 8;
+/// If a small probe takes this long, the large ones may only lack the time for their further round trips.
+const SMALL_SLOW: Duration = Duration::from_millis(500);
 /// A probe is late if it takes this much longer than the fastest one. Linux repeats a lost packet after 200 ms.
 const LATE_AFTER: Duration = Duration::from_millis(180);
 /// A link loses packets if it had this many runs of late probes. One pause of a process is one run.
@@ -76,9 +78,16 @@ pub(super) struct Link {
     failures: u32,
     /// Small probes that were answered in a row since the large ones fail.
     small_answers: u32,
+    /// The time that the last of them took.
+    small_round_trip: Duration,
     called_at: Option<Instant>,
     /// The first and the last answer since its last call. Only answers of a member that sends probes itself count.
     uncalled: Option<(Instant, Instant)>,
+}
+
+fn far(round_trip: Duration) -> LinkFault {
+    let round_trip_ms = round_trip.as_millis() as u64 / 10 * 10;
+    LinkFault::Far { round_trip_ms }
 }
 
 impl Link {
@@ -116,9 +125,10 @@ impl Link {
         }
     }
 
-    /// Records the outcome of a small probe.
-    pub(super) fn probed_small(&mut self, is_answered: bool) {
-        self.small_answers = match is_answered && self.is_failing() {
+    /// Records the outcome of a small probe: the time until its answer.
+    pub(super) fn probed_small(&mut self, round_trip: Option<Duration>) {
+        self.small_round_trip = round_trip.unwrap_or_default();
+        self.small_answers = match round_trip.is_some() && self.is_failing() {
             true => self.small_answers.saturating_add(1),
             false => 0,
         };
@@ -191,6 +201,7 @@ impl Link {
         if self.is_broken() {
             return match self.small_answers {
                 0 => Some(LinkFault::NoAnswer),
+                _ if self.small_round_trip >= SMALL_SLOW => Some(far(self.small_round_trip)),
                 SMALL_ANSWERS_MIN.. => Some(LinkFault::SmallPacketsOnly),
                 _ => self.is_lossy().then_some(LinkFault::Lossy),
             };
@@ -204,10 +215,7 @@ impl Link {
         if self.is_lossy() {
             return Some(LinkFault::Lossy);
         }
-        let round_trip = self.round_trip().filter(|took| *took >= FAR_AFTER)?;
-        Some(LinkFault::Far {
-            round_trip_ms: round_trip.as_millis() as u64 / 10 * 10,
-        })
+        self.round_trip().filter(|took| *took >= FAR_AFTER).map(far)
     }
 
     /// Whether a leader would keep its lease over this link.
@@ -251,7 +259,7 @@ mod tests {
     use super::*;
     use muster_runtime::Clock;
 
-    /// Each character is one round: `.` a quick probe, `l` one of 300 ms, `x` both probes fail, `s` only the small one passes. `p` and `P`
+    /// Each character is one round: `.` a quick probe, `l` one of 300 ms, `x` both probes fail, `s` only the small one passes, `f` and takes long. `p` and `P`
     /// are as `l`, with a pause of a process that becomes known before or after the answer.
     fn link(rounds: &str) -> Link {
         let (mut link, mut sent) = (Link::default(), Clock::system().now());
@@ -261,8 +269,8 @@ mod tests {
             if round == 'p' {
                 link.paused(ended);
             }
-            link.probed(sent, ended, !matches!(round, 'x' | 's'));
-            link.probed_small(round != 'x');
+            link.probed(sent, ended, !matches!(round, 'x' | 's' | 'f'));
+            link.probed_small((round != 'x').then(|| Duration::from_millis(if round == 'f' { 1_200 } else { 2 })));
             if round == 'P' {
                 link.paused(ended);
             }
@@ -272,6 +280,12 @@ mod tests {
 
     fn fault(rounds: &str) -> Option<LinkFault> {
         link(rounds).fault()
+    }
+
+    #[test]
+    fn the_size_of_packets_is_not_blamed_if_even_small_probes_take_long() {
+        assert_eq!(fault(&"s".repeat(12)), Some(LinkFault::SmallPacketsOnly));
+        assert_eq!(fault(&"f".repeat(12)), Some(LinkFault::Far { round_trip_ms: 1_200 }));
     }
 
     #[test]

@@ -280,7 +280,7 @@ impl Monitor {
     pub(crate) fn probed(&mut self, to: MemberId, size: Size, sent: Instant, now: Instant, is_answered: bool) {
         match (self.peers.get_mut(&to), size) {
             (Some(peer), Size::Large) => peer.link.probed(sent, now, is_answered),
-            (Some(peer), Size::Small) => peer.link.probed_small(is_answered),
+            (Some(peer), Size::Small) => peer.link.probed_small(is_answered.then(|| now - sent)),
             (None, _) => {}
         }
     }

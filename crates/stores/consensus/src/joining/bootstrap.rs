@@ -59,7 +59,7 @@ enum Entrance {
 enum Request {
     /// To be added again, if the group knows it.
     Readmit,
-    /// To be added in any case, because an earlier request may have removed it.
+    /// To be added in any case, because an earlier request of this process may have removed it.
     Repeat,
     /// To be added as a new member.
     Add,
@@ -122,11 +122,8 @@ async fn require(node: &Node, committed: Option<Position>) -> Result<(), Stopped
 async fn find_entrance(node: &Node, identity: &mut Identity) -> Result<Entrance, Stopped> {
     let founders = node.config.founders.iter().map(|member| member.id);
     let others: Vec<MemberId> = founders.filter(|id| *id != node.local()).collect();
-    let mut request = if identity.rejoining {
-        Request::Repeat
-    } else {
-        Request::Readmit
-    };
+    // Also with `identity.rejoining`: an operator may have removed this member while it was down.
+    let mut request = Request::Readmit;
     let mut logged_at = node.clock.now();
     loop {
         let answers = say_hello(node, &others, node.config.founders_hash()).await;
@@ -208,7 +205,7 @@ async fn ask_for_admission(
     answers: &Answers,
     request: &mut Request,
 ) -> Result<Option<Entrance>, Stopped> {
-    // Save this before the leader acts. After a crash this member must not take its removal for an operator's.
+    // Save this before the leader acts. After a crash this member must found no group, and must ask for its vote again.
     if !identity.rejoining {
         identity.rejoining = true;
         save(node, identity)?;

@@ -14,6 +14,8 @@ pub(crate) enum Cause {
     /// The leader is about to be removed from the group.
     Removal,
     FullDisk,
+    /// The leader can open no connection, so it would never reach a follower that restarts.
+    NoFreeFiles,
     /// These followers have reported that they would lead better (`health/hand_over.rs`).
     Complaints(Vec<u64>),
 }
@@ -77,7 +79,7 @@ pub(crate) fn choose(cause: &Cause, voters: &[Voter]) -> Result<u64, NoSuccessor
     let considered: Vec<u64> = match cause {
         Cause::Command(Some(named)) => vec![*named],
         Cause::Complaints(followers) => followers.clone(),
-        Cause::Command(None) | Cause::Shutdown | Cause::Removal | Cause::FullDisk => {
+        Cause::Command(None) | Cause::Shutdown | Cause::Removal | Cause::FullDisk | Cause::NoFreeFiles => {
             voters.iter().map(|voter| voter.id).collect()
         }
     };

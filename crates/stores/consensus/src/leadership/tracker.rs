@@ -24,6 +24,8 @@ pub(crate) struct LeaderTracker {
     timeout: Duration,
     /// When this member last accepted entries or a heartbeat.
     heard: Mutex<Option<Instant>>,
+    /// Since when this member leads without any answer of a majority, as after a restart.
+    unanswered_since: Mutex<Option<Instant>>,
 }
 
 impl LeaderTracker {
@@ -36,6 +38,7 @@ impl LeaderTracker {
             lease: election_max,
             timeout: election_max * 2,
             heard: Mutex::default(),
+            unanswered_since: Mutex::default(),
         }
     }
 
@@ -63,18 +66,29 @@ impl LeaderTracker {
     /// Returns the leader in `metrics`, unless it is silent. This member counts as silent if it leads and no majority
     /// answers it.
     pub(crate) fn leader_of(&self, metrics: &Metrics) -> Option<MemberId> {
+        let unanswered_for = self.unanswered_for(metrics);
         let leader = metrics.current_leader.map(MemberId)?;
         let is_heard = if leader == self.local {
+            let silence = metrics
+                .last_quorum_acked
+                .map_or(unanswered_for, |acked| acked.elapsed());
             // In a group of one nobody answers. openraft keeps the time of the election then.
-            is_alone(metrics, leader)
-                || metrics
-                    .last_quorum_acked
-                    .is_none_or(|acked| acked.elapsed() < self.timeout)
+            is_alone(metrics, leader) || silence < self.timeout
         } else {
             let heard = *self.heard.lock();
             heard.is_some_and(|heard| self.clock.now().saturating_duration_since(heard) < self.timeout)
         };
         is_heard.then_some(leader)
+    }
+
+    fn unanswered_for(&self, metrics: &Metrics) -> Duration {
+        let mut since = self.unanswered_since.lock();
+        if metrics.current_leader != Some(self.local.0) || metrics.last_quorum_acked.is_some() {
+            *since = None;
+            return Duration::ZERO;
+        }
+        let now = self.clock.now();
+        now.saturating_duration_since(*since.get_or_insert(now))
     }
 
     /// Waits while this member leads, but its lease has run out. Ends when a majority answers, or when the leader counts as lost.

@@ -25,6 +25,7 @@ use muster_model::MemberId;
 use muster_runtime::Clock;
 use muster_storage::{Position, RaftLog, SnapshotFile, SnapshotReceiver, Snapshots};
 use muster_transport::{HandlerError, Route, Transport};
+use openraft::EntryPayload;
 use openraft::raft::{AppendEntriesRequest, AppendError, TransferLeaderError, TransferLeaderRequest, VoteRequest};
 use parking_lot::Mutex;
 use prost::Message;
@@ -200,7 +201,12 @@ impl RaftServer {
         self.check_history(&request.vote, positions.clone(), committed)?;
         self.votes.follow(&request.vote, positions, committed);
         let free = self.space.free();
-        if free == Free::Critical && !request.entries.is_empty() {
+        // Without its first, blank entry, a new leader could not even confirm a read.
+        let needs_space = request
+            .entries
+            .iter()
+            .any(|entry| !matches!(entry.payload, EntryPayload::Blank));
+        if free == Free::Critical && needs_space {
             return Err(failed("the disk is almost full"));
         }
         let response = self.raft.append_entries(request).await.map_err(failed)?;

@@ -1,4 +1,5 @@
-//! Keeps the log within its limits, replaces a damaged snapshot, and moves the leadership away from a member whose disk is almost full.
+//! Keeps the log within its limits, replaces a damaged snapshot, and moves the leadership away from a member whose disk is almost full, or
+//! that can open no more files.
 
 use crate::disk_space::{Free, Refusal};
 use crate::leadership::successor::Cause;
@@ -9,12 +10,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const CHECK_EVERY: Duration = Duration::from_millis(250);
+/// If the successor has no free files either, the leadership moves at most once in this time from each member.
+const FILES_PAUSE: Duration = Duration::from_secs(60);
 /// Size limit of the log while the disk is almost full.
 const LOW_DISK_LOG_BYTES: u64 = 4 << 20;
 /// After a purge, a quarter of the limit remains, so that a member that was down for a short time needs no snapshot.
 const KEPT_SHARE: u64 = 4;
 
 pub(crate) async fn run(node: Arc<Node>, snapshots: Arc<Snapshots>) {
+    let mut files_count_from = node.clock.now();
     loop {
         tokio::select! {
             () = node.clock.tick(CHECK_EVERY) => {}
@@ -28,6 +32,11 @@ pub(crate) async fn run(node: Arc<Node>, snapshots: Arc<Snapshots>) {
         limit_log(&node, free).await;
         if node.leads() && node.folder.space.refusal(|| current(&node.raft)) == Some(Refusal::HandOver) {
             node.hand_over_for_fault(Cause::FullDisk).await;
+        }
+        if node.leads() && node.clock.now() >= files_count_from && muster_runtime::system::has_no_free_files() {
+            tracing::warn!("this node has reached its limit of open files; handing over the raft leadership");
+            files_count_from = node.clock.now() + FILES_PAUSE;
+            node.hand_over_for_fault(Cause::NoFreeFiles).await;
         }
     }
 }

@@ -40,6 +40,7 @@ pub(crate) async fn run(node: Arc<Node>) {
     rounds.set_missed_tick_behavior(MissedTickBehavior::Skip);
     let mut under_way: FuturesUnordered<BoxFuture<'_, ()>> = FuturesUnordered::new();
     let mut published = Health::default();
+    let mut known_commit = 0;
     let mut watch = pin!(node.clock.tick(WATCH_EVERY));
     loop {
         tokio::select! {
@@ -56,6 +57,11 @@ pub(crate) async fn run(node: Arc<Node>) {
             () = node.ending.begun() => return,
         }
         let group = node.group();
+        // The commit of the last round, because each follower lags for a moment.
+        let lacks_writes = group.status.applied_index < known_commit;
+        node.participation.lacks_writes.store(lacks_writes, Ordering::Release);
+        let lacked = node.votes.lacked_commit().map_or(0, |entry| entry.index);
+        known_commit = group.status.committed_index.max(lacked);
         let (probes, hand_over, mut health) = {
             let mut monitor = node.monitor.lock();
             monitor.foreign.look(node.transport.gate(), &group.status, group.now);

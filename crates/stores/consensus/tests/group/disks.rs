@@ -57,7 +57,12 @@ async fn a_leader_whose_disk_is_almost_full_hands_over_and_writes_go_on() {
     let full = cluster.leader().await;
     cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
     let new = cluster.leader_but(full).await;
-    cluster.propose(full, "after").await.unwrap();
+    // It cannot show the write, so it does not acknowledge it.
+    let written = cluster.propose(full, "after").await;
+    assert!(
+        matches!(written, Err(ProposeError::OutcomeUnknown { .. })),
+        "{written:?}"
+    );
     assert_eq!(cluster.nodes[&new].journal.commands(), [command("after")]);
     // The member with the full disk gets the write when it has space again.
     assert_eq!(cluster.status(full).role, Role::Follower);

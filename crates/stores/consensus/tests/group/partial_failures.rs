@@ -129,7 +129,7 @@ async fn a_follower_with_a_full_disk_is_behind_but_serves_again_when_the_others_
     let mut cluster = Cluster::started(3).await;
     let full = cluster.follower().await;
     cluster.disks[&full].fill_up_after(ALMOST_FULL_BYTES);
-    until_written(&cluster, full, command("missed")).await;
+    until_written(&cluster, cluster.leader().await, command("missed")).await;
     until_behind(&cluster, full, true).await;
     assert!(cluster.status(full).health.faults.contains(&Fault::DiskFull));
     for id in others(full) {

@@ -30,6 +30,7 @@ use muster_model::MemberId;
 use muster_transport::{HandlerError, Route};
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 const STAGE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -204,6 +205,7 @@ async fn load(node: &Arc<Node>) {
     let started = node.clock.now();
     let mut file_read_at: Option<MonotonicMs> = None;
     let mut copied = HashSet::new();
+    node.store.opened.store(u64::MAX, Ordering::Release);
     loop {
         let round = ask_all(node, &mut copied).await;
         let now = node.clock.now();

@@ -198,6 +198,7 @@ impl Node {
     pub(crate) fn set_stage(&self, stage: Stage) {
         if stage == Stage::Ready {
             self.restart_leases(self.clock.now());
+            self.store.opened.store(self.clock.now().0, Ordering::Release);
         }
         self.stage.store(stage as u8, Ordering::Release);
         if stage == Stage::Ready {

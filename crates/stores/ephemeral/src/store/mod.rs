@@ -123,6 +123,8 @@ pub(crate) struct Store {
     delayed_releases: DelayedReleases,
     /// Number of writes.
     writes: AtomicU64,
+    /// The [`MonotonicMs`] at which the node has begun to serve. A lease from before that may only come from a snapshot file.
+    pub(crate) opened: AtomicU64,
 }
 
 impl Store {
@@ -141,6 +143,7 @@ impl Store {
             standbys: Standbys::default(),
             delayed_releases: DelayedReleases::default(),
             writes: AtomicU64::new(0),
+            opened: AtomicU64::new(0),
         }
     }
 

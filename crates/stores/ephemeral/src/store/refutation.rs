@@ -19,6 +19,7 @@ use super::{Applied, Store};
 use crate::time::{MonotonicMs, ms};
 use muster_model::{ConnectionId, InstanceEdit};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// What this node knows, and the writer of an incoming state did not.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -108,7 +109,9 @@ impl Store {
         if self.is_released_here(record, current, newer) || continues_a_released_instance(current, newer) {
             return Some(Objection::ConnectionHasEnded);
         }
-        if refutes_timeout_mark(record, current, newer, seen, now) {
+        // A restored lease is no sign of life.
+        let has_seen_client = record.lease.last_seen().0 >= self.opened.load(Ordering::Acquire);
+        if has_seen_client && refutes_timeout_mark(record, current, newer, seen, now) {
             return Some(Objection::StillHealthy);
         }
         if marks_a_removed_instance(record, current, newer, seen)
@@ -116,7 +119,8 @@ impl Store {
         {
             return Some(Objection::StillRemoved);
         }
-        if refutes_removal(record, current, newer, seen, now) {
+        let is_expiry = newer.body == Body::Tombstone(Removal::Expired);
+        if (has_seen_client || !is_expiry) && refutes_removal(record, current, newer, seen, now) {
             return Some(Objection::StillRegistered);
         }
         None

@@ -234,6 +234,33 @@ async fn restart_all_nodes(delay: Duration) {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_older_file_of_a_node_does_not_bring_back_what_has_expired_at_the_others() {
+    for pause_ms in [0, 300, 2_000, 9_000] {
+        let (dir, network, s) = (tempfile::tempdir().unwrap(), Network::new(), service("a"));
+        let started = |id| start(&network, id, 3, with_file(dir.path(), id));
+        let mut nodes: Vec<_> = (1..=3).map(started).collect();
+        settle(&nodes).await;
+        nodes[1].register_all(&s, 1..=6);
+        seconds(11).await;
+        nodes.remove(0).kill(&network);
+        let are_gone = || nodes.iter().all(|node| node.ports(&s).is_empty());
+        eventually("they expire", Duration::from_secs(400), are_gone).await;
+        seconds(11).await;
+        nodes.drain(..).for_each(|node| node.kill(&network));
+        for id in 1..=3 {
+            nodes.push(started(id));
+            millis(pause_ms).await;
+        }
+        let are_ready = || nodes.iter().all(TestNode::is_ready);
+        eventually("all are ready", Duration::from_secs(20), are_ready).await;
+        seconds(3).await;
+        for node in &nodes {
+            assert_eq!(node.ports(&s).len(), 0, "with pauses of {pause_ms} ms");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_snapshot_file_is_not_read_if_another_member_is_ready() {
     let dir = tempfile::tempdir().unwrap();
     let network = Network::new();

@@ -27,7 +27,7 @@ pub(super) struct Machine {
     pub(super) host: Host,
     pub(super) id: u64,
     /// The setting `join`.
-    joins: bool,
+    pub(super) joins: bool,
     /// The setting `members`.
     members: RefCell<BTreeMap<u64, Host>>,
     pub(super) disk: RefCell<FaultyDisk>,

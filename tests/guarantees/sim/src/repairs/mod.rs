@@ -8,6 +8,8 @@
 //!    gives them up, and the loss is reported if a member still has them, meets the leader, and can compare its state (G14).
 //! 3. A log is damaged only if somebody has damaged it, which nobody does here.
 //! 4. If the operator has taken only one disk at a time, the cluster repairs itself.
+//! 5. A member that the operator has removed does not add itself again at its next start.
+//! 6. A node whose data is readable serves reads within a bounded time, also if nothing can be written, unless it is behind a majority that does.
 
 mod fleet;
 mod ledger;

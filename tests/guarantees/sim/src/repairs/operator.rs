@@ -24,6 +24,10 @@ const MACHINES_MAX: usize = 5;
 const REPAIR_SECONDS: u64 = 20;
 /// The time in which the cluster repairs itself after the last fault. Members in doubt and changes of the members take some of it.
 const RECOVERY_SECONDS: u64 = 90;
+/// A node waits 20 s for a leader that commits, and half as long again if its log is in doubt.
+const READS_WITHIN_SECONDS: u64 = 45;
+/// Far less than the reserve.
+const ALMOST_FULL_BYTES: u64 = 4 << 20;
 const COMMAND_WITHIN: Duration = Duration::from_secs(5);
 
 /// A change of the members, which the operator repeats until it succeeds.
@@ -86,7 +90,12 @@ impl<'a> Operator<'a> {
         }
         for _ in 0..STEPS {
             let step = self.pick(steps).context("no steps")?;
-            if let Some(host) = self.take(step).await {
+            let hit = match step {
+                Step::Abandon => self.abandon().await?,
+                Step::FillDisks => self.fill_disks().await?,
+                _ => self.take(step).await,
+            };
+            if let Some(host) = hit {
                 tracing::info!(?step, host, zones = ?self.fleet.links().zones, "the operator has taken a step");
                 self.taken.borrow_mut().push(format!("{step:?} {host}"));
                 sleep(Duration::from_millis(self.pick(&PAUSES_MS).unwrap_or_default())).await;
@@ -118,7 +127,7 @@ impl<'a> Operator<'a> {
                 self.commands.borrow_mut().push_back(Command::Remove(machine.id));
             }
             Step::Add if self.fleet.current().len() < MACHINES_MAX => return Some(self.add(self.new_id()).host),
-            Step::Add => return None,
+            Step::Add | Step::Abandon | Step::FillDisks => return None,
             Step::BootRetired => return self.boot_retired(),
             Step::Copy | Step::Restore if self.habit != Habit::Restores => return None,
             Step::Copy => copy_disk(&machine),
@@ -139,6 +148,65 @@ impl<'a> Operator<'a> {
             Step::Heal => self.heal(),
         }
         Some(machine.host)
+    }
+
+    /// Returns a machine of a whole cluster with at least three members.
+    async fn one_of_whole_cluster(&self) -> Option<Rc<Machine>> {
+        self.heal();
+        let is_whole = within(REPAIR_SECONDS, async || self.whole_cluster().await.map(drop)).await;
+        let current = self.fleet.current();
+        self.pick(&current).filter(|_| is_whole.is_ok() && current.len() >= 3)
+    }
+
+    /// Invariant 5.
+    async fn abandon(&self) -> Result<Option<Host>> {
+        let machine = self.one_of_whole_cluster().await;
+        let Some(machine) = machine.filter(|it| !it.joins) else {
+            return Ok(None);
+        };
+        self.fleet.update_settings(&machine);
+        machine.change_disk(FaultyDisk::new(self.below(u64::MAX)));
+        sleep(Duration::from_millis(50 + self.below(200))).await;
+        machine.switch_off();
+        self.retire(&machine);
+        self.commands.borrow_mut().push_back(Command::Remove(machine.id));
+        within(RECOVERY_SECONDS, async || self.whole_cluster().await.map(drop)).await?;
+        self.fleet.links().zones.remove(&machine.host);
+        machine.switch_on();
+        sleep(Duration::from_secs(10)).await;
+        let is_whole = within(REPAIR_SECONDS, async || self.whole_cluster().await.map(drop)).await;
+        machine.switch_off();
+        is_whole.context("a removed machine has booted")?;
+        Ok(Some(machine.host))
+    }
+
+    /// Invariant 6.
+    async fn fill_disks(&self) -> Result<Option<Host>> {
+        let Some(spared) = self.one_of_whole_cluster().await else {
+            return Ok(None);
+        };
+        let (current, spares_one) = (self.fleet.current(), self.one_in(2));
+        for machine in &current {
+            machine.switch_off();
+            if !spares_one || machine.host != spared.host {
+                machine.disk.borrow().fill_up_after(ALMOST_FULL_BYTES);
+            }
+            machine.switch_on();
+        }
+        let all_serve = async || {
+            let processes: Vec<_> = current.iter().filter_map(|it| it.process()).collect();
+            let serving = processes.iter().filter(|it| it.serves()).count();
+            // A full node that lacks committed writes sends its clients to the others (G16).
+            let behind = processes.iter().filter(|it| it.core.consensus.is_behind()).count();
+            ensure!(
+                serving * 2 > current.len() && serving + behind >= current.len(),
+                "with full disks, a node serves no reads"
+            );
+            Ok(())
+        };
+        within(READS_WITHIN_SECONDS, all_serve).await?;
+        current.iter().for_each(|machine| machine.disk.borrow().repair());
+        Ok(Some(spared.host))
     }
 
     fn crash(&self, machine: &Machine) {

@@ -30,11 +30,15 @@ pub(super) enum Step {
     Partition,
     Lag,
     Heal,
+    /// A wiped machine is stopped and removed before it has rejoined, and boots later.
+    Abandon,
+    /// Most disks are almost full, and all machines restart.
+    FillDisks,
 }
 
 impl Step {
     /// The common ones stand several times.
-    const DRAWN: [Self; 20] = [
+    const DRAWN: [Self; 22] = [
         Self::Wipe,
         Self::Wipe,
         Self::Wipe,
@@ -55,6 +59,8 @@ impl Step {
         Self::Partition,
         Self::Lag,
         Self::Heal,
+        Self::Abandon,
+        Self::FillDisks,
     ];
 
     /// Returns the steps with these names.

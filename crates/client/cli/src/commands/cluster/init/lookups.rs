@@ -22,9 +22,7 @@ impl Dns for SystemDns {
     }
 
     fn name_servers(&self) -> Vec<IpAddr> {
-        let text = std::fs::read_to_string("/etc/resolv.conf").unwrap_or_default();
-        let server = |line: &str| line.strip_prefix("nameserver")?.trim().parse().ok();
-        text.lines().filter_map(server).collect()
+        muster_resolver::name_servers()
     }
 }
 

@@ -53,6 +53,9 @@ pub struct InitArguments {
     /// Issue new certificates for the nodes and for nginx. Their keys and ca.crt stay
     #[arg(long)]
     renew: bool,
+    /// The cluster of this folder is lost: write the files for these machines, with the same authority and keys
+    #[arg(long, requires = "hosts")]
+    recover: bool,
 }
 
 /// What a run has done. Paths are relative to the folder.
@@ -90,6 +93,7 @@ fn init(arguments: &InitArguments, now: OffsetDateTime, dns: &impl Dns) -> anyho
     let written = folder.changed_files();
     let steps = match &old {
         None => steps::of_new_cluster(&arguments.out, &new),
+        Some(_) if arguments.recover => steps::of_recovery(&arguments.out, &new),
         Some(old) => steps::of_change(&arguments.out, old, &new, &written),
     };
     Ok(Report {
@@ -116,6 +120,11 @@ fn read_plan(folder: &Folder) -> anyhow::Result<Option<Plan>> {
 
 fn first_plan(arguments: &InitArguments) -> anyhow::Result<Plan> {
     ensure!(
+        !arguments.recover,
+        "{} has no cluster to recover; name the folder that `cluster init` has written for it",
+        arguments.out.display()
+    );
+    ensure!(
         !arguments.hosts.is_empty() && !arguments.renew,
         "{} has no cluster; for a new one, name its machines, as in `muster cluster init 10.0.0.1 10.0.0.2 10.0.0.3 --out prod`",
         arguments.out.display()
@@ -130,10 +139,11 @@ fn first_plan(arguments: &InitArguments) -> anyhow::Result<Plan> {
 /// What the arguments do not name stays as it is.
 fn changed_plan(old: &Plan, arguments: &InitArguments) -> anyhow::Result<Plan> {
     let folder = arguments.out.display();
+    let has_same_hosts = arguments.hosts.iter().eq(old.nodes.values());
     // Otherwise a second cluster could get the keys of the first one by a slip in --out.
     ensure!(
-        arguments.hosts.is_empty() || arguments.hosts.iter().eq(old.nodes.values()),
-        "{folder} has the files of a cluster of {}; change its machines with --add and --remove, or name a new folder in --out",
+        arguments.hosts.is_empty() || has_same_hosts || arguments.recover,
+        "{folder} has the files of a cluster of {}; change its machines with --add and --remove, add --recover if it is lost, or name a new folder in --out",
         old.members().join(", ")
     );
     ensure!(
@@ -142,6 +152,11 @@ fn changed_plan(old: &Plan, arguments: &InitArguments) -> anyhow::Result<Plan> {
         old.name
     );
     let mut plan = old.clone();
+    if arguments.recover && !(old.awaits_restore && has_same_hosts) {
+        plan.nodes.clear();
+        plan.awaits_restore = true;
+        arguments.hosts.iter().for_each(|address| plan.add(address.clone()));
+    }
     if let Some(id) = arguments.remove {
         plan.remove(id)?;
     }

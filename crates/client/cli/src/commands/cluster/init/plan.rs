@@ -33,6 +33,9 @@ pub(super) struct Plan {
     /// The setting of this name. A stored plan without it keeps it off, also for a new node: all must agree.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) put_replaces_metadata: bool,
+    /// The setting `backup.await_restore`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) awaits_restore: bool,
 }
 
 impl Plan {
@@ -45,6 +48,7 @@ impl Plan {
             backup_dir: None,
             lookups: Lookups::default(),
             put_replaces_metadata: true,
+            awaits_restore: false,
         }
     }
 

@@ -57,6 +57,37 @@ pub(super) fn of_new_cluster(folder: &Path, plan: &Plan) -> Vec<String> {
     steps.lines
 }
 
+pub(super) fn of_recovery(folder: &Path, plan: &Plan) -> Vec<String> {
+    let mut steps = Steps::new(
+        folder,
+        format!("wrote the files for the new machines of the cluster {}", plan.name),
+    );
+    steps.note_shared_hosts(plan);
+    steps.say("Make sure that no old node runs. If you had changed the settings of the old nodes, make the same changes in the new folders.");
+    steps.allow_backups(plan);
+    steps.start(plan.nodes.iter());
+    if !plan.proxy.is_empty() {
+        steps
+            .say("Copy nginx.conf to nginx, and reload it. The nodes refuse applications until the restore has ended.");
+    }
+    let connection = steps.connection(plan.nodes.values());
+    let key = plan
+        .backup_dir
+        .as_ref()
+        .map(|_| format!(" --key {}", steps.file("backup.key")));
+    steps.add(
+        "Log in with the first password, and restore the newest backup. Its name has its time, as in node-1-*/000042-20270115T080000Z-*:",
+        [
+            format!("muster login nacos {connection} < {}", steps.file("admin-password")),
+            format!("muster snapshot restore FILE{} {connection}", key.unwrap_or_default()),
+        ],
+    );
+    steps.say("The users and passwords are then those of the backup, so log in again. The applications come back by themselves.");
+    steps.say("Copy prometheus.yml to Prometheus. Change the addresses in MUSTER_SERVER, in your contexts, and in the clients that use no proxy.");
+    steps.say("Update your copy of this folder.");
+    steps.lines
+}
+
 /// `written` has the files that this run has changed.
 pub(super) fn of_change(folder: &Path, old: &Plan, new: &Plan, written: &[String]) -> Vec<String> {
     if written.is_empty() {

@@ -22,11 +22,17 @@ pub(super) fn node_settings(plan: &Plan, id: u64) -> String {
         let proxies = list(plan.proxy_ips());
         text += &format!("\n[sources]\n# nginx, which reports the addresses of its clients.\nproxies = {proxies}\n");
     }
+    if plan.backup_dir.is_some() || plan.awaits_restore {
+        text += "\n[backup]\n";
+    }
     if let Some(dir) = &plan.backup_dir {
         text += &format!(
-            "\n[backup]\n# An encrypted backup every hour. The folder must exist, and the node must be allowed to write there.\n\
+            "# An encrypted backup every hour. The folder must exist, and the node must be allowed to write there.\n\
              dir = \"{dir}\"\nkey_file = \"${{config_dir}}/backup.key\"\n"
         );
+    }
+    if plan.awaits_restore {
+        text += "# While the cluster is empty, it refuses applications, and waits for `muster snapshot restore`.\nawait_restore = true\n";
     }
     text
 }

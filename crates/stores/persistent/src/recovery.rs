@@ -1,0 +1,44 @@
+//! Begins and gives up the wait of a new cluster for the backup of a lost one. A finished restore ends it by itself.
+
+use crate::key_values::{Condition, Transaction};
+use crate::unfinished::{AWAITED, awaited};
+use crate::{Persistent, Rejection, SavedState, WriteError};
+use std::time::Instant;
+
+impl SavedState {
+    /// Whether it has nothing but keys and a first administrator.
+    pub fn is_new(&self) -> bool {
+        crate::conflicts::is_new(self)
+    }
+}
+
+impl Persistent {
+    /// Makes the cluster wait for a restore, unless it has data or has waited before.
+    pub async fn await_restore(&self, deadline: Instant) -> Result<(), WriteError> {
+        self.read_barrier(deadline).await?;
+        if self.table().get(AWAITED).is_some() || !self.saved().is_new() {
+            return Ok(());
+        }
+        let (key, revision) = (AWAITED.to_owned(), None);
+        let beginning = Transaction {
+            conditions: vec![Condition { key, revision }],
+            writes: vec![awaited("yes")],
+        };
+        match self.transact(beginning, deadline).await {
+            Ok(_) | Err(WriteError::Rejected(Rejection::ConditionFailed)) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Ends the wait for a restore. Returns whether the cluster has waited.
+    pub async fn start_empty(&self, deadline: Instant) -> Result<bool, WriteError> {
+        self.read_barrier(deadline).await?;
+        let has_waited = self.table().awaits_restore();
+        if has_waited {
+            let mut end = Transaction::default();
+            end.writes.push(awaited("no"));
+            self.transact(end, deadline).await?;
+        }
+        Ok(has_waited)
+    }
+}
