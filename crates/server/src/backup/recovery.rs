@@ -42,7 +42,7 @@ pub(crate) async fn await_restore(core: &Core, clock: &Clock) {
 
 /// Whether a folder in `dir` has a backup.
 fn has_backups(dir: &Path) -> bool {
-    let list = |folder: &Path| RealDisk.list(folder).unwrap_or_default().into_iter();
-    let mut files = list(dir).flat_map(|folder| list(&dir.join(folder)));
+    let folders = std::fs::read_dir(dir).into_iter().flatten().flatten();
+    let mut files = folders.flat_map(|folder| RealDisk.list(&folder.path()).unwrap_or_default());
     files.any(|file| Name::parse(&file).is_some())
 }
