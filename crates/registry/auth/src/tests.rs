@@ -548,7 +548,7 @@ fn an_imported_default_password_logs_in_under_no_spelling() {
 #[tokio::test]
 async fn an_imported_password_works_and_gets_a_new_hash() {
     let member = Member::with_admin(Config::default()).await;
-    let old = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyoeW";
+    let old = "$2a$10$EuWPZHzz32dJN7jexM34MO.YqvKl0E06Ee7Vss7mpfkmizoI1hLvO";
     let imported = |name: &str, roles: &[&str]| ImportedUser {
         name: name.to_owned(),
         password_hash: old.to_owned(),

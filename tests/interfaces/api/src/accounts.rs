@@ -213,7 +213,7 @@ async fn users_of_nacos_are_imported_with_their_passwords() {
     let (rig, token) = with_admin().await;
     let users = json!([{
         "username": "ann",
-        "password_hash": "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyoeW",
+        "password_hash": "$2a$10$EuWPZHzz32dJN7jexM34MO.YqvKl0E06Ee7Vss7mpfkmizoI1hLvO",
         "roles": ["dev"],
     }]);
     let path = "/v3/admin/muster/access/users";

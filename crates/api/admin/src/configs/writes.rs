@@ -169,6 +169,7 @@ pub(crate) struct Hidden {
     keep_gray: bool,
 }
 
+#[allow(clippy::too_many_arguments, reason = "each is an extractor")]
 pub(crate) async fn rollback<const PROPOSES: bool>(
     State(admin): State<Arc<Admin>>,
     mut caller: Caller,
