@@ -10,7 +10,7 @@ from testkit import eventually, send
 
 class Waiting(ReferenceCase):
     def run_at(self, nodes, *words):
-        options = [f"--server={','.join(node.name for node in nodes)}", f"--token={self.deployment.token}"]
+        options = [f"--server={','.join(f'http://{node.name}:{PORT}' for node in nodes)}", f"--token={self.deployment.token}"]
         command = self.deployment.clients.inside(self.deployment.program, *words, *options)
         return subprocess.run(command, env=self.deployment.environment, text=True, capture_output=True, check=False)
 

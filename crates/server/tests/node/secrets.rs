@@ -140,7 +140,8 @@ async fn doctor_names_the_clients_without_tls_and_those_that_are_refused() {
     let mut strict = Process::start(&[&tls[..], &["--set=access.mode=open".to_owned()]].concat());
     let doctor = format!("doctor {}", at(&strict));
     let is_named = || async {
-        strict.ask("GET", "/nacos/v1/ns/instance/list?serviceName=orders", "");
+        let request = b"GET /nacos/v1/ns/instance/list?serviceName=orders HTTP/1.1\r\n\r\n";
+        std::io::Write::write_all(&mut std::net::TcpStream::connect(&strict.http)?, request)?;
         let (_, printed) = run(home, &doctor);
         anyhow::ensure!(printed.contains("clients at 127.0.0.1 are refused"), "{printed}");
         Ok(())
