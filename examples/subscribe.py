@@ -52,7 +52,9 @@ def poll(notice: Any = None) -> float:
 
 
 def lacks(notice: Any) -> bool:
-    return bool(notice["lastRefTime"] > held["lastRefTime"] and notice["checksum"] != held["checksum"])
+    if notice["checksum"] == held["checksum"]:  # The list has come back, so a late one from in between is older.
+        held["lastRefTime"] = max(held["lastRefTime"], notice["lastRefTime"])
+    return bool(notice["lastRefTime"] > held["lastRefTime"])
 
 
 while True:

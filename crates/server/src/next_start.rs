@@ -81,7 +81,7 @@ enum Loaded {
 impl SettingsFile {
     /// Loads the settings only if the file has changed or was refused, because that can ask the name service.
     fn refresh(&mut self, load: &Load) {
-        let content = fs::read(&self.path).ok();
+        let content = muster_text::read_small(&self.path).ok();
         if content != self.content || matches!(self.loaded, Loaded::Refused(_)) {
             self.content = content;
             self.loaded = match load() {
@@ -96,7 +96,7 @@ impl SettingsFile {
 pub(crate) async fn watch(running: Settings, settings_file: Option<PathBuf>, load: Load) {
     let running = Arc::new(running);
     let mut settings_file = settings_file.filter(|path| !is_stream(path)).map(|path| SettingsFile {
-        content: fs::read(&path).ok(),
+        content: muster_text::read_small(&path).ok(),
         loaded: Loaded::Unchanged,
         path,
     });

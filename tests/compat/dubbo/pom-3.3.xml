@@ -14,7 +14,7 @@
     <dependency>
       <groupId>org.apache.dubbo</groupId>
       <artifactId>dubbo</artifactId>
-      <version>3.3.6</version>
+      <version>3.3.8</version>
     </dependency>
     <!-- The Nacos client that Dubbo's own starter for Nacos brings. -->
     <dependency>

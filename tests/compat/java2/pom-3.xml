@@ -14,13 +14,13 @@
     <dependency>
       <groupId>com.alibaba.nacos</groupId>
       <artifactId>nacos-client</artifactId>
-      <version>3.2.1-2026.03.30</version>
+      <version>3.3.2</version>
     </dependency>
     <!-- nacos-client carries its own copies of these two, with gRPC renamed inside: a second copy may shadow the first. -->
     <dependency>
       <groupId>com.alibaba.nacos</groupId>
       <artifactId>nacos-maintainer-client</artifactId>
-      <version>3.2.1-2026.03.30</version>
+      <version>3.3.2</version>
       <exclusions>
         <exclusion>
           <groupId>com.alibaba.nacos</groupId>

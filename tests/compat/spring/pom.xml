@@ -7,20 +7,20 @@
   <version>1</version>
   <packaging>pom</packaging>
 
-  <!-- One release train: Spring Cloud Alibaba 2025.1 is made for Spring Cloud 2025.1 and Spring Boot 4.0. -->
+  <!-- The newest release of each. That of Spring Cloud Alibaba is made for Spring Cloud 2025.1 and Spring Boot 4.0. -->
   <dependencyManagement>
     <dependencies>
       <dependency>
         <groupId>org.springframework.boot</groupId>
         <artifactId>spring-boot-dependencies</artifactId>
-        <version>4.0.11</version>
+        <version>4.2.0</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
       <dependency>
         <groupId>org.springframework.cloud</groupId>
         <artifactId>spring-cloud-dependencies</artifactId>
-        <version>2025.1.2</version>
+        <version>2026.0.0</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>

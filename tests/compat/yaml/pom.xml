@@ -2,11 +2,10 @@
 <!-- Spring Boot's loader of YAML, with the version of SnakeYAML that it uses, and Spring Cloud Alibaba's merge for bootstrap.yml. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <!-- muster refuses what Spring Boot 4.0 refuses. Version 4.2 is less strict: it accepts tabs between brackets. -->
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-dependencies</artifactId>
-    <version>4.0.11</version>
+    <version>4.2.0</version>
     <relativePath/>
   </parent>
   <groupId>muster.compat</groupId>

@@ -36,6 +36,10 @@ class Nginx(ReferenceCase):
         eventually("a read that follows all writes", has_answered, pause_s=0.2)
         return answers[1]
 
+    def test_a_url_with_the_longest_metadata_passes(self):
+        path = f"/nacos/v1/ns/instance?serviceName=long&ip=127.0.0.1&port=1&metadata=methods%3D{'%2F' * 16_000}"
+        self.assertEqual(self.deployment.request(self.deployment.nginx.machine, "POST", path, "").status, 200)
+
     def test_writes_succeed_while_a_node_is_down_and_while_it_is_not_ready(self):
         self.failing.stop()
         self.assertEqual([self.publish(number) for number in WRITES], [200] * len(WRITES))

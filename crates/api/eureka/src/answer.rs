@@ -101,7 +101,7 @@ impl Format {
         Self {
             is_json: accept.is_some_and(|accept| accept.contains("json")),
             is_compact: eureka_accept.is_some_and(|accept| accept.eq_ignore_ascii_case("compact")),
-            is_gzip: encoding.is_some_and(|encoding| encoding.contains("gzip")),
+            is_gzip: encoding.is_some_and(muster_wire::names_gzip),
         }
     }
 

@@ -5,6 +5,8 @@ use flate2::read::GzDecoder;
 use std::borrow::Cow;
 use std::io::Read;
 
+const PART_BYTES: u64 = 64 << 10;
+
 /// The body of a registration, as it was sent.
 pub struct RequestBody<'a> {
     pub content_type: &'a str,
@@ -14,23 +16,29 @@ pub struct RequestBody<'a> {
     pub bytes_max: usize,
 }
 
-/// Returns the body without compression.
+/// Returns the body without compression. `count` gets the size of each part that is unpacked, and returns whether there is room for it.
 ///
 /// # Errors
-/// [`Refusal::Invalid`]: broken, or longer than allowed.
-pub(crate) fn plain<'a>(sent: &RequestBody<'a>) -> Result<Cow<'a, [u8]>, Refusal> {
+/// It is broken, or longer than allowed, or there is no room.
+pub(crate) fn plain<'a>(sent: &RequestBody<'a>, count: impl Fn(usize) -> bool) -> Result<Cow<'a, [u8]>, Refusal> {
     if !sent.is_gzip {
         return Ok(sent.bytes.into());
     }
-    let mut plain = Vec::new();
-    let mut limited = GzDecoder::new(sent.bytes).take(sent.bytes_max as u64 + 1);
-    match limited.read_to_end(&mut plain) {
-        Ok(length) if length <= sent.bytes_max => Ok(plain.into()),
-        Ok(_) => Err(Refusal::Invalid(format!(
-            "the body is longer than {} bytes",
-            sent.bytes_max
-        ))),
-        Err(_) => Err(Refusal::Invalid("cannot decompress request body".to_owned())),
+    let (mut decoder, mut plain) = (GzDecoder::new(sent.bytes), Vec::new());
+    loop {
+        let part = decoder.by_ref().take(PART_BYTES).read_to_end(&mut plain);
+        let part = part.map_err(|_| Refusal::Invalid("cannot decompress request body".to_owned()))?;
+        if part == 0 {
+            return Ok(plain.into());
+        }
+        if plain.len() > sent.bytes_max {
+            let why = format!("the body is longer than {} bytes", sent.bytes_max);
+            return Err(Refusal::Invalid(why));
+        }
+        if !count(part) {
+            let why = "there is no memory for more long requests".to_owned();
+            return Err(Refusal::Naming(muster_naming::Error::Full(why)));
+        }
     }
 }
 

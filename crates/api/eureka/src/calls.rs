@@ -127,8 +127,10 @@ impl Eureka {
             Action::Write,
             Resource::Namespace(placing::service(&app, None)?.namespace()),
         )?;
-        let bytes = body::plain(sent)?;
+        // It is short, and gone before this thread takes the next request.
+        let bytes = body::plain(sent, |_| true)?;
         let registration = Registration::read(sent.content_type, &bytes, &app, now_ms)?;
+        drop(bytes);
         self.add(request, registration).await?;
         // Node's and Java's clients accept no other status.
         Ok(Answer::empty(204))

@@ -290,7 +290,7 @@ async fn replicate(call: &Call<'_>) -> Result<Reply, Failure> {
         return Err(Failure::NotOffered(NO_SERVERS));
     }
     let sent = RequestBody {
-        // The memory of a decompressed body is counted only after it was allocated, so one body may not use all of the limit.
+        // One body must leave room for other requests.
         bytes_max: call.server.config.request_bytes_max / 4,
         ..sent_body(call)
     };

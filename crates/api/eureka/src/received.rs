@@ -183,11 +183,7 @@ impl Eureka {
 }
 
 fn read(sent: &RequestBody<'_>, count: impl Fn(usize) -> bool) -> Result<Vec<Item<Value>>, Refusal> {
-    let body = body::plain(sent)?;
-    if sent.is_gzip && !count(body.len()) {
-        let full = "there is no memory for more long requests";
-        return Err(Refusal::Naming(Error::Full(full.to_owned())));
-    }
+    let body = body::plain(sent, count)?;
     if body::values(&body) > VALUES_MAX {
         let why = format!("a batch must not have more than {VALUES_MAX} values");
         return Err(Refusal::Invalid(why));

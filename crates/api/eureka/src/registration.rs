@@ -6,7 +6,10 @@ use crate::details::{DURATION_S, Details, INTERVAL_S, PORT, Port, SECURE_PORT, T
 use crate::names;
 use crate::status::Status;
 use roxmltree::{Document, ParsingOptions};
+use serde::Deserialize;
+use serde_json::value::RawValue;
 use serde_json::{Map, Value};
+use std::collections::BTreeMap;
 
 /// The deepest element of a registration is in the third level.
 const DEPTH_MAX: usize = 8;
@@ -259,7 +262,36 @@ fn from_json(body: &[u8]) -> Option<Value> {
     }
     // Eureka skips the byte order mark that tools on Windows write, and does not read beyond the first value.
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    let mut sent: Value = first_value(body)?;
+    let instance = if sent.get("instance").is_some() {
+        &mut sent["instance"]
+    } else {
+        &mut sent
+    };
+    if let Some(Value::Object(metadata)) = instance.get_mut("metadata")
+        && metadata.values().any(Value::is_number)
+    {
+        let spelled: Spelled<'_> = first_value(body)?;
+        for (key, raw) in spelled.instance.map_or(spelled.metadata, |inner| inner.metadata) {
+            if let Some(number) = metadata.get_mut(&key).filter(|value| value.is_number()) {
+                *number = raw.get().into();
+            }
+        }
+    }
+    Some(sent)
+}
+
+fn first_value<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Option<T> {
     serde_json::Deserializer::from_slice(body).into_iter().next()?.ok()
+}
+
+/// The metadata of a registration as it is written. A [`Value`] turns the number `1.10` into `1.1`.
+#[derive(Deserialize)]
+struct Spelled<'a> {
+    #[serde(borrow)]
+    instance: Option<Box<Spelled<'a>>>,
+    #[serde(borrow, default)]
+    metadata: BTreeMap<String, &'a RawValue>,
 }
 
 /// The value that the same registration has in JSON.

@@ -94,7 +94,7 @@ impl CheckedRequest<'_> {
     }
 
     pub fn header(&self, name: &str) -> Option<&str> {
-        self.headers.get(name).and_then(|value| value.to_str().ok())
+        str::from_utf8(self.headers.get(name)?.as_bytes()).ok()
     }
 
     /// Returns the context of a request that meets a protection in the mode `open`, where its login has not been read.

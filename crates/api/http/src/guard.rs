@@ -342,6 +342,7 @@ impl Guard {
             received: request.at,
             last_token: request.last_token,
         };
+        form.check()?;
         let context = identify(stage, route.api.login, endpoint, &sender).await?;
         stage.plain_clients.note(&context, &form, request.is_plain);
         unsupported::refuse(endpoint.unsupported, &form, &head.headers)?;
@@ -493,11 +494,11 @@ fn form<'r>(route: &Route, request: &'r CompleteRequest<'_>) -> Form<'r> {
     let endpoint = route.endpoint();
     let query = request.head.uri.query().filter(|_| !endpoint.only_body);
     let body: &[u8] = match endpoint.body {
+        BodyKind::FormOrFile if request.fields.is_none() && request.body.starts_with(b"PK\x03\x04") => &[],
         BodyKind::Form | BodyKind::FormOrFile => request.fields.as_ref().unwrap_or(&request.body),
         BodyKind::Bytes | BodyKind::LongBytes | BodyKind::Snapshot => &[],
     };
     let mut form = Form::parse(query.unwrap_or("").as_bytes(), body);
-    // axum's extractors refuse a value that is not UTF-8. A form reads it as any other parameter.
     if route.has_parameters {
         for (segment, value) in route.path.rsplit('/').zip(request.head.uri.path().rsplit('/')) {
             if let Some(name) = segment.strip_prefix('{').and_then(|name| name.strip_suffix('}')) {

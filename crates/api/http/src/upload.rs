@@ -39,7 +39,8 @@ pub(crate) async fn read(
     let boundary = multer::parse_boundary(content_type.unwrap_or("")).map_err(invalid)?;
     let mut parts = multer::Multipart::new(stream::iter([Ok::<_, Infallible>(body)]), boundary);
     let (mut fields, mut file) = (Vec::new(), None);
-    while fields.len() < Form::PAIRS_MAX
+    // One more makes the form refuse the request.
+    while fields.len() <= Form::PAIRS_MAX
         && let Some(part) = parts.next_field().await.map_err(invalid)?
     {
         let name = part.name().unwrap_or_default().to_owned();

@@ -3,6 +3,7 @@
 //! All datagrams are sent from one socket with a fixed address, so that a firewall can allow them and their acks.
 
 mod packet;
+mod source;
 
 use muster_model::{Networks, ServiceSnapshot};
 use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriberId, SubscriptionInfo, SubscriptionKey};
@@ -11,6 +12,7 @@ use muster_runtime::{TaskKind, Tasks};
 use muster_wire::{ACK_BYTES_MAX, parse_ack, parse_hello};
 use packet::Packet;
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
+use source::Sources;
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::Arc;
@@ -38,6 +40,7 @@ struct Inner {
     socket: UdpSocket,
     local: SocketAddr,
     allowed: Networks,
+    sources: Sources,
 }
 
 impl UdpPush {
@@ -60,7 +63,16 @@ impl UdpPush {
         socket.bind(&SockAddr::from(config.listen))?;
         let socket = UdpSocket::from(socket);
         let local = socket.local_addr()?;
-        Ok(Self(Arc::new(Inner { socket, local, allowed })))
+        if local.ip().is_unspecified() {
+            source::report_destinations(&socket)?;
+        }
+        let sources = Sources::default();
+        Ok(Self(Arc::new(Inner {
+            socket,
+            local,
+            allowed,
+            sources,
+        })))
     }
 
     pub fn local_addr(&self) -> SocketAddr {
@@ -72,23 +84,26 @@ impl UdpPush {
         let inner = self.0.clone();
         tasks.spawn_until_shutdown("udp acks", TaskKind::Critical, async move {
             match inner.socket.try_clone().and_then(DatagramReader::new) {
-                Ok(socket) => receive(&socket, &push).await,
+                Ok(socket) => receive(&socket, &inner, &push).await,
                 Err(error) => tracing::error!(%error, "cannot receive acks of pushes; every push will be repeated"),
             }
         });
     }
 }
 
-async fn receive(socket: &DatagramReader, push: &Push) {
+async fn receive(reader: &DatagramReader, inner: &Inner, push: &Push) {
     // One byte longer than the longest ack, so that a longer datagram is not truncated to a valid one.
     let mut buffer = [0; ACK_BYTES_MAX + 1];
     let mut errors_in_a_row = 0;
     loop {
         tokio::task::coop::consume_budget().await;
-        match socket.recv_from(&mut buffer).await {
-            Ok((length, from)) => {
+        match reader.read(|| source::receive(&inner.socket, &mut buffer)).await {
+            Ok((length, from, local)) => {
                 errors_in_a_row = 0;
                 if let Some(secret) = parse_hello(&buffer[..length]) {
+                    if let Some(local) = local {
+                        inner.sources.learn(from, local);
+                    }
                     push.hello(SubscriberId(secret), from);
                 } else if let Some(token) = parse_ack(&buffer[..length]) {
                     push.acked(token, from);
@@ -109,9 +124,13 @@ async fn receive(socket: &DatagramReader, push: &Push) {
 
 impl Inner {
     fn send(&self, datagram: &[u8], target: SocketAddr) -> io::Result<usize> {
-        match self.socket.send_to(datagram, target) {
+        let send = || match self.sources.of(target) {
+            Some(source) => source::send(&self.socket, datagram, source, target),
+            None => self.socket.send_to(datagram, target),
+        };
+        match send() {
             // An ICMP error caused by an earlier datagram to another address. It is reported once.
-            Err(error) if error.kind() == ErrorKind::ConnectionRefused => self.socket.send_to(datagram, target),
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => send(),
             sent => sent,
         }
     }

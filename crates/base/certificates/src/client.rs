@@ -13,7 +13,7 @@ use tokio_rustls::rustls::ClientConfig;
 /// # Errors
 /// A file cannot be read or has the wrong content.
 pub fn client_config(authority: Option<&Path>, identity: Option<(&Path, &Path)>) -> Result<ClientConfig, Error> {
-    client_config_with(authority, identity, |path| std::fs::read(path))
+    client_config_with(authority, identity, muster_text::read_small)
 }
 
 /// As [`client_config`], for contents that need not be in files. `read` returns the content of each name.

@@ -73,7 +73,7 @@ impl Connector {
     /// # Errors
     /// A file cannot be read or has the wrong content.
     pub fn new(options: Options<'_>) -> Result<Self, muster_certificates::Error> {
-        Self::reading(options, |path| std::fs::read(path))
+        Self::reading(options, muster_text::read_small)
     }
 
     /// As [`Connector::new`], for certificates and keys that need not be in files. `read` returns the content of each name in `options`.

@@ -1,9 +1,9 @@
-//! Finds the encoding of bytes, and decodes them.
+//! Turns bytes into text. Nothing is guessed.
 
 use crate::Cause;
 use muster_model::ErrorKind;
 use std::borrow::Cow;
-use std::fmt;
+use std::str::FromStr;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
@@ -29,46 +29,66 @@ const OTHER_FORMATS: [(&[u8], ErrorKind, &str); 6] = [
     (b"\0\0\xfe\xff", ErrorKind::FileIsUtf32, "in UTF-32; save it as UTF-8"),
 ];
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Encoding {
-    #[default]
-    Utf8,
-    Utf16,
-    /// This is a guess, so a report should mention it.
-    Gbk,
-}
+/// An encoding that the user has named, by a label of the WHATWG Encoding Standard.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Encoding(&'static encoding_rs::Encoding);
 
-impl fmt::Display for Encoding {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Utf8 => "UTF-8",
-            Self::Utf16 => "UTF-16",
-            Self::Gbk => "GBK",
-        })
+#[derive(Debug, thiserror::Error)]
+#[error("unknown encoding; examples are gbk, big5, shift_jis, euc-kr, windows-1251, latin1 and utf-16le")]
+pub struct UnknownLabel;
+
+impl FromStr for Encoding {
+    type Err = UnknownLabel;
+
+    fn from_str(label: &str) -> Result<Self, UnknownLabel> {
+        let found = encoding_rs::Encoding::for_label_no_replacement(label.as_bytes());
+        found.map(Self).ok_or(UnknownLabel)
     }
 }
 
-/// A text without its byte order mark.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Decoded<'a> {
-    pub text: Cow<'a, str>,
-    pub encoding: Encoding,
-}
-
-/// Decodes UTF-8, UTF-16, or GBK that looks like Chinese. Keeps the line ends.
+/// Decodes a text in the encoding of its byte order mark, or else in `named`, or else in UTF-8. Removes the mark, and keeps the line ends.
 ///
 /// # Errors
-/// The bytes are in another encoding, or are no text.
-pub fn decode(bytes: &[u8]) -> Result<Decoded<'_>, Cause> {
-    decode_unicode(bytes).or_else(|cause| match cause {
-        Cause::UnknownEncoding { .. } => decode_gbk(bytes).ok_or(cause),
-        other => Err(other),
+/// The bytes are not valid in that encoding, or are no text.
+pub fn decode(bytes: &[u8], named: Option<Encoding>) -> Result<Cow<'_, str>, Cause> {
+    refuse_other_formats(bytes)?;
+    let unmarked = (named.map_or(encoding_rs::UTF_8, |named| named.0), 0);
+    let (encoding, mark_bytes) = encoding_rs::Encoding::for_bom(bytes).unwrap_or(unmarked);
+    let bytes = &bytes[mark_bytes..];
+    if encoding == encoding_rs::UTF_8 {
+        return Ok(utf8(bytes)?.trim_start_matches(BYTE_ORDER_MARK).into());
+    }
+    let text = encoding.decode_without_bom_handling_and_without_replacement(bytes);
+    text.ok_or(match mark_bytes {
+        0 => Cause::WrongEncoding(encoding.name()),
+        _ => Cause::DamagedUtf16,
+    })
+}
+
+/// As [`decode`], for a file whose encoding no option can name.
+pub(crate) fn decode_unicode(bytes: &[u8]) -> Result<Cow<'_, str>, Cause> {
+    decode(bytes, None).map_err(|cause| match cause {
+        Cause::UnknownEncoding { line } => Cause::NotUnicode { line },
+        other => other,
+    })
+}
+
+/// Returns the text if it is UTF-8, unchanged.
+///
+/// # Errors
+/// It is not, or has a NUL at its start. UTF-16 without a byte order mark does, and would otherwise pass if it has only ASCII.
+pub fn utf8(bytes: &[u8]) -> Result<&str, Cause> {
+    if bytes.iter().take(2).any(|byte| *byte == 0) {
+        return Err(Cause::UnknownEncoding { line: 1 });
+    }
+    str::from_utf8(bytes).map_err(|error| Cause::UnknownEncoding {
+        line: LineCounter::new(bytes).line_of(error.valid_up_to()),
     })
 }
 
 /// Decodes a file of keys or certificates. These are ASCII, so comments between them can be in any encoding.
 pub fn decode_keys(bytes: &[u8]) -> String {
-    let text = decode_unicode(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), |decoded| decoded.text);
+    let (text, ..) = encoding_rs::UTF_8.decode(bytes);
     let text = text.replace(BYTE_ORDER_MARK, "");
     // Next to LF, a single CR ends no line: that would turn the rest of a comment into a key.
     if text.contains('\n') {
@@ -88,72 +108,10 @@ pub(crate) fn refuse_other_formats(bytes: &[u8]) -> Result<(), Cause> {
     found.map_or(Ok(()), |(_, kind, format)| Err(Cause::OtherFormat(kind.with(*format))))
 }
 
-pub(crate) fn decode_unicode(bytes: &[u8]) -> Result<Decoded<'_>, Cause> {
-    refuse_other_formats(bytes)?;
-    if let Some(utf16) = utf16_of(bytes) {
-        let text = utf16.decode_without_bom_handling_and_without_replacement(bytes);
-        let text = text.ok_or(Cause::DamagedUtf16)?;
-        return Ok(Decoded {
-            text: text.trim_start_matches(BYTE_ORDER_MARK).to_owned().into(),
-            encoding: Encoding::Utf16,
-        });
-    }
-    let text = str::from_utf8(bytes).map_err(|error| Cause::UnknownEncoding {
-        line: LineCounter::new(bytes).line_of(error.valid_up_to()),
-    })?;
-    Ok(Decoded {
-        text: text.trim_start_matches(BYTE_ORDER_MARK).into(),
-        encoding: Encoding::Utf8,
-    })
-}
-
-/// Recognizes UTF-16 by its byte order mark, or by two ASCII characters at the start.
+/// Returns the order of the bytes, if they start with the byte order mark of UTF-16.
 pub(crate) fn utf16_of(bytes: &[u8]) -> Option<&'static encoding_rs::Encoding> {
-    match bytes {
-        [0xff, 0xfe, ..] | [1..0x80, 0, 1..0x80, 0, ..] => Some(encoding_rs::UTF_16LE),
-        [0xfe, 0xff, ..] | [0, 1..0x80, 0, 1..0x80, ..] => Some(encoding_rs::UTF_16BE),
-        _ => None,
-    }
-}
-
-fn decode_gbk(bytes: &[u8]) -> Option<Decoded<'_>> {
-    if is_damaged_utf8(bytes) || !looks_chinese(bytes) {
-        return None;
-    }
-    let text = encoding_rs::GBK.decode_without_bom_handling_and_without_replacement(bytes)?;
-    Some(Decoded {
-        text,
-        encoding: Encoding::Gbk,
-    })
-}
-
-/// Chinese in UTF-8 is often valid GBK too. GBK forms few of its sequences of three bytes by chance.
-fn is_damaged_utf8(bytes: &[u8]) -> bool {
-    let (mut chinese, mut invalid) = (0, 0);
-    for chunk in bytes.utf8_chunks() {
-        chinese += chunk.valid().chars().filter(|it| it.len_utf8() == 3).count();
-        invalid += usize::from(!chunk.invalid().is_empty());
-    }
-    bytes.starts_with(b"\xef\xbb\xbf") || chinese >= invalid
-}
-
-/// Latin-1 is often valid GBK too, but gives rare characters in the middle of Latin words. In Chinese, most characters belong to GB 2312.
-fn looks_chinese(bytes: &[u8]) -> bool {
-    let is_letter = |at: usize| bytes.get(at).is_some_and(u8::is_ascii_alphabetic);
-    let (mut common, mut rare, mut at) = (0, 0, 0);
-    while at < bytes.len() {
-        if bytes[at].is_ascii() {
-            at += 1;
-            continue;
-        }
-        let is_in_a_word = at > 0 && is_letter(at - 1) && is_letter(at + 2);
-        match bytes[at..] {
-            [0xa1..=0xa9 | 0xb0..=0xf7, 0xa1..=0xfe, ..] if !is_in_a_word => common += 1,
-            _ => rare += 1,
-        }
-        at += 2;
-    }
-    common >= 2 * rare
+    let (encoding, _) = encoding_rs::Encoding::for_bom(bytes)?;
+    (encoding != encoding_rs::UTF_8).then_some(encoding)
 }
 
 /// Finds the lines of positions that do not decrease.
@@ -187,37 +145,42 @@ mod tests {
 
     const TEXT: &str = "name = \u{914d}\u{7f6e}\u{4e2d}\u{5fc3}\r\nnext\n";
 
+    fn little(text: &str) -> Vec<u8> {
+        text.encode_utf16().flat_map(u16::to_le_bytes).collect()
+    }
+
     #[test]
-    fn every_encoding_gives_the_same_text() {
+    fn a_byte_order_mark_or_a_name_gives_the_encoding_and_the_mark_wins() {
         let marked = format!("\u{feff}{TEXT}");
-        let little = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
-        let big = |text: &str| text.encode_utf16().flat_map(u16::to_be_bytes).collect::<Vec<_>>();
-        for (bytes, encoding) in [
-            (TEXT.as_bytes().to_vec(), Encoding::Utf8),
-            (marked.as_bytes().to_vec(), Encoding::Utf8),
-            (little(&marked), Encoding::Utf16),
-            (little(TEXT), Encoding::Utf16),
-            (big(&marked), Encoding::Utf16),
-            (big(TEXT), Encoding::Utf16),
-            (encoding_rs::GBK.encode(TEXT).0.into_owned(), Encoding::Gbk),
+        let big: Vec<u8> = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        for (bytes, label) in [
+            (TEXT.as_bytes().to_vec(), ""),
+            (marked.as_bytes().to_vec(), "gbk"),
+            (little(&marked), ""),
+            (little(TEXT), "utf-16le"),
+            (big, "latin1"),
+            (encoding_rs::GBK.encode(TEXT).0.into_owned(), "GBK"),
+            (encoding_rs::BIG5.encode(TEXT).0.into_owned(), "big5"),
         ] {
-            let text = TEXT.into();
-            assert_eq!(decode(&bytes).unwrap(), Decoded { text, encoding });
+            assert_eq!(decode(&bytes, label.parse().ok()).unwrap(), TEXT, "{label}");
         }
     }
 
     #[test]
-    fn other_encodings_and_damaged_utf8_are_not_taken_for_gbk() {
-        let damaged = ["a\n\u{914d}\u{7f6e}\u{4e2d}\u{5fc3}".as_bytes(), b"\xb0\xa1"].concat();
-        for bytes in [
-            &b"a\nM\xfcller"[..],
-            b"a\r\nGr\xf6\xdfe",
-            b"a\r\x93\xfa\x96\x7b",
-            &damaged,
+    fn no_encoding_is_guessed_and_the_refusal_names_the_line_and_the_option() {
+        let moscow = encoding_rs::WINDOWS_1251.encode("a\ncity=\u{41c}\u{43e}\u{441}\u{43a}\u{432}\u{430}");
+        for (bytes, line) in [
+            (&b"a\r\nGr\xf6\xdfe"[..], 2),
+            (&moscow.0, 2),
+            (&encoding_rs::GBK.encode(TEXT).0, 1),
+            (&little("a=1"), 1),
         ] {
-            let message = decode(bytes).unwrap_err().to_string();
-            assert_eq!(message, "line 2 is not valid UTF-8; save the file as UTF-8");
+            let message = decode(bytes, None).unwrap_err().to_string();
+            assert!(message.starts_with(&format!("line {line} ")), "{message}");
+            assert!(message.contains("--encoding") && message.contains("GBK"), "{message}");
         }
+        let wrong = decode(b"a\xff", "gbk".parse().ok()).unwrap_err();
+        assert!(wrong.to_string().starts_with("is not valid GBK"), "{wrong}");
     }
 
     #[test]
@@ -235,7 +198,10 @@ mod tests {
             (b"\xff\xfe\0\0a\0\0\0", "UTF-32"),
             (b"\xff\xfea\0b", "cut off"),
         ] {
-            assert!(decode(bytes).unwrap_err().to_string().contains(expected), "{expected}");
+            assert!(
+                decode(bytes, None).unwrap_err().to_string().contains(expected),
+                "{expected}"
+            );
         }
     }
 }

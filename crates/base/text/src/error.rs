@@ -27,7 +27,13 @@ pub enum Cause {
     #[error("is larger than the limit of {bytes_max} bytes")]
     TooLarge { bytes_max: usize },
     #[error("line {line} is not valid UTF-8; save the file as UTF-8")]
+    NotUnicode { line: usize },
+    #[error(
+        "line {line} is not valid UTF-8; save the file as UTF-8, or name its encoding, such as GBK (option --encoding)"
+    )]
     UnknownEncoding { line: usize },
+    #[error("is not valid {0}; name another encoding")]
+    WrongEncoding(&'static str),
     #[error("starts as UTF-16, but is cut off or damaged")]
     DamagedUtf16,
     /// What the file is, and what helps.
@@ -54,7 +60,9 @@ impl HasKind for Cause {
     fn kind(&self) -> ErrorKind {
         match self {
             Self::TooLarge { .. } => ErrorKind::TooLarge,
-            Self::UnknownEncoding { .. } => ErrorKind::UnknownEncoding,
+            Self::NotUnicode { .. } | Self::UnknownEncoding { .. } | Self::WrongEncoding(_) => {
+                ErrorKind::UnknownEncoding
+            }
             Self::DamagedUtf16 => ErrorKind::DamagedUtf16,
             Self::OtherFormat(format) => format.kind,
             Self::Empty => ErrorKind::Empty,

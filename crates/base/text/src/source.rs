@@ -1,7 +1,7 @@
 //! Reads files and standard input, up to a limit.
 
 use crate::encoding::{decode_unicode, refuse_other_formats, utf16_of};
-use crate::{Cause, Error, decode, unify_line_ends};
+use crate::{Cause, Encoding, Error, decode, unify_line_ends};
 use std::fmt;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
@@ -84,6 +84,17 @@ pub fn read_bytes<'a>(source: impl Into<Source<'a>>, bytes_max: usize) -> Result
     read.map_err(|cause| source.error(cause))
 }
 
+/// As [`std::fs::read`], for a file of at most [`SMALL_BYTES_MAX`] bytes. The error does not name the file.
+///
+/// # Errors
+/// Those of [`read_bytes`].
+pub fn read_small(path: &Path) -> io::Result<Vec<u8>> {
+    read_bytes(path, SMALL_BYTES_MAX).map_err(|error| match error.cause {
+        Cause::Io(error) => error,
+        other => io::Error::other(other),
+    })
+}
+
 fn read_all(input: impl Read, bytes_max: usize) -> Result<Vec<u8>, Cause> {
     let (limit, mut bytes) = ((bytes_max as u64).saturating_add(1), Vec::new());
     if input.take(limit).read_to_end(&mut bytes)? > bytes_max {
@@ -104,7 +115,7 @@ pub fn open<'a>(source: impl Into<Source<'a>>) -> Result<Box<dyn BufRead + Send>
         refuse_other_formats(&start)?;
         if utf16_of(&start).is_some() {
             let bytes = read_all(start.as_slice().chain(input), UTF16_BYTES_MAX)?;
-            return Ok(Box::new(Cursor::new(decode_unicode(&bytes)?.text.into_owned())));
+            return Ok(Box::new(Cursor::new(decode_unicode(&bytes)?.into_owned())));
         }
         let start = start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&start).to_vec();
         Ok(Box::new(BufReader::new(Cursor::new(start).chain(input))))
@@ -112,15 +123,14 @@ pub fn open<'a>(source: impl Into<Source<'a>>) -> Result<Box<dyn BufRead + Send>
     open().map_err(|cause| source.error(cause))
 }
 
-/// Reads a text, and keeps its line ends.
+/// Reads a text whose encoding the user can name, and keeps its line ends.
 ///
 /// # Errors
 /// Those of [`read_bytes`] and [`decode`].
-pub fn read<'a>(source: impl Into<Source<'a>>, bytes_max: usize) -> Result<String, Error> {
+pub fn read<'a>(source: impl Into<Source<'a>>, bytes_max: usize, named: Option<Encoding>) -> Result<String, Error> {
     let source = source.into();
     let bytes = read_bytes(source, bytes_max)?;
-    let decoded = decode(&bytes).map_err(|cause| source.error(cause))?;
-    Ok(decoded.text.into_owned())
+    Ok(decode(&bytes, named).map_err(|cause| source.error(cause))?.into_owned())
 }
 
 /// Reads a small text, such as settings, keys or certificates. Its lines end with LF.
@@ -128,7 +138,10 @@ pub fn read<'a>(source: impl Into<Source<'a>>, bytes_max: usize) -> Result<Strin
 /// # Errors
 /// Those of [`read`], with the limit [`SMALL_BYTES_MAX`].
 pub fn read_lines<'a>(source: impl Into<Source<'a>>) -> Result<String, Error> {
-    Ok(unify_line_ends(&read(source, SMALL_BYTES_MAX)?))
+    let source = source.into();
+    let bytes = read_bytes(source, SMALL_BYTES_MAX)?;
+    let text = decode_unicode(&bytes).map_err(|cause| source.error(cause))?;
+    Ok(unify_line_ends(&text))
 }
 
 /// Reads a file with one secret. Removes empty lines around it, and keeps spaces, which can be part of a password.
@@ -170,8 +183,8 @@ fn next_line(input: impl BufRead) -> Result<Vec<u8>, Cause> {
 }
 
 fn secret(bytes: &[u8]) -> Result<String, Cause> {
-    let decoded = decode_unicode(bytes)?;
-    let lines = decoded.text.split(['\r', '\n']).filter(|line| !line.is_empty());
+    let text = decode_unicode(bytes)?;
+    let lines = text.split(['\r', '\n']).filter(|line| !line.is_empty());
     let mut filled = lines.clone().filter(|line| !line.trim().is_empty());
     let secret = filled.next().or(lines.clone().next()).ok_or(Cause::Empty)?;
     match filled.next() {
@@ -188,12 +201,12 @@ mod tests {
     fn an_error_names_the_file_and_the_cause() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("file");
-        assert!(read(&path, 4).unwrap_err().is_not_found());
+        assert!(read(&path, 4, None).unwrap_err().is_not_found());
         std::fs::write(&path, "a\r\nb\r").unwrap();
-        assert_eq!(read(&path, 5).unwrap(), "a\r\nb\r");
+        assert_eq!(read(&path, 5, None).unwrap(), "a\r\nb\r");
         assert_eq!(read_lines(&path).unwrap(), "a\nb\n");
         let message = format!("{}: is larger than the limit of 4 bytes", path.display());
-        assert_eq!(read(&path, 4).unwrap_err().to_string(), message);
+        assert_eq!(read(&path, 4, None).unwrap_err().to_string(), message);
     }
 
     #[test]
@@ -216,10 +229,7 @@ mod tests {
         }
         assert!(matches!(secret("\u{feff}\r\n".as_bytes()), Err(Cause::Empty)));
         assert!(matches!(secret(b"a\nb"), Err(Cause::SeveralLines)));
-        assert!(matches!(
-            secret(b"\xc3\xdc\xc2\xeb"),
-            Err(Cause::UnknownEncoding { .. })
-        ));
+        assert!(matches!(secret(b"\xc3\xdc\xc2\xeb"), Err(Cause::NotUnicode { .. })));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use crate::naming::{Listed, Subscribed, comma_separated, grouped_name};
 use crate::notice::{self, Announcement, Notice};
 use muster_model::{ClusterName, ServiceKey};
 use muster_resolver::{Resolver, split_port};
+use muster_wire::{ArrivedList, HeldList};
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -41,12 +42,9 @@ pub struct Watch {
     hellos: Hellos,
     /// The last notice of each node whose list this watch lacks, with its ack. An ack tells the node that the list is here.
     awaited: HashMap<SocketAddr, Awaited>,
-    /// The checksum of `last`, if a poll has told it.
-    checksum: Option<String>,
     /// The last list that [`Watch::next`] returned.
     last: Option<Listed>,
-    /// The last poll has returned an older list than `last`.
-    was_older: bool,
+    held: HeldList,
     poll_at: Instant,
     buffer: Vec<u8>,
     /// A datagram has arrived since the last poll.
@@ -83,9 +81,8 @@ impl Client {
             pushers: Vec::new(),
             hellos: Hellos::default(),
             awaited: HashMap::new(),
-            checksum: None,
             last: None,
-            was_older: false,
+            held: HeldList::default(),
             poll_at: Instant::now(),
             buffer: vec![0; 65_536],
             has_received: false,
@@ -117,36 +114,42 @@ impl Watch {
     /// A poll failed. The next call pauses and tries again.
     pub async fn next(&mut self) -> Result<Listed, Error> {
         loop {
-            let (listed, checksum) = match self.event().await? {
-                Event::PollIsDue => self.poll().await?,
-                Event::Datagram(bytes, from) => match self.pushed(bytes, from).await {
-                    Some(listed) => (listed, None),
-                    None => continue,
-                },
+            let (listed, is_new) = match self.event().await? {
+                Event::PollIsDue => {
+                    let (listed, checksum) = self.poll().await?;
+                    let is_new = self.held.polled(self.arrived(&listed, checksum));
+                    (listed, is_new)
+                }
+                Event::Datagram(bytes, from) => {
+                    let Some(listed) = self.pushed(bytes, from).await else {
+                        continue;
+                    };
+                    let is_new = self.held.pushed(self.arrived(&listed, None));
+                    (listed, is_new)
+                }
             };
-            let is_new = is_new(self.last.as_ref(), &listed);
+            self.acknowledge_notices();
             if is_new {
-                (self.last, self.was_older) = (Some(listed.clone()), false);
-            }
-            if is_new || !self.differs(&listed) {
-                self.checksum = checksum;
-                self.acknowledge_notices(listed.stamp_ms);
-            }
-            if is_new {
+                self.last = Some(listed.clone());
                 return Ok(listed);
             }
         }
     }
 
-    fn differs(&self, listed: &Listed) -> bool {
-        self.last.as_ref().is_none_or(|last| differ(last, listed))
+    fn arrived(&self, listed: &Listed, checksum: Option<String>) -> ArrivedList {
+        let differs = |last: &Listed| (&last.instances, last.protected) != (&listed.instances, listed.protected);
+        ArrivedList {
+            stamp_ms: listed.stamp_ms,
+            checksum,
+            differs: self.last.as_ref().is_none_or(differs),
+        }
     }
 
-    /// Acknowledges the notices of the list that this watch has, and of older ones. `stamp_ms` is a time of that list.
-    fn acknowledge_notices(&mut self, stamp_ms: u64) {
+    /// Acknowledges the notices of the list that this watch has, and of older ones.
+    fn acknowledge_notices(&mut self) {
         let Some(socket) = &self.socket else { return };
         self.awaited.retain(|_, Awaited { list, ack, node }| {
-            let has_list = list.last_ref_time <= stamp_ms || self.checksum.as_ref() == Some(&list.checksum);
+            let has_list = self.held.announced(list.last_ref_time, &list.checksum);
             if has_list {
                 // If the ack is lost, the node repeats the notice.
                 let _ = socket.try_send_to(ack, *node);
@@ -202,9 +205,6 @@ impl Watch {
         self.has_received = false;
         self.client.learn_members().await;
         self.poll_at = Instant::now() + listed.cache.clamp(POLL_MIN, POLL_MAX);
-        if let Some(last) = &mut self.last {
-            self.was_older = follow_time(last, &listed, self.was_older) && differ(last, &listed);
-        }
         Ok((listed, checksum))
     }
 
@@ -295,7 +295,7 @@ impl Watch {
             self.awaited.clear();
         }
         self.awaited.insert(node, notice);
-        self.acknowledge_notices(self.last.as_ref().map_or(0, |last| last.stamp_ms));
+        self.acknowledge_notices();
         if self.awaited.contains_key(&node) {
             self.poll_at = Instant::now();
         }
@@ -312,63 +312,4 @@ async fn local_address_to(server: SocketAddr) -> Option<IpAddr> {
     let probe = UdpSocket::bind(any).await.ok()?;
     probe.connect(server).await.ok()?;
     Some(probe.local_addr().ok()?.ip())
-}
-
-/// Returns whether `polled` counts as older than `last`. After two older polls in a row, `last` gets the time of `polled`, so that
-/// `polled` is accepted. This is needed because a server that lags can give an outdated list a late time.
-fn follow_time(last: &mut Listed, polled: &Listed, was_older: bool) -> bool {
-    if was_older {
-        last.stamp_ms = last.stamp_ms.min(polled.stamp_ms);
-    }
-    polled.stamp_ms < last.stamp_ms
-}
-
-/// Whether a list differs from the last one and is not older.
-fn is_new(last: Option<&Listed>, listed: &Listed) -> bool {
-    last.is_none_or(|last| {
-        let older = listed.stamp_ms != 0 && listed.stamp_ms < last.stamp_ms;
-        !older && differ(last, listed)
-    })
-}
-
-fn differ(one: &Listed, other: &Listed) -> bool {
-    (&one.instances, one.protected) != (&other.instances, other.protected)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use muster_model::{Host, Instance, InstanceKey, Kind};
-
-    fn listed(stamp_ms: u64, hosts: &[&str]) -> Listed {
-        Listed {
-            instances: hosts
-                .iter()
-                .map(|host| Instance::new(InstanceKey::new(Host::parse(host).unwrap(), 80), Kind::Ephemeral))
-                .collect(),
-            protected: false,
-            cache: Duration::ZERO,
-            stamp_ms,
-        }
-    }
-
-    #[test]
-    fn an_older_list_is_not_told_after_a_newer_one() {
-        let last = listed(10, &["a"]);
-        assert!(!is_new(Some(&last), &listed(9, &["a", "b"])));
-        assert!(is_new(Some(&last), &listed(11, &["a", "b"])));
-    }
-
-    #[test]
-    fn a_list_that_looks_older_is_told_when_a_second_poll_returns_it() {
-        let (mut last, polled) = (listed(10, &["a"]), listed(9, &["b"]));
-        assert!(follow_time(&mut last, &polled, false) && !is_new(Some(&last), &polled));
-        assert!(!follow_time(&mut last, &polled, true) && is_new(Some(&last), &polled));
-    }
-
-    #[test]
-    fn the_same_list_is_not_reported_twice() {
-        assert!(is_new(None, &listed(10, &[])));
-        assert!(!is_new(Some(&listed(10, &["a"])), &listed(11, &["a"])));
-    }
 }

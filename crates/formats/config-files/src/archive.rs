@@ -6,6 +6,7 @@ use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
 use crate::paths::{decoded, in_zip};
 use crate::stamp::stamped_namespace;
 use muster_model::ErrorKind;
+use muster_text::Encoding;
 use std::borrow::Borrow;
 use std::fmt::Display;
 use std::io::{Cursor, Read, Write};
@@ -25,19 +26,20 @@ pub enum ZipFormat {
     New,
 }
 
-/// Reads an export in either format, or a zip without metadata.
+/// Reads an export in either format, or a zip without metadata. `encoding` is that of the names and files that are not UTF-8.
 ///
 /// # Errors
 /// Fails if the file is damaged, exceeds the limits, or has no entries.
-pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
-    let mut entries = unpack(file, limits)?;
+pub fn read_zip(file: &[u8], limits: Limits, encoding: Option<Encoding>) -> Result<Bundle, Error> {
+    let mut collector = Collector::default();
+    let mut entries = unpack(file, limits, encoding, &mut collector)?;
     remove_outer_folder(&mut entries);
     let mut take = |name: &str| {
         let position = entries.iter().position(|(path, _)| path == name)?;
         let bytes = entries.remove(position).1.ok_or_else(|| "it is too long".to_owned());
         Some(
             bytes
-                .and_then(|bytes| text_of(bytes).map_err(|error| error.text))
+                .and_then(|bytes| text_of(&bytes, encoding).map_err(|error| error.text))
                 .map_err(Error::Metadata),
         )
     };
@@ -49,12 +51,11 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
     if format == ZipFormat::New && metadata.listed.is_empty() {
         return Err(Error::Metadata("it lists no configuration".to_owned()));
     }
-    let mut collector = Collector::default();
     for (path, bytes) in entries {
         let path = decoded(&path);
         match (
             path.split_once('/').filter(|(_, id)| !id.contains('/')),
-            bytes.map(text_of),
+            bytes.map(|bytes| text_of(&bytes, encoding)),
         ) {
             (None, _) => collector.skip(&path, ErrorKind::EntryPathInvalid.with("the path is not GROUP/ID")),
             _ if format == ZipFormat::New && !metadata.listed.contains_key(&path) => {
@@ -86,7 +87,12 @@ pub fn read_zip(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
 }
 
 /// Returns the paths and bytes of all files, except those that macOS and Windows add.
-fn unpack(file: &[u8], limits: Limits) -> Result<Vec<Entry>, Error> {
+fn unpack(
+    file: &[u8],
+    limits: Limits,
+    encoding: Option<Encoding>,
+    collector: &mut Collector,
+) -> Result<Vec<Entry>, Error> {
     let mut archive = ZipArchive::new(Cursor::new(file)).map_err(damaged)?;
     let declared = archive.decompressed_size().unwrap_or_default();
     limits.check(archive.len(), declared.try_into().unwrap_or(u64::MAX))?;
@@ -94,8 +100,19 @@ fn unpack(file: &[u8], limits: Limits) -> Result<Vec<Entry>, Error> {
     let mut unpacked = 0;
     for index in 0..archive.len() {
         let entry = archive.by_index(index).map_err(damaged)?;
-        let path = path_of(entry.name_raw());
-        if entry.is_dir() || is_ignored(&path) {
+        if entry.is_dir() {
+            continue;
+        }
+        let path = match text_of(entry.name_raw(), encoding) {
+            // Tools on Windows write backslashes.
+            Ok(path) => path.trim_start_matches("./").replace('\\', "/"),
+            Err(reason) => {
+                let reason = reason.kind.with(format!("in its name, {}", reason.text));
+                collector.skip(&String::from_utf8_lossy(entry.name_raw()), reason);
+                continue;
+            }
+        };
+        if is_ignored(&path) {
             continue;
         }
         let bytes_max = bytes_max_of(&path);
@@ -112,12 +129,6 @@ fn unpack(file: &[u8], limits: Limits) -> Result<Vec<Entry>, Error> {
         entries.push((path, (bytes.len() <= bytes_max).then_some(bytes)));
     }
     Ok(entries)
-}
-
-/// Tools on Windows write names in the local encoding, and with backslashes.
-fn path_of(name: &[u8]) -> String {
-    let path = text_of(name.to_vec()).unwrap_or_else(|_| String::from_utf8_lossy(name).into_owned());
-    path.trim_start_matches("./").replace('\\', "/")
 }
 
 fn is_ignored(path: &str) -> bool {
@@ -198,7 +209,7 @@ mod tests {
     }
 
     fn read(file: &[u8]) -> Result<Bundle, Error> {
-        read_zip(file, Limits::UPLOAD)
+        read_zip(file, Limits::UPLOAD, None)
     }
 
     fn item(id: &str, format: &str, app: Option<&str>, description: Option<&str>) -> Item {
@@ -278,15 +289,22 @@ mod tests {
     }
 
     #[test]
-    fn a_name_in_gbk_is_reported_legibly() {
-        let file = replaced(zip(&[("a/G/NAME.yml", "a: 1")]), b"NAME", b"\xc5\xe4\xd6\xc3");
-        assert_eq!(read(&file).unwrap().skipped[0].name, "a/G/\u{914d}\u{7f6e}.yml");
+    fn a_name_in_gbk_needs_its_encoding() {
+        let file = replaced(
+            zip(&[("G/NAME.yml", "a: 1"), ("G/b", "b")]),
+            b"NAME",
+            b"\xc5\xe4\xd6\xc3",
+        );
+        let unnamed = read(&file).unwrap();
+        assert_eq!((unnamed.items.len(), unnamed.unreadable()), (1, 1));
+        let named = read_zip(&file, Limits::UPLOAD, "gbk".parse().ok()).unwrap();
+        assert!(named.items.iter().any(|it| it.id.as_str() == "\u{914d}\u{7f6e}.yml"));
     }
 
     #[test]
     fn a_zip_beyond_the_limits_is_refused_also_if_it_declares_less() {
         let file = zip(&[("G/a", &"x".repeat(0x0001_2345)), ("G/b", "x")]);
-        let within = |file: &[u8], entries, bytes| read_zip(file, Limits { entries, bytes });
+        let within = |file: &[u8], entries, bytes| read_zip(file, Limits { entries, bytes }, None);
         assert!(within(&file, 2, 0x0001_2346).is_ok());
         assert!(matches!(within(&file, 1, 1 << 20), Err(Error::TooLarge(_))));
         assert!(matches!(within(&file, 2, 0x0001_2345), Err(Error::TooLarge(_))));
@@ -320,7 +338,10 @@ mod tests {
     fn no_entry_leads_out_of_the_folder_and_such_a_name_stops_no_import() {
         let items = [item("..", "text", None, None), item("a", "text", None, None)];
         let file = write_zip(&items, ZipFormat::New).unwrap();
-        assert_eq!(unpack(&file, Limits::UPLOAD).unwrap()[0].0, "G/%2E%2E");
+        assert_eq!(
+            unpack(&file, Limits::UPLOAD, None, &mut Collector::default()).unwrap()[0].0,
+            "G/%2E%2E"
+        );
         let bundle = read(&file).unwrap();
         assert_eq!(bundle.items, items[1..]);
         assert_eq!(bundle.skipped, [crate::Skipped::for_name("G", "..").unwrap()]);
@@ -330,6 +351,9 @@ mod tests {
     fn an_entry_that_no_node_accepts_is_named_without_being_unpacked() {
         let file = zip(&[("G/a", &"x".repeat(0x0001_2345))]);
         let huge = replaced(file, &[0x45, 0x23, 1, 0], &300_000_000_u32.to_le_bytes());
-        assert_eq!(read_zip(&huge, Limits::LOCAL), Err(Error::content_too_large("G/a")));
+        assert_eq!(
+            read_zip(&huge, Limits::LOCAL, None),
+            Err(Error::content_too_large("G/a"))
+        );
     }
 }

@@ -101,7 +101,7 @@ impl Baseline {
         if !path.is_file() {
             return Ok(None);
         }
-        let text = muster_text::read(&*path, Limits::LOCAL.bytes)
+        let text = muster_text::read(&*path, Limits::LOCAL.bytes, None)
             .map_err(|error| Error::Unreadable(ErrorKind::FileUnreadable.with(error.to_string())))?;
         let parsed = Self::parse(&text).map_err(|reason| {
             Error::Unreadable(ErrorKind::FileUnreadable.with(format!("{}: {reason}", path.display())))

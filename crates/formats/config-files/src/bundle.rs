@@ -3,6 +3,8 @@
 use muster_model::{
     ConfigDraft, ConfigId, ConfigKey, ErrorKind, ErrorMessage, GroupName, HasKind, NamePolicy, NamespaceId,
 };
+use muster_text::Encoding;
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// More than any valid path has. Reports cut longer ones.
@@ -328,17 +330,12 @@ fn parse(namespace: Option<&str>, group: &str, id: &str, draft: ConfigDraft) -> 
 }
 
 /// Decodes a name or a content. UTF-8 stays as it is, also with a byte order mark, so that its MD5 stays.
-pub(crate) fn text_of(bytes: Vec<u8>) -> Result<String, ErrorMessage> {
-    match String::from_utf8(bytes) {
-        Ok(text) if !text.contains('\0') => Ok(text),
-        Ok(text) => decode(text.as_bytes()),
-        Err(error) => decode(error.as_bytes()),
-    }
-}
-
-fn decode(bytes: &[u8]) -> Result<String, ErrorMessage> {
-    let decoded = muster_text::decode(bytes).map_err(|error| error.to_message())?;
-    Ok(decoded.text.into_owned())
+///
+/// `named` is the encoding of the other files: an export is UTF-8, and an editor converts only the files that it saves.
+pub(crate) fn text_of(bytes: &[u8], named: Option<Encoding>) -> Result<String, ErrorMessage> {
+    let text = muster_text::utf8(bytes).map(Into::into);
+    let text = text.or_else(|_| muster_text::decode(bytes, named));
+    text.map(Cow::into_owned).map_err(|error| error.to_message())
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use crate::bundle::{Bundle, Collector, Error, Limits, PATH_CHARS_MAX};
 use crate::md5_of;
 use crate::syntax::format_of;
 use muster_model::{ConfigDraft, ErrorKind, ErrorMessage, HasKind};
+use muster_text::Encoding;
 use muster_text::tables::{self, Dialect, Options, Problem, Row, Rows, Table};
 use std::collections::BTreeMap;
 
@@ -34,12 +35,18 @@ const TABLES: [Table; 3] = [
     table(NAMESPACES, &["tenant_id", "tenant_name"]),
 ];
 
-pub(crate) fn read(file: &[u8], limits: Limits, dialect: Option<Dialect>) -> Result<Bundle, Error> {
+pub(crate) fn read(
+    file: &[u8],
+    limits: Limits,
+    dialect: Option<Dialect>,
+    encoding: Option<Encoding>,
+) -> Result<Bundle, Error> {
     limits.check(0, file.len() as u64)?;
     let options = Options {
         values_max: limits.entries.saturating_mul(VALUES_PER_ENTRY),
         applies_changes: true,
         dialect,
+        encoding,
     };
     let rows = tables::read_with(file, &TABLES, options, Some(has_right_md5));
     let rows = rows.map_err(|cause| Error::Unreadable(cause.kind().with(format!("the file {cause}"))))?;
@@ -54,7 +61,10 @@ pub(crate) fn read(file: &[u8], limits: Limits, dialect: Option<Dialect>) -> Res
 fn bad_statement(problem: &Problem) -> Error {
     Error::Unreadable(ErrorMessage {
         kind: problem.kind,
-        text: format!("{problem}; {WAY_OUT}"),
+        text: match problem.kind {
+            ErrorKind::ValueIsBinary => problem.to_string(),
+            _ => format!("{problem}; {WAY_OUT}"),
+        },
         dump_line: Some(problem.line),
     })
 }
@@ -137,7 +147,7 @@ mod tests {
     use super::*;
 
     fn read(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
-        super::read(file, limits, None)
+        super::read(file, limits, None, None)
     }
 
     /// A dump with one configuration, whose statement fits every database.
@@ -180,7 +190,7 @@ mod tests {
             let error = read(dump.as_bytes(), Limits::UPLOAD).unwrap_err().to_string();
             assert!(error.contains("line 1") && error.contains("--dialect"), "{error}");
             for (dialect, content) in [(Dialect::MySql, "D:\new"), (Dialect::Standard, r"D:\new")] {
-                let bundle = super::read(dump.as_bytes(), Limits::UPLOAD, Some(dialect)).unwrap();
+                let bundle = super::read(dump.as_bytes(), Limits::UPLOAD, Some(dialect), None).unwrap();
                 assert_eq!(bundle.items[0].draft.content, content);
             }
         }
@@ -199,6 +209,7 @@ mod tests {
             neutral(r"D:\new", r"D:\new").as_bytes(),
             Limits::UPLOAD,
             Some(Dialect::MySql),
+            None,
         );
         assert!(named.unwrap_err().to_string().contains("another database"));
     }

@@ -8,16 +8,17 @@ use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
 use crate::paths::{decoded, in_folder, plain_in_folder};
 use muster_model::{ErrorKind, GroupName};
 use muster_runtime::files::{self, Existing, Readers};
+use muster_text::Encoding;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::{fs, io};
 
-/// Reads a folder.
+/// Reads a folder. `encoding` is that of the files that are not UTF-8.
 ///
 /// # Errors
 /// Fails if a file cannot be read, or if the folder exceeds the limits or is empty.
-pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
-    let mut metadata = read_metadata(folder, limits)?;
+pub fn read_folder(folder: &Path, limits: Limits, encoding: Option<Encoding>) -> Result<Bundle, Error> {
+    let mut metadata = read_metadata(folder, limits, encoding)?;
     let mut paths = Vec::new();
     walk(folder, "", limits, &mut paths)?;
     let exists = |path: &String| folder.join(path).is_file();
@@ -57,7 +58,7 @@ pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
         }
         bytes += length;
         limits.check(0, bytes)?;
-        match text_of(fs::read(&file).map_err(unreadable(&file))?) {
+        match text_of(&fs::read(&file).map_err(unreadable(&file))?, encoding) {
             Ok(content) => collector.add(namespace, group, id, metadata.take_draft(path, group, id, content)),
             Err(reason) => collector.skip(path, reason),
         }
@@ -68,11 +69,11 @@ pub fn read_folder(folder: &Path, limits: Limits) -> Result<Bundle, Error> {
     })
 }
 
-fn read_metadata(folder: &Path, limits: Limits) -> Result<Metadata, Error> {
+fn read_metadata(folder: &Path, limits: Limits, encoding: Option<Encoding>) -> Result<Metadata, Error> {
     let text = |name: &str| {
         let file = Some(folder.join(name)).filter(|file| file.is_file())?;
         let bytes = fs::read(&file).map_err(unreadable(&file));
-        Some(bytes.and_then(|bytes| text_of(bytes).map_err(|error| Error::Metadata(error.text))))
+        Some(bytes.and_then(|bytes| text_of(&bytes, encoding).map_err(|error| Error::Metadata(error.text))))
     };
     match (text(NEW_FILE), text(OLD_FILE)) {
         (Some(text), _) => Metadata::parse_of_folder(&text?, limits),
@@ -134,7 +135,7 @@ pub struct ReplacedFile {
 /// # Errors
 /// Fails if the folder cannot be read.
 pub fn replaced_files(folder: &Path, bundle: &Bundle) -> Result<Vec<ReplacedFile>, Error> {
-    let earlier = read_metadata(folder, Limits::LOCAL)?;
+    let earlier = read_metadata(folder, Limits::LOCAL, None)?;
     let mut new: BTreeMap<_, _> = listed_files(&earlier).map(|path| (path, None)).collect();
     for item in &bundle.items {
         let path = in_folder(&item.path(!bundle.namespaces.is_empty()));
@@ -176,7 +177,7 @@ pub fn write_folder(folder: &Path, bundle: &Bundle) -> Result<(), Error> {
             )));
         }
     }
-    let earlier = read_metadata(folder, Limits::LOCAL)?;
+    let earlier = read_metadata(folder, Limits::LOCAL, None)?;
     let obsolete = listed_files(&earlier).filter(|path| !files.contains(&file_of(path)));
 
     for (path, item) in paths.iter().zip(&bundle.items) {
@@ -226,7 +227,7 @@ mod tests {
     }
 
     fn paths_in(files: &[&str]) -> (Vec<String>, Vec<String>) {
-        let bundle = read_folder(folder_with(files).path(), Limits::LOCAL).unwrap();
+        let bundle = read_folder(folder_with(files).path(), Limits::LOCAL, None).unwrap();
         let items = bundle.items.iter().map(|item| item.path(false)).collect();
         (items, bundle.skipped.into_iter().map(|it| it.name).collect())
     }
@@ -256,8 +257,19 @@ mod tests {
             "metadata:\n- {group: G, dataId: .meta.yml}\n",
         )
         .unwrap();
-        let bundle = read_folder(folder.path(), Limits::LOCAL).unwrap();
+        let bundle = read_folder(folder.path(), Limits::LOCAL, None).unwrap();
         assert_eq!(bundle.items[0].draft.content, "a: 1");
+    }
+
+    #[test]
+    fn the_named_encoding_is_that_of_the_files_that_are_not_utf8() {
+        let folder = folder_with(&["G/a", "G/b"]);
+        fs::write(folder.path().join("G/a"), "\u{914d}\u{7f6e}").unwrap();
+        fs::write(folder.path().join("G/b"), b"\xc5\xe4\xd6\xc3").unwrap();
+        let read = |label: &str| read_folder(folder.path(), Limits::LOCAL, label.parse().ok()).unwrap();
+        assert_eq!((read("").items.len(), read("").unreadable()), (1, 1));
+        let contents = Vec::from_iter(read("gbk").items.into_iter().map(|it| it.draft.content));
+        assert_eq!(contents, ["\u{914d}\u{7f6e}"; 2]);
     }
 
     #[test]
@@ -280,7 +292,7 @@ mod tests {
             &[("public", "G", "b")],
         ] {
             write_folder(folder.path(), &bundle_of(keys)).unwrap();
-            assert_eq!(read_folder(folder.path(), Limits::LOCAL), Ok(bundle_of(keys)));
+            assert_eq!(read_folder(folder.path(), Limits::LOCAL, None), Ok(bundle_of(keys)));
         }
         assert!(folder.path().join(".gitignore").exists());
         assert!(!folder.path().join("dev/G/.hidden").exists());
@@ -303,7 +315,7 @@ mod tests {
         write_folder(&folder, &bundle).unwrap();
         assert_eq!(fs::read_dir(outer.path()).unwrap().count(), 1);
         assert!(folder.join("dev/%2E%2E/x").is_file() && !folder.join("dev/.git").exists());
-        let read = read_folder(&folder, Limits::LOCAL).unwrap();
+        let read = read_folder(&folder, Limits::LOCAL, None).unwrap();
         assert!(read.items.len() == 3 && accepted.iter().all(|item| read.items.contains(item)));
         let skipped: Vec<_> = read.skipped.iter().map(|it| &*it.name).collect();
         assert_eq!(skipped, ["dev/../x", "dev/./.", "dev/G/.."]);
@@ -318,7 +330,7 @@ mod tests {
         let (folder, root) = (outer.path().join("export"), serde_json::json!(outer.path()));
         let list = format!("metadata:\n- {{group: .., dataId: other}}\n- {{group: {root}, dataId: other}}");
         fs::write(folder.join(NEW_FILE), list).unwrap();
-        let read = read_folder(&folder, Limits::LOCAL).unwrap();
+        let read = read_folder(&folder, Limits::LOCAL, None).unwrap();
         assert_eq!((read.items.len(), read.skipped.len()), (1, 0));
         write_folder(&folder, &read).unwrap();
         assert!(outer.path().join("other").exists());

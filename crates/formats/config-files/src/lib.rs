@@ -45,6 +45,7 @@ pub use keys::{
 };
 pub use merge::{MergeError, merge, merge_keeping_additions, merge_preferring_theirs, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;
+pub use muster_text::Encoding;
 pub use muster_text::tables::Dialect;
 pub use neighbours::{Layer, Neighbours};
 pub use partners::{Partner, likely_partners};
@@ -54,21 +55,28 @@ pub use secrets::mask;
 pub use stamp::{has_stamp, stamped};
 pub use syntax::{SyntaxError, SyntaxFault, check_syntax, format_of, repeated_keys};
 
+/// What the user has said about a file, because the file does not show it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Hints {
+    pub dialect: Option<Dialect>,
+    pub encoding: Option<Encoding>,
+}
+
 /// Reads a zip export or an SQL dump of Nacos. The bytes decide which it is.
 ///
 /// # Errors
 /// Fails if the file is damaged, exceeds the limits, or contains no configuration.
 pub fn read(file: &[u8], limits: Limits) -> Result<Bundle, Error> {
-    read_as(file, limits, None)
+    read_as(file, limits, Hints::default())
 }
 
-/// As [`read`], with the dialect that the user has named for an SQL dump.
+/// As [`read`], with hints.
 ///
 /// # Errors
 /// Those of [`read`].
-pub fn read_as(file: &[u8], limits: Limits, dialect: Option<Dialect>) -> Result<Bundle, Error> {
+pub fn read_as(file: &[u8], limits: Limits, hints: Hints) -> Result<Bundle, Error> {
     match file.starts_with(b"PK") {
-        true => read_zip(file, limits),
-        false => dump::read(file, limits, dialect),
+        true => read_zip(file, limits, hints.encoding),
+        false => dump::read(file, limits, hints.dialect, hints.encoding),
     }
 }

@@ -111,8 +111,8 @@ const ENTRY: char = '\u{1}';
 /// [`Refusal`]: no entry is valid, or there are too many.
 pub fn listening_configs(text: &str) -> Result<Vec<ListenedConfig>, Refusal> {
     // Some clients escape the text twice, and Nacos unescapes it twice.
-    let text = decode(text.as_bytes());
     let wrong = || Refusal::Text("invalid probeModify".to_owned());
+    let text = decode(text.as_bytes()).ok_or_else(wrong)?;
     // As in Nacos, what follows the last complete entry does not count. Scripts end with a line break.
     let Some((complete, _)) = text.rsplit_once(ENTRY) else {
         return text.contains(FIELD).then(Vec::new).ok_or_else(wrong);

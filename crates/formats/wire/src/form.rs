@@ -4,7 +4,6 @@ use crate::Refusal;
 use memchr::{memchr, memchr2};
 use std::borrow::Cow;
 use std::ops::Range;
-use std::string::FromUtf8Error;
 
 /// The parameters of the query, then those of a form body. If a name occurs more than once, the first value counts.
 ///
@@ -13,6 +12,8 @@ use std::string::FromUtf8Error;
 #[derive(Debug, Default)]
 pub struct Form<'a> {
     pairs: Vec<Pair<'a>>,
+    /// Why a parameter is missing from `pairs`.
+    loss: Option<String>,
 }
 
 /// Initial capacity. A registration has about as many parameters.
@@ -21,8 +22,8 @@ const PAIRS_USUAL: usize = 16;
 type Pair<'a> = (Cow<'a, str>, Cow<'a, str>);
 
 /// Parses the same as `form_urlencoded::parse`, which goes through the text byte by byte. That took 22 % of the
-/// instructions of a beat outside the kernel.
-fn parse_pairs(text: &[u8]) -> impl Iterator<Item = Pair<'_>> {
+/// instructions of a beat outside the kernel. A pair that is not UTF-8 is an error with its name as sent.
+fn parse_pairs(text: &[u8]) -> impl Iterator<Item = Result<Pair<'_>, &[u8]>> {
     // Checking each name and each value took another 4 %.
     let utf8 = std::str::from_utf8(text).ok();
     // Most names and values are not encoded, and one search for all of them is cheaper than one for each.
@@ -33,7 +34,7 @@ fn parse_pairs(text: &[u8]) -> impl Iterator<Item = Pair<'_>> {
             encoded = find_encoded(range.start);
         }
         match utf8 {
-            Some(text) if encoded >= range.end => Cow::Borrowed(&text[range]),
+            Some(text) if encoded >= range.end => Some(Cow::Borrowed(&text[range])),
             _ => decode(&text[range]),
         }
     };
@@ -49,7 +50,15 @@ fn parse_pairs(text: &[u8]) -> impl Iterator<Item = Pair<'_>> {
     });
     pieces.filter(|piece| !piece.is_empty()).map(move |piece| {
         let equals = find(b'=', piece.start, piece.end);
-        (read(piece.start..equals), read(piece.end.min(equals + 1)..piece.end))
+        let (name, value) = (piece.start..equals, piece.end.min(equals + 1)..piece.end);
+        match (read(name.clone()), read(value.clone()), utf8) {
+            (Some(name), Some(value), _) => Ok((name, value)),
+            // Go 1.x does not encode its beat, so `%de` in the metadata is no escape. After a refusal, its instance would expire.
+            (Some(name), None, Some(raw)) if name == "beat" && raw[value.clone()].starts_with('{') => {
+                Ok((name, raw[value].into()))
+            }
+            _ => Err(&text[name]),
+        }
     })
 }
 
@@ -57,13 +66,10 @@ fn is_encoded(text: &[u8]) -> bool {
     memchr2(b'%', b'+', text).is_some()
 }
 
-/// Decodes `+` to a space and `%` with two digits to a byte. Bytes that are not UTF-8 become the replacement character.
-pub(crate) fn decode(text: &[u8]) -> Cow<'_, str> {
+/// Decodes `+` to a space and `%` with two digits to a byte. `None` if the result is not UTF-8.
+pub(crate) fn decode(text: &[u8]) -> Option<Cow<'_, str>> {
     if !is_encoded(text) {
-        return match std::str::from_utf8(text) {
-            Ok(text) => text.into(),
-            Err(_) => String::from_utf8_lossy(text),
-        };
+        return str::from_utf8(text).ok().map(Into::into);
     }
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text;
@@ -81,8 +87,16 @@ pub(crate) fn decode(text: &[u8]) -> Cow<'_, str> {
             (itself, _) => *itself,
         });
     }
-    let lossy = |error: FromUtf8Error| String::from_utf8_lossy(error.as_bytes()).into_owned();
-    String::from_utf8(bytes).unwrap_or_else(lossy).into()
+    String::from_utf8(bytes).ok().map(Into::into)
+}
+
+/// A body that is no form has a long first name, which can be a secret.
+fn not_utf8(name: &[u8]) -> String {
+    let is_plain = name.len() <= 32 && name.iter().all(|byte| byte.is_ascii_alphabetic());
+    match is_plain {
+        true => format!("the parameter '{}' is not valid UTF-8", name.escape_ascii()),
+        false => "a parameter is not valid UTF-8".to_owned(),
+    }
 }
 
 /// The value of a hexadecimal digit.
@@ -104,23 +118,41 @@ fn trimmed(text: &str) -> &str {
 }
 
 impl<'a> Form<'a> {
-    /// The most parameters that are read of one request. Later ones are ignored. Nacos's clients send at most 20.
+    /// The most parameters of one request. Nacos's clients send at most 20.
     pub const PAIRS_MAX: usize = 1_000;
 
+    /// Leaves out what it cannot read. [`Form::check`] tells whether it has.
     pub fn parse(query: &'a [u8], body: &'a [u8]) -> Self {
-        let mut pairs = Vec::with_capacity(PAIRS_USUAL);
-        pairs.extend(parse_pairs(query).chain(parse_pairs(body)).take(Self::PAIRS_MAX));
-        Self { pairs }
+        let (mut pairs, mut loss) = (Vec::with_capacity(PAIRS_USUAL), None);
+        for pair in parse_pairs(query).chain(parse_pairs(body)) {
+            match pair {
+                Ok(pair) if pairs.len() < Self::PAIRS_MAX => pairs.push(pair),
+                Ok(_) => loss = Some(format!("the request has more than {} parameters", Self::PAIRS_MAX)),
+                Err(name) => loss = Some(not_utf8(name)),
+            }
+            if loss.is_some() {
+                break;
+            }
+        }
+        Self { pairs, loss }
+    }
+
+    /// # Errors
+    /// A parameter is not UTF-8, or there are too many.
+    pub fn check(&self) -> Result<(), Refusal> {
+        self.loss.clone().map_or(Ok(()), |why| Err(Refusal::Text(why)))
     }
 
     /// Adds a parameter from the path, which wins over all others. In a path, `+` stands for itself.
     pub fn with_path(mut self, name: &'static str, segment: &'a str) -> Self {
-        let value: Cow<'a, str> = if segment.contains('+') {
-            decode(segment.replace('+', "%2B").as_bytes()).into_owned().into()
-        } else {
-            decode(segment.as_bytes())
+        let value = match segment.contains('+') {
+            true => decode(segment.replace('+', "%2B").as_bytes()).map(|text| text.into_owned().into()),
+            false => decode(segment.as_bytes()),
         };
-        self.pairs.insert(0, (Cow::Borrowed(name), value));
+        match value {
+            Some(value) => self.pairs.insert(0, (Cow::Borrowed(name), value)),
+            None => self.loss = Some(not_utf8(name.as_bytes())),
+        }
         self
     }
 
@@ -129,12 +161,13 @@ impl<'a> Form<'a> {
         let owned = |(name, value): Pair<'_>| (name.into_owned().into(), value.into_owned().into());
         Form {
             pairs: self.pairs.into_iter().map(owned).collect(),
+            loss: self.loss,
         }
     }
 
-    /// Decodes a single name or value of a form.
+    /// Decodes a single name or value of a form. A text whose escapes are not UTF-8 stays as it is.
     pub fn decode(text: &str) -> Cow<'_, str> {
-        decode(text.as_bytes())
+        decode(text.as_bytes()).unwrap_or(text.into())
     }
 
     /// All values of a parameter, exactly as sent.
@@ -305,12 +338,30 @@ mod tests {
     }
 
     #[test]
-    fn invalid_escapes_are_kept_and_invalid_utf8_is_replaced() {
-        let form = of("a=100%&b=%zz&c=%ff&d=x+y");
+    fn invalid_escapes_are_kept() {
+        let form = of("a=100%&b=%zz&c=%ef%bf%bd&d=x+y");
         assert_eq!(form.optional("a"), Some("100%"));
         assert_eq!(form.optional("b"), Some("%zz"));
         assert_eq!(form.optional("c"), Some("\u{fffd}"));
-        assert_eq!(form.optional("d"), Some("x y"));
+        assert_eq!((form.optional("d"), form.check()), (Some("x y"), Ok(())));
+    }
+
+    #[test]
+    fn a_form_that_would_lose_a_parameter_or_a_byte_is_refused() {
+        let refusal = |form: Form<'_>| form.check().unwrap_err().to_string();
+        assert_eq!(
+            refusal(of("content=%C5%E4%D6%C3")),
+            "the parameter 'content' is not valid UTF-8"
+        );
+        assert_eq!(
+            refusal(Form::parse(b"", b"pw:1\xc5\xe4")),
+            "a parameter is not valid UTF-8"
+        );
+        assert!(refusal(of("").with_path("app", "%ff")).contains("'app'"));
+        assert!(refusal(of(&"a&".repeat(Form::PAIRS_MAX + 1))).contains("more than 1000"));
+        assert_eq!(of(&"a&".repeat(Form::PAIRS_MAX)).check(), Ok(()));
+        let beat = r#"{"metadata":{"load":"50%de"}}"#;
+        assert_eq!(of(&format!("beat={beat}")).verbatim("beat"), Some(beat));
     }
 
     proptest! {
@@ -331,7 +382,11 @@ mod tests {
             let escaped: String = escaped.iter().map(|byte| format!("%{byte:02x}")).collect();
             for text in [text.as_bytes(), &bytes, escaped.as_bytes()] {
                 let expected: Vec<_> = form_urlencoded::parse(text).collect();
-                prop_assert_eq!(Form::parse(text, b"").pairs, expected);
+                let form = Form::parse(text, b"");
+                match form.check() {
+                    Ok(()) => prop_assert_eq!(form.pairs, expected),
+                    Err(_) => prop_assert!(expected.iter().any(|(name, value)| [&**name, &**value].concat().contains(char::REPLACEMENT_CHARACTER))),
+                }
             }
         }
 

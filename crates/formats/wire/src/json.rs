@@ -2,6 +2,7 @@
 
 use crate::Refusal;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde_json::value::RawValue;
 use std::borrow::Cow;
 use std::fmt;
 use std::marker::PhantomData;
@@ -173,6 +174,14 @@ pub(crate) trait Members: Default {
     fn add(&mut self, key: String, value: Option<String>);
 }
 
+/// Returns a scalar as text. A number keeps its spelling: `1.10` is another version than `1.1`.
+fn text_of(value: &RawValue) -> serde_json::Result<Option<String>> {
+    match value.get().as_bytes() {
+        [b'-' | b'0'..=b'9' | b't' | b'f', ..] => Ok(Some(value.get().to_owned())),
+        _ => serde_json::from_str(value.get()),
+    }
+}
+
 /// Deserializes a JSON object of scalars. `null` is an empty object.
 ///
 /// # Errors
@@ -188,8 +197,8 @@ pub(crate) fn deserialize_members<'de, M: Members, D: Deserializer<'de>>(deseria
 
         fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<M, A::Error> {
             let mut members = M::default();
-            while let Some((key, value)) = map.next_entry::<String, Scalar<'de>>()? {
-                members.add(key, value.into_text().map(Cow::into_owned));
+            while let Some((key, value)) = map.next_entry::<String, &RawValue>()? {
+                members.add(key, text_of(value).map_err(A::Error::custom)?);
             }
             Ok(members)
         }

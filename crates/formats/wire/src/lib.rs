@@ -19,6 +19,7 @@ mod config;
 mod form;
 pub mod grpc;
 mod gzip;
+mod held_list;
 mod hosts;
 mod json;
 mod library;
@@ -44,8 +45,9 @@ pub use checker::{Checker, parse_checker};
 pub use config::{ListenedConfig, changed_configs, config_draft, config_key, listening_configs};
 pub use form::{Form, parse_fraction};
 pub use gzip::{GZIP_FROM_BYTES, begin_gzip, finish_gzip};
+pub use held_list::{ArrivedList, HeldList};
 pub use json::DecodeError;
-pub use library::{AfterMisdirected, DATAGRAM_BYTES_MAX, EUREKA_AGENT, Library, Moves, agent_text};
+pub use library::{AfterMisdirected, DATAGRAM_BYTES_MAX, EUREKA_AGENT, Library, Moves, agent_text, names_gzip};
 pub use list::{
     ListFilter, ProtectionRule, grouped_name, host, service_hosts, service_list, service_list_by,
     service_list_for_datagram,

@@ -88,8 +88,15 @@ mod tests {
     fn null_numbers_and_booleans_are_valid_and_nested_objects_are_not() {
         assert_eq!(read("null"), pairs(&[]));
         assert_eq!(
-            read(r#"{"a":1,"b":true,"c":"x","d":null,"e":1.0}"#),
-            pairs(&[("a", "1"), ("b", "true"), ("c", "x"), ("e", "1.0")])
+            read(r#"{"a":1,"b":true,"c":"x","d":null,"e":1.10,"f":-1E3,"g":123456789012345678901}"#),
+            pairs(&[
+                ("a", "1"),
+                ("b", "true"),
+                ("c", "x"),
+                ("e", "1.10"),
+                ("f", "-1E3"),
+                ("g", "123456789012345678901")
+            ])
         );
         assert_eq!(
             read(r#"{"a":{"b":"c"}}"#).unwrap_err(),

@@ -24,7 +24,7 @@ pub(crate) type Error = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) async fn read(place: &str, authority: Option<&Path>) -> Result<Bytes, Error> {
     if !place.starts_with("http://") && !place.starts_with("https://") {
         let path = PathBuf::from(place);
-        let content = blocking(move || std::fs::read(path)).await??;
+        let content = blocking(move || muster_text::read_small(&path)).await??;
         return Ok(muster_text::decode_keys(&content).into());
     }
     let request = Request::get(place)

@@ -5,7 +5,7 @@ use muster_model::{Consent, ErrorKind};
 use std::collections::BTreeSet;
 
 /// The longest note.
-pub const NOTE_CHARS_MAX: usize = 256;
+pub const NOTE_CHARS_MAX: usize = 512;
 /// As in a `.baseline`.
 const FOLDER_BYTES_MAX: usize = 32;
 

@@ -133,6 +133,21 @@ impl Store {
         })
     }
 
+    /// Returns a handle whose writes have the message of a client as their note. A note is one line, so line breaks become spaces.
+    ///
+    /// # Errors
+    /// The message is too long.
+    pub fn with_message(&self, message: Option<&str>) -> Result<Cow<'_, Self>, Error> {
+        let Some(message) = message else {
+            return Ok(Cow::Borrowed(self));
+        };
+        let options = WriteOptions {
+            note: message.replace("\r\n", " ").replace(['\r', '\n', '\t'], " "),
+            ..WriteOptions::default()
+        };
+        self.with_options(options).map(Cow::Owned)
+    }
+
     /// Returns a handle that writes only the configurations whose home is `site`.
     #[must_use]
     pub fn for_site(&self, site: &str) -> Self {

@@ -72,11 +72,6 @@ impl Naming {
         REQUESTS.set_health.count(answer.await.map(|_change| ()))
     }
 
-    /// Whether an [update](Naming::update_at) ends the earlier edits of the metadata.
-    pub fn update_replaces_metadata(&self) -> bool {
-        self.config().update_replaces_metadata
-    }
-
     async fn patch_at(
         &self,
         context: &Context,

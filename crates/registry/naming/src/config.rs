@@ -49,7 +49,7 @@ impl Default for Config {
             // Nacos's default (`nacos.naming.service.metadata.length`).
             metadata_chars_max: 1_024,
             relaxed_names: false,
-            update_replaces_metadata: false,
+            update_replaces_metadata: true,
             probe_targets: ProbeTargets::default(),
         }
     }

@@ -56,7 +56,7 @@ impl Access {
     /// # Errors
     /// A text for operators. It contains no secret.
     pub fn from_kubeconfig(path: &Path) -> Result<Self, String> {
-        let text = muster_text::read(path, muster_text::SMALL_BYTES_MAX).map_err(|error| error.to_string())?;
+        let text = muster_text::read_lines(path).map_err(|error| error.to_string())?;
         let documents = YamlLoader::load_from_str(&text);
         let documents = documents.map_err(|error| format!("line {} is not YAML", error.marker().line()))?;
         let file = documents.first().ok_or("the file is empty")?;
@@ -134,7 +134,12 @@ fn client(folder: &Path, cluster: &Yaml, user: &Yaml) -> Result<Client, String> 
         identity: certificate.as_deref().zip(key.as_deref()),
         ..Options::direct(authority.as_deref())
     };
-    let read = |path: &Path| embedded.get(path).cloned().map_or_else(|| std::fs::read(path), Ok);
+    let read = |path: &Path| {
+        embedded
+            .get(path)
+            .cloned()
+            .map_or_else(|| muster_text::read_small(path), Ok)
+    };
     let connector = Connector::reading(options, read).map_err(|error| error.to_string())?;
     Ok(Client::with_connector(connector))
 }

@@ -381,9 +381,9 @@ section! {
     /// Requests of Nacos's HTTP API.
     NacosApiSettings {
         /// As in Nacos, the `metadata` of a `PUT` of an instance takes the place of all earlier edits of the metadata, so a label that it
-        /// leaves out is removed. Keys that the client has registered stay. Without this setting, each `PUT` adds to the earlier ones.
-        /// Set it on all nodes. `muster cluster init` does so for a new cluster.
-        put_replaces_metadata: bool = false,
+        /// leaves out is removed. Keys that the client has registered stay. With `false`, each `PUT` adds to the earlier ones.
+        /// All nodes need the same value.
+        put_replaces_metadata: bool = true,
     }
 }
 

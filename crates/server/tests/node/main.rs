@@ -3,6 +3,8 @@
 mod access;
 mod approval;
 mod backups;
+#[cfg(target_os = "linux")]
+mod bombs;
 mod cautions;
 mod commands;
 mod config_exports;
@@ -31,5 +33,6 @@ mod secrets;
 mod settings;
 mod sidecars;
 mod snapshots;
+mod texts;
 mod tls;
 mod udp;

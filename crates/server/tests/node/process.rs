@@ -106,8 +106,13 @@ impl Process {
 
     /// Returns the anonymous memory of the process, without the pages of files.
     pub(crate) fn own_kib(&self) -> u64 {
+        self.kib("RssAnon:")
+    }
+
+    /// Returns a figure of the memory from `/proc`.
+    pub(crate) fn kib(&self, field: &str) -> u64 {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.node.pid().unwrap())).unwrap();
-        let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"));
+        let line = status.lines().find_map(|line| line.strip_prefix(field));
         line.unwrap().trim().trim_end_matches(" kB").parse().unwrap()
     }
 
@@ -118,16 +123,7 @@ impl Process {
 
     /// Sends a request with this body.
     pub(crate) fn send(&self, method: &str, target: &str, headers: &str, body: &str) -> String {
-        let mut stream = TcpStream::connect(&self.http).unwrap();
-        write!(
-            stream,
-            "{method} {target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\nConnection: close\r\n{headers}\r\n{body}",
-            body.len()
-        )
-        .unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        answer
+        send_to(&self.http, &format!("{method} {target}"), headers, body.as_bytes())
     }
 
     /// Stops the node. Returns the steps of its shutdown in order, each with whether it has finished in time.
@@ -145,4 +141,17 @@ impl Process {
         assert!(self.node.close_input().unwrap().success());
         self.unread_lines()
     }
+}
+
+/// Sends a request, whose first line starts with `request`. Returns the whole answer.
+pub(crate) fn send_to(address: &str, request: &str, headers: &str, body: &[u8]) -> String {
+    let mut stream = TcpStream::connect(address).unwrap();
+    let length = body.len();
+    let head = format!(
+        "{request} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {length}\r\nConnection: close\r\n{headers}\r\n"
+    );
+    stream.write_all(&[head.as_bytes(), body].concat()).unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).unwrap();
+    answer
 }

@@ -33,6 +33,9 @@ const ANSWERS: u8 = 5;
 const KEY_VALUE: u8 = 6;
 const END: u8 = 255;
 
+/// Each frame has come in one command, and the largest command has 15 MiB.
+const FRAME_BYTES_MAX: u32 = 64 << 20;
+
 /// Number of bytes that are buffered before they are written.
 const WRITE_BYTES: usize = 64 * 1024;
 
@@ -224,7 +227,10 @@ impl<'a> FrameWriter<'a> {
     }
 
     fn add(&mut self, kind: u8, payload: &[u8]) -> io::Result<()> {
-        let length = u32::try_from(payload.len()).map_err(|_| invalid("a frame above 4 GiB"))?;
+        let length = u32::try_from(payload.len())
+            .ok()
+            .filter(|length| *length <= FRAME_BYTES_MAX);
+        let length = length.ok_or_else(|| invalid("a frame is too long"))?;
         self.pending.push(kind);
         self.pending.extend_from_slice(&length.to_le_bytes());
         self.pending
@@ -250,6 +256,9 @@ fn read_frame(source: &mut dyn Read) -> io::Result<(u8, Vec<u8>)> {
     let kind = start[0];
     let length = u32::from_le_bytes([start[1], start[2], start[3], start[4]]);
     let crc = u32::from_le_bytes([start[5], start[6], start[7], start[8]]);
+    if length > FRAME_BYTES_MAX {
+        return Err(invalid("a frame is too long"));
+    }
     // Do not allocate `length` bytes up front: it may be wrong.
     let mut payload = Vec::new();
     source.take(length.into()).read_to_end(&mut payload)?;

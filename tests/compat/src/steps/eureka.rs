@@ -37,7 +37,7 @@ const SPRING: Client = Client {
         "call_without_provider",
     ],
     failover: &["failover_calls_go_on", "failover_calls_go_on_after"],
-    ..Client::new("eureka-spring", "2025.1.2", java)
+    ..Client::new("eureka-spring", "2026.0.0", java)
 };
 
 const SPRING_2021: Client = Client {

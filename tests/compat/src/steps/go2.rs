@@ -25,7 +25,7 @@ pub(super) const CLIENTS: &[Client] = &[Client {
     name: "go2",
     install: "go2",
     language: "go",
-    version: "2.3.5",
+    version: "2.3.6",
     steps: GRPC,
     failover: GRPC_FAILOVER,
     stop: GRPC_STOP,

@@ -17,7 +17,7 @@ use serde::Deserialize;
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
 pub(crate) struct Note {
-    /// one line for the history, 256 characters at most
+    /// one line for the history, 512 characters at most
     note: String,
     /// write in spite of protections; needs an administrator and a note
     emergency: bool,

@@ -66,7 +66,7 @@ struct Id {
 
 #[derive(Deserialize, JsonSchema)]
 struct Reason {
-    /// one line for the author, 256 characters at most
+    /// one line for the author, 512 characters at most
     #[serde(default)]
     note: String,
 }

@@ -13,11 +13,10 @@ use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use muster_config::Entry;
 use muster_config_files::{
-    Dialect, FileComparison, Item, KeyAction, KeyComparison, KeyRow, KeyState, Limits, Neighbours, TypedValues,
-    is_written_by_dubbo, read_as,
+    FileComparison, Item, KeyAction, KeyComparison, KeyRow, KeyState, Neighbours, TypedValues, is_written_by_dubbo,
 };
 use muster_http::failure::Failure;
-use muster_model::{ConfigDraft, ConfigKey, HasKind, NamespaceId};
+use muster_model::{ConfigDraft, ConfigKey, NamespaceId};
 use muster_runtime::long_work;
 use muster_wire::Refusal;
 use std::collections::{BTreeMap, BTreeSet};
@@ -132,14 +131,11 @@ impl KeyPage {
 
     fn uploaded(&mut self, call: &Visit, texts: Texts, file: &[u8]) -> Originals {
         let notes = &mut self.found.notes;
-        let mut bundle = match read_as(
-            file,
-            Limits::UPLOAD,
-            call.form.optional("dialect").and_then(Dialect::named),
-        ) {
+        let field = |name: &str| call.form.optional(name).unwrap_or_default();
+        let mut bundle = match super::transfer::read_upload(file, field("dialect"), field("encoding")) {
             Ok(bundle) => bundle,
             Err(error) => {
-                notes.push(texts.reason_of(&error.to_message()));
+                notes.push(texts.reason_of(&error));
                 return Originals::new();
             }
         };

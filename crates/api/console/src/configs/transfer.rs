@@ -19,7 +19,7 @@ use bytes::Bytes;
 use hyper::StatusCode;
 use maud::{Html, html};
 use muster_config::{Error, Import, Intent, Plan, Policy, Store};
-use muster_config_files::{Bundle, Dialect, Item, Limits, Namespace, read_as};
+use muster_config_files::{Bundle, Dialect, Hints, Item, Limits, Namespace, read_as};
 use muster_http::budget::Work;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::extract::Params;
@@ -43,6 +43,8 @@ pub(crate) struct TransferParams {
     overwrite: bool,
     /// The database of an SQL dump. Empty if the dump shows it.
     dialect: String,
+    /// The encoding of what is not UTF-8, such as GBK.
+    encoding: String,
     /// The digest of the plan that the visitor confirms.
     seen: Option<String>,
     secrets: bool,
@@ -56,6 +58,25 @@ enum Source<'a> {
     Namespace,
     /// The ticked keys.
     Keys(&'a KeyPage),
+}
+
+/// Reads a zip or a dump, with the texts of the form's fields `dialect` and `encoding`.
+pub(super) fn read_upload(file: &[u8], dialect: &str, encoding: &str) -> Result<Bundle, muster_model::ErrorMessage> {
+    let encoding = Some(encoding.trim()).filter(|label| !label.is_empty()).map(str::parse);
+    let hints = Hints {
+        dialect: Dialect::named(dialect),
+        encoding: encoding
+            .transpose()
+            .map_err(|error| muster_model::ErrorKind::UnknownEncoding.with(format!("{error}")))?,
+    };
+    read_as(file, Limits::UPLOAD, hints).map_err(|error| error.to_message())
+}
+
+pub(super) fn encoding_field(texts: Texts, value: &str) -> Html {
+    html! { label { b { (texts.encoding()) }
+        input name="encoding" value=(value) placeholder="UTF-8" autocomplete="off" spellcheck="false";
+        small { (texts.encoding_is()) }
+    } }
 }
 
 fn refusal(error: impl HasKind) -> Refusal {
@@ -138,7 +159,7 @@ impl TransferParams {
 
     fn uploaded(&self, call: &Visit, file: &[u8]) -> Result<Bundle, Failure> {
         let into = self.namespace(call)?;
-        let mut bundle = read_as(file, Limits::UPLOAD, Dialect::named(&self.dialect)).map_err(refusal)?;
+        let mut bundle = read_upload(file, &self.dialect, &self.encoding).map_err(Refusal::Rule)?;
         if may(call, ADMIN_WRITE, Resource::Cluster) {
             let known = call.naming.list_namespaces(&call.context)?;
             bundle
@@ -342,6 +363,7 @@ impl TransferParams {
                         option value="" { (texts.dialect_of_file()) }
                         @for name in Dialect::NAMES { option selected[name == self.dialect] { (name) } }
                     } } }
+                    @if is_file { (encoding_field(texts, &self.encoding)) }
                     label { b { (texts.target_namespace()) }
                         select name="into" { (options(&namespaces(call, &into)?, into.as_str())) }
                         @if is_file { small { (texts.target_namespace_is()) } }

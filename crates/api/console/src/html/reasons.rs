@@ -161,7 +161,7 @@ fn chinese(kind: ErrorKind) -> &'static str {
         ErrorKind::ZipDamaged => "无法读取 zip 文件，文件可能已损坏或已加密",
         ErrorKind::ZipListInvalid => "zip 文件中的配置清单无效",
         ErrorKind::UnknownFileFormat => "文件既不是 zip，也不是 SQL 脚本或 CSV 文件",
-        ErrorKind::UnknownEncoding => "编码无法识别，请将文件保存为 UTF-8",
+        ErrorKind::UnknownEncoding => "编码不符。请将文件保存为 UTF-8，或填写文件的编码，例如 GBK",
         ErrorKind::DamagedUtf16 => "UTF-16 文件不完整或已损坏",
         ErrorKind::FileIsGzip => "文件经过 gzip 压缩，请先解压",
         ErrorKind::FileIsPgArchive => "文件是 pg_dump 的归档，请先用 pg_restore -f 转换",
@@ -238,7 +238,7 @@ fn chinese(kind: ErrorKind) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use muster_config_files::{Limits, read_as};
+    use muster_config_files::{Limits, read};
     use muster_model::HasKind;
 
     #[test]
@@ -255,7 +255,7 @@ mod tests {
             (b"\nINSERT INTO config_info SELECT 1;", "第 2 行：仅支持带 VALUES"),
             (b"INSERT INTO config_info VALUES (1);", "第 1 行：缺少列名"),
         ] {
-            let error = read_as(file, Limits::UPLOAD, None).unwrap_err();
+            let error = read(file, Limits::UPLOAD).unwrap_err();
             let shown = Texts::Chinese.reason_of(&error.to_message());
             assert!(shown.starts_with(start), "{shown}");
         }

@@ -39,7 +39,7 @@ fn lasting(asset: &'static Asset, headers: &HeaderMap) -> Reply {
 
 fn content(asset: &'static Asset, headers: &HeaderMap) -> Reply {
     let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|text| text.to_str().ok());
-    let reply = if accepted.is_some_and(|accepted| accepted.contains("gzip")) {
+    let reply = if accepted.is_some_and(muster_wire::names_gzip) {
         Reply::of_type(asset.content_type, Bytes::from_static(&asset.gzip))
             .with_header(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"))
     } else {

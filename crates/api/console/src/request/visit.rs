@@ -196,7 +196,7 @@ pub(crate) fn packed(headers: &HeaderMap, mut reply: Reply) -> Reply {
         return reply.with_status(StatusCode::NOT_MODIFIED);
     }
     let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|text| text.to_str().ok());
-    if accepted.is_some_and(|accepted| accepted.contains("gzip")) {
+    if accepted.is_some_and(muster_wire::names_gzip) {
         reply.body = compressed(&reply.body).into();
         reply = reply.with_header(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }

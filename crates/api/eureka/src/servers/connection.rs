@@ -61,7 +61,7 @@ impl Body {
             bytes: &self.bytes,
             bytes_max: self.bytes_max,
         };
-        body::plain(&sent).map_err(|refusal| match refusal {
+        body::plain(&sent, |_| true).map_err(|refusal| match refusal {
             Refusal::Invalid(why) => Error::Failed(why),
             _ => unreadable(),
         })

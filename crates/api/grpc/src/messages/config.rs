@@ -45,7 +45,8 @@ pub(super) fn query(call: &Call<'_>) -> HandlerResult {
 /// `ConfigPublishRequest`.
 pub(super) async fn publish(call: &Call<'_>) -> HandlerResult {
     let request = ConfigPublishRequest::decode(call.json)?;
-    let (store, key, draft) = (call.configs, &request.key, &request.draft);
+    let (key, draft) = (&request.key, &request.draft);
+    let store = call.configs.with_message(request.message.as_deref())?;
     let context = &writer(call, key).await;
     let expect = request.replaces.map_or(Expect::Any, Expect::Md5);
     match Gray::beta_or_tag(request.beta.as_deref(), request.tag.as_deref())? {

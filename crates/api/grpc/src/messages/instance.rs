@@ -2,12 +2,14 @@
 
 use super::failure::{Failure, HandlerResult, require_naming};
 use crate::call::Call;
-use muster_model::Kind;
+use muster_model::{Instance, Kind};
 use muster_naming::Error;
+use muster_wire::Refusal;
 use muster_wire::grpc::{
-    BatchInstanceRequest, InstanceAct, InstanceRequest, attempted_registration, batch_instance_response,
+    BatchInstanceRequest, InstanceAct, InstanceRequest, RequestError, attempted_registration, batch_instance_response,
     instance_response,
 };
+use std::collections::HashMap;
 
 /// Passes on the result of a handler, and notes a refused registration for operators.
 pub(super) fn noted(call: &Call<'_>, result: HandlerResult) -> HandlerResult {
@@ -42,10 +44,28 @@ pub(super) fn ephemeral(call: &Call<'_>) -> HandlerResult {
 pub(super) fn batch(call: &Call<'_>) -> HandlerResult {
     let request = BatchInstanceRequest::decode(call.json)?;
     call.record_service(&request.service);
+    refuse_shared_addresses(&request.instances).map_err(RequestError::from)?;
     require_naming(call)?;
     call.naming
         .publish(&call.context, call.connection.id, &request.service, request.instances)?;
     Ok(batch_instance_response())
+}
+
+/// An address is the identity of an instance, so the service would lose one of two different instances at the same address.
+fn refuse_shared_addresses(instances: &[Instance]) -> Result<(), Refusal> {
+    let mut seen = HashMap::with_capacity(instances.len());
+    for instance in instances {
+        if seen
+            .insert(&instance.key, instance)
+            .is_some_and(|other| other != instance)
+        {
+            let address = &instance.key;
+            return Err(Refusal::Text(format!(
+                "the batch has two different instances at {address}; a service has one for each address, also across its clusters"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// `PersistentInstanceRequest`. Replicated by Raft, and independent of the connection.

@@ -1,6 +1,6 @@
 //! Reads, publishes and removes the main content of a configuration.
 
-use super::parameters::{NAMESPACE_NAMES, client, draft, expect, given, ids, named_namespace};
+use super::parameters::{MESSAGE, NAMESPACE_NAMES, client, draft, expect, given, ids, named_namespace};
 use super::version::Version::{self, V1, V2, V3};
 use super::version::not_found;
 use super::writer::writer;
@@ -172,7 +172,8 @@ pub(super) fn v1_catalog(call: &Call<'_>) -> Result<Reply, Failure> {
 pub(super) async fn publish(call: &Call<'_>, version: Version) -> Result<Reply, Failure> {
     let (key, draft) = (version.past_key(call)?, draft(&call.form, false)?);
     let context = writer(call, &[&key]).await;
-    call.api.configs.publish(&context, &key, &draft, expect(call)).await?;
+    let store = call.api.configs.with_message(call.form.optional(MESSAGE.name))?;
+    store.publish(&context, &key, &draft, expect(call)).await?;
     Ok(version.answer(&true))
 }
 

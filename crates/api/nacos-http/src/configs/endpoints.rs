@@ -85,7 +85,8 @@ fn v3_detail() -> Value {
 fn history_row() -> Value {
     texts_and(
         "id dataId group? tenant? groupName? namespaceId? appName srcIp srcUser publishType grayName extInfo type? createdTime? \
-         lastModifiedTime? content? md5? encryptedDataKey? originalContent? originalMd5? updatedContent? updatedMd5?",
+         lastModifiedTime? content? md5? encryptedDataKey? originalContent? originalMd5? updatedContent? updatedMd5? \
+         changeMessage?",
         [
             ("opType", one_of(&["I", "U", "D"])),
             ("lastId?", integer()),

@@ -1,6 +1,6 @@
 //! Beta releases, tags and rules for labels.
 
-use super::parameters::{draft, expect, given};
+use super::parameters::{MESSAGE, draft, expect, given};
 use super::version::{Version, merged, not_found};
 use super::writer::writer;
 use crate::state::Call;
@@ -83,10 +83,8 @@ fn has_several_terms(expression: &str) -> bool {
 pub(super) async fn publish(call: &Call<'_>, version: Version, gray: Gray) -> Result<Reply, Failure> {
     let (key, draft) = (version.past_key(call)?, draft(&call.form, true)?);
     let context = writer(call, &[&key]).await;
-    call.api
-        .configs
-        .publish_gray(&context, &key, &gray, &draft, expect(call))
-        .await?;
+    let store = call.api.configs.with_message(call.form.optional(MESSAGE.name))?;
+    store.publish_gray(&context, &key, &gray, &draft, expect(call)).await?;
     Ok(version.answer(&true))
 }
 

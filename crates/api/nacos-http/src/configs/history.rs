@@ -86,7 +86,10 @@ impl Row {
         let Entry {
             content, md5, data_key, ..
         } = &self.shown;
-        let content = json!({ "content": content.as_str(), "md5": md5, "encryptedDataKey": data_key });
+        let mut content = json!({ "content": content.as_str(), "md5": md5, "encryptedDataKey": data_key });
+        if version == Version::V3 && !self.written.note.is_empty() {
+            content["changeMessage"] = self.written.note.as_str().into();
+        }
         merged(self.brief(version), content)
     }
 

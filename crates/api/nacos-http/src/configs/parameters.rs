@@ -62,10 +62,13 @@ pub(super) fn namespace(call: &Call<'_>) -> Result<NamespaceId, Refusal> {
 
 const CONTENT: Parameter = Parameter::text("content", "the text to publish").required();
 pub(super) const DESCRIPTION: Parameter = Parameter::text("desc", "a description");
+pub(super) const MESSAGE: Parameter =
+    Parameter::text("changeMessage", "a note for the history, 512 characters at most");
 
 /// What is published besides the names.
 pub(super) const DRAFT: &[Parameter] = &[
     CONTENT,
+    MESSAGE,
     Parameter::text(
         "type",
         "text, json, yaml, properties, xml, html or toml; others count as text",

@@ -97,7 +97,7 @@ pub(super) async fn import(call: &Call<'_>, version: Version) -> Result<Reply, F
     }
     // Until it is written, because the unpacked file is in memory.
     let _turn = call.server.budget.turn_in_time(&call.context, Work::Transfer).await?;
-    let bundle = match muster_runtime::long_work(|| read_zip(call.body, Limits::UPLOAD)) {
+    let bundle = match muster_runtime::long_work(|| read_zip(call.body, Limits::UPLOAD, None)) {
         Ok(bundle) => bundle,
         Err(error) => {
             let code = match error {

@@ -74,7 +74,7 @@ impl Files {
     pub(super) fn read(paths: &[PathBuf]) -> Result<Self, LoadError> {
         let read = |path: &PathBuf| {
             let file = File {
-                contents: fs::read(path)?,
+                contents: muster_text::read_small(path)?,
                 is_public: muster_runtime::system::is_public(&fs::metadata(path)?),
                 is_secret: Cell::new(false),
                 end: Cell::new(None),

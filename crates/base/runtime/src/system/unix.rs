@@ -349,10 +349,11 @@ impl DatagramReader {
         tokio::io::unix::AsyncFd::with_interest(socket, tokio::io::Interest::READABLE).map(Self)
     }
 
+    /// Calls `receive` whenever the socket is readable, until it does not fail with `WouldBlock`.
+    ///
     /// # Errors
-    /// The socket has failed, or reports an ICMP error for a datagram that was sent.
-    pub async fn recv_from(&self, buffer: &mut [u8]) -> std::io::Result<(usize, std::net::SocketAddr)> {
-        let receive = |socket: &std::net::UdpSocket| socket.recv_from(buffer);
-        self.0.async_io(tokio::io::Interest::READABLE, receive).await
+    /// Those of `receive`.
+    pub async fn read<T>(&self, mut receive: impl FnMut() -> std::io::Result<T>) -> std::io::Result<T> {
+        self.0.async_io(tokio::io::Interest::READABLE, |_| receive()).await
     }
 }

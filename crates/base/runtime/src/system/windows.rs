@@ -219,9 +219,11 @@ impl DatagramReader {
         tokio::net::UdpSocket::from_std(socket).map(Self)
     }
 
+    /// Calls `receive` whenever the socket is readable, until it does not fail with `WouldBlock`.
+    ///
     /// # Errors
-    /// The socket has failed, or reports an ICMP error for a datagram that was sent.
-    pub async fn recv_from(&self, buffer: &mut [u8]) -> std::io::Result<(usize, std::net::SocketAddr)> {
-        self.0.recv_from(buffer).await
+    /// Those of `receive`.
+    pub async fn read<T>(&self, receive: impl FnMut() -> std::io::Result<T>) -> std::io::Result<T> {
+        self.0.async_io(tokio::io::Interest::READABLE, receive).await
     }
 }

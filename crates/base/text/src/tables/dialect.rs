@@ -2,7 +2,7 @@
 
 use super::rows::{Dialect, Options, Row, Rows, Table};
 use super::sql;
-use crate::{Cause, Encoding};
+use crate::Cause;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
@@ -12,10 +12,9 @@ pub(super) fn read(
     text: &str,
     tables: &[Table],
     options: Options,
-    encoding: Encoding,
     has_right_checksum: Option<fn(&Row) -> bool>,
 ) -> Result<Rows, Cause> {
-    let (first, given) = sql::read(text, tables, Rows::new(encoding, options));
+    let (first, given) = sql::read(text, tables, Rows::new(options));
     if given.is_some() && !is_doubted(&first, text, has_right_checksum) {
         return Ok(first);
     }
@@ -25,7 +24,7 @@ pub(super) fn read(
         // Without a hint, the first reading was MySQL's.
         Some(Dialect::MySql) | None => Some(Dialect::Standard),
     };
-    let (other, _) = sql::read(text, tables, Rows::new(encoding, Options { dialect, ..options }));
+    let (other, _) = sql::read(text, tables, Rows::new(Options { dialect, ..options }));
 
     let better = match by_checksums(&first, &other, has_right_checksum) {
         // What the user has asked for is not overruled in silence.

@@ -13,7 +13,7 @@ mod tokens;
 
 pub use rows::{Dialect, Options, Problem, Row, Rows, Table};
 
-use crate::{Cause, Decoded, Encoding, decode};
+use crate::{Cause, decode};
 
 /// Reads the rows of `tables`. Time and memory are linear in the size of `bytes`, which the caller limits.
 ///
@@ -33,17 +33,17 @@ pub fn read_with(
     options: Options,
     has_right_checksum: Option<fn(&Row) -> bool>,
 ) -> Result<Rows, Cause> {
-    let dump = |text: &str, encoding| dialect::read(text, tables, options, encoding, has_right_checksum);
-    let Decoded { text, encoding } = match decode(bytes) {
-        Ok(decoded) => decoded,
+    let dump = |text: &str| dialect::read(text, tables, options, has_right_checksum);
+    let text = match decode(bytes, options.encoding) {
+        Ok(text) => text,
         // mysqldump writes binary columns as they are. They matter only in values that the caller asks for.
         Err(cause @ Cause::UnknownEncoding { .. }) => {
             let text = String::from_utf8_lossy(bytes);
             let text = text.trim_start_matches('\u{feff}');
-            if !sql::has_insert(text) {
-                return Err(cause);
-            }
-            let mut rows = dump(text, Encoding::Utf8)?;
+            // In GBK and Big5, the second byte of a character can be that of a backslash, and then breaks its statement.
+            let is_whole = |rows: &Rows| rows.problems.is_empty();
+            let rows = sql::has_insert(text).then(|| dump(text)).transpose()?;
+            let mut rows = rows.filter(is_whole).ok_or(cause)?;
             rows.rows.iter_mut().for_each(Row::refuse_replaced_bytes);
             return Ok(rows);
         }
@@ -53,11 +53,11 @@ pub fn read_with(
         return Err(Cause::Empty);
     }
     if sql::starts_with_statement(&text) {
-        dump(&text, encoding)
+        dump(&text)
     } else if let Some(header) = delimited::Header::find(&text, tables) {
-        Ok(delimited::read(&text, &header, Rows::new(encoding, options)))
+        Ok(delimited::read(&text, &header, Rows::new(options)))
     } else if sql::has_insert(&text) {
-        dump(&text, encoding)
+        dump(&text)
     } else {
         let examples: Vec<_> = tables.iter().map(|table| table.required.join(",")).collect();
         Err(Cause::NoTable(examples.join(" or ")))

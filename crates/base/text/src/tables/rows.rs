@@ -46,6 +46,7 @@ pub struct Options {
     pub applies_changes: bool,
     /// The dialect of a dump, until a statement sets another one. Without it, the dump must show its dialect where that matters.
     pub dialect: Option<Dialect>,
+    pub encoding: Option<Encoding>,
 }
 
 impl Default for Options {
@@ -54,6 +55,7 @@ impl Default for Options {
             values_max: usize::MAX,
             applies_changes: false,
             dialect: None,
+            encoding: None,
         }
     }
 }
@@ -79,16 +81,14 @@ pub struct Rows {
     pub are_in_doubt: bool,
     /// The number of rows of each other table.
     pub other_tables: BTreeMap<String, usize>,
-    pub encoding: Encoding,
     pub(super) options: Options,
     /// Counted against [`Options::values_max`].
     values: usize,
 }
 
 impl Rows {
-    pub(super) fn new(encoding: Encoding, options: Options) -> Self {
+    pub(super) fn new(options: Options) -> Self {
         Self {
-            encoding,
             options,
             ..Self::default()
         }
@@ -203,7 +203,11 @@ impl Row {
             Some(Value::Expression) => {
                 Err(self.wrong(column, ErrorKind::ValueIsExpression, "is an expression, not a value"))
             }
-            Some(Value::Binary) => Err(self.wrong(column, ErrorKind::ValueIsBinary, "is not valid UTF-8")),
+            Some(Value::Binary) => Err(self.wrong(
+                column,
+                ErrorKind::ValueIsBinary,
+                "is not valid UTF-8; if the file has another encoding, such as GBK, name it (option --encoding)",
+            )),
         }
     }
 

@@ -165,11 +165,21 @@ fn a_backslash_inside_a_character_of_gbk_is_no_escape() {
     // The second byte of the last character is that of a backslash.
     let note = "\u{914d}\u{7f6e}\u{8aa0}";
     let dump = format!("INSERT INTO users VALUES ('ann','{note}',1);");
-    let rows = read(&encoding_rs::GBK.encode(&dump).0, &TABLES).unwrap();
+    let (bytes, encoding) = (encoding_rs::GBK.encode(&dump).0, "gbk".parse().ok());
+    let options = Options {
+        encoding,
+        ..Options::default()
+    };
     assert_eq!(
-        (users(&rows), rows.encoding),
-        (vec![("ann", note, true)], Encoding::Gbk)
+        users(&read_with(&bytes, &TABLES, options, None).unwrap()),
+        [("ann", note, true)]
     );
+    let unnamed = Options {
+        dialect: Some(Dialect::MySql),
+        ..Options::default()
+    };
+    let refusal = read_with(&bytes, &TABLES, unnamed, None).unwrap_err();
+    assert!(refusal.to_string().contains("--encoding"), "{refusal}");
 }
 
 #[test]
@@ -184,6 +194,7 @@ fn another_file_is_refused_and_reading_stops_after_many_problems() {
 
 fn patched(statements: &str) -> Rows {
     let options = Options {
+        encoding: None,
         values_max: 1_000,
         applies_changes: true,
         dialect: (!statements.contains("public.")).then_some(Dialect::MySql),

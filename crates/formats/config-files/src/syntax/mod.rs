@@ -2,6 +2,7 @@
 
 mod error;
 mod fault;
+mod json;
 mod repeated_keys;
 mod toml;
 mod xml;
@@ -10,7 +11,6 @@ mod yaml;
 pub use error::SyntaxError;
 pub use fault::SyntaxFault;
 pub use repeated_keys::repeated_keys;
-use serde::de::IgnoredAny;
 pub(crate) use yaml::tree as yaml_tree;
 
 /// Returns the format that the extension of an id stands for, or `text`.
@@ -33,15 +33,13 @@ pub fn format_of(id: &str) -> &'static str {
 /// Returns the first mistake.
 pub fn check_syntax(format: &str, content: &str) -> Result<(), SyntaxError> {
     match &*format.to_ascii_lowercase() {
-        "json" | "properties" if content.starts_with('\u{feff}') => {
-            Err(SyntaxError::at(content, 0, SyntaxFault::ByteOrderMark))
-        }
+        "properties" if content.starts_with('\u{feff}') => Err(SyntaxError::at(content, 0, SyntaxFault::ByteOrderMark)),
         "yaml" | "yml" => {
             let content = content.trim_start_matches('\u{feff}');
             yaml::check(content).map_err(|mistake| mistake.within(content))
         }
         "properties" => properties(content),
-        "json" => json(content),
+        "json" => json::check(content),
         "xml" => xml::check(content),
         "toml" => toml::check(content),
         _ => Ok(()),
@@ -70,16 +68,6 @@ fn properties(content: &str) -> Result<(), SyntaxError> {
     Ok(())
 }
 
-fn json(content: &str) -> Result<(), SyntaxError> {
-    serde_json::from_str::<IgnoredAny>(content).map(drop).map_err(|error| {
-        // The library counts columns in bytes.
-        let lines = content.split_inclusive('\n').take(error.line().saturating_sub(1));
-        let offset = lines.map(str::len).sum::<usize>() + error.column().saturating_sub(1);
-        let message = error.to_string();
-        SyntaxError::of_library(content, offset, message.split(" at line ").next().unwrap_or_default())
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -94,6 +82,8 @@ mod tests {
             ("yaml", "\u{feff}a: &a {x: 1}\r\nb:\r\n  <<: *a\r\n  x: 2\r\n"),
             ("properties", "# c:\\users\na=c:\\\\users\\u00fc\nno separator"),
             ("json", "[{\"a\": 1e400}]"),
+            ("json", "\u{feff}// \"\r\n{\"a\\\"//\": /* \u{fc}\n */ \"/*\"} // end"),
+            ("yaml", "a: [b,\tc]\nd: {\n\te:\t1\n}"),
             ("xml", "<!DOCTYPE a SYSTEM \"a.dtd\"><a><!-- <b> --><b c='>'/></a>"),
             (
                 "xml",
@@ -122,6 +112,9 @@ mod tests {
             ("properties", "a=1\\\n  #ü\\user hunter2", (2, 5)),
             ("properties", "\u{feff}a=1", (1, 1)),
             ("json", "{\n\"ü\": hunter2}", (2, 6)),
+            ("json", "/* \u{fc}\n\u{fc} */ hunter2", (2, 6)),
+            ("json", "{} /* hunter2", (1, 4)),
+            ("yaml", "a:\n\tb: hunter2", (2, 1)),
             ("xml", "<a>\n <b>hunter2</a>", (2, 12)),
             ("xml", "<a>\nhunter2", (2, 8)),
             ("xml", "<a b='' b='hunter2'/>", (1, 9)),

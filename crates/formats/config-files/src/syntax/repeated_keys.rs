@@ -7,7 +7,10 @@ use std::collections::HashSet;
 pub fn repeated_keys(format: &str, content: &str) -> usize {
     match &*format.to_ascii_lowercase() {
         "properties" => in_properties(content),
-        "json" => serde_json::from_str(content).map_or(0, |value| colons(content).saturating_sub(keys(&value))),
+        "json" => {
+            let json = super::json::without_comments(content);
+            serde_json::from_slice(&json).map_or(0, |value| colons(&json).saturating_sub(keys(&value)))
+        }
         _ => 0,
     }
 }
@@ -29,8 +32,8 @@ fn in_properties(content: &str) -> usize {
 }
 
 /// Outside of strings, each key has one.
-fn colons(json: &str) -> usize {
-    let (mut bytes, mut count, mut is_in_string) = (json.bytes(), 0, false);
+fn colons(json: &[u8]) -> usize {
+    let (mut bytes, mut count, mut is_in_string) = (json.iter(), 0, false);
     while let Some(byte) = bytes.next() {
         match byte {
             b'\\' => _ = bytes.next(),

@@ -76,6 +76,8 @@ pub struct ConfigPublishRequest {
     /// The addresses of a beta release, separated by commas.
     pub beta: Option<String>,
     pub tag: Option<String>,
+    /// What the publisher says about the change.
+    pub message: Option<String>,
 }
 
 impl ConfigPublishRequest {
@@ -99,13 +101,15 @@ impl ConfigPublishRequest {
             found.map(|(_, value)| value.clone())
         };
         // Some clients send empty values by default.
-        let [beta, tag] = ["betaIps", "tag"].map(|name| sent(name).filter(|value| !value.trim().is_empty()));
+        let [beta, tag, message] =
+            ["betaIps", "tag", "changeMessage"].map(|name| sent(name).filter(|value| !value.trim().is_empty()));
         let content = json.content.text().unwrap_or_default().into_owned();
         Ok(Self {
             key: json.named.key()?,
             draft: config_draft(content, beta.is_some() || tag.is_some(), sent),
             beta,
             tag,
+            message,
             replaces: json.cas_md5.nonblank().map(|md5| md5.into_owned()),
         })
     }

@@ -400,12 +400,13 @@ pub fn agent_text<'a>(user_agent: Option<&'a str>, client_version: Option<&'a st
 }
 
 /// Whether a value of `Accept-Encoding` has gzip with a weight above 0.
-fn names_gzip(accept_encoding: &str) -> bool {
+pub fn names_gzip(accept_encoding: &str) -> bool {
     accept_encoding.split(',').any(|entry| {
         let (name, weight) = entry.split_once(';').unwrap_or((entry, "q=1"));
         let weight = weight
             .trim()
-            .strip_prefix("q=")
+            .strip_prefix(['q', 'Q'])
+            .and_then(|rest| rest.strip_prefix('='))
             .and_then(|number| number.parse::<f32>().ok());
         name.trim().eq_ignore_ascii_case("gzip") && weight.is_some_and(|weight| weight > 0.0)
     })

@@ -263,7 +263,7 @@ impl Nacos {
         };
         let body = answer?;
         if grpc.is_none() {
-            return Ok(Some(String::from_utf8_lossy(&body).into_owned()));
+            return String::from_utf8(body.into()).map(Some).map_err(Error::failed);
         }
         let json: Value = serde_json::from_slice(&body).map_err(Error::failed)?;
         Ok(json["content"].as_str().map(str::to_owned))

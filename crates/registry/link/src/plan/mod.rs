@@ -40,13 +40,6 @@ pub(crate) async fn survey(
     plan.notes.extend(nacos.is_v3().then(|| {
         "Nacos's AI registry is not moved: clients of its MCP servers, agents and prompts still need Nacos".to_owned()
     }));
-    if !node.parts.naming.update_replaces_metadata() {
-        plan.notes.push(
-            "Nacos removes a label that a PUT of an instance leaves out, and muster keeps it; the setting \
-             nacos_api.put_replaces_metadata = true removes it"
-                .to_owned(),
-        );
-    }
     let (mut namespaces, mut refusals) = (BTreeMap::new(), Vec::new());
     let instances = survey_services(node, &nacos, &mut namespaces, &mut refusals).await?;
     let configs = survey_configs(node, &nacos, &mut namespaces, &mut refusals).await?;

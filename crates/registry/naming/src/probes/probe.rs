@@ -15,6 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
 
+const HEADERS_MAX: usize = 500;
+
 /// The address to probe, and how.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Probe {
@@ -93,7 +95,14 @@ impl HttpProbe {
         let request = request.ok_or((ProbeOutcome::Refused, ProbeError::InvalidRequest))?;
         let io = TokioIo::new(stream);
         let unanswered = |_: hyper::Error| (ProbeOutcome::Refused, ProbeError::NoAnswer);
-        let (mut sender, connection) = hyper::client::conn::http1::handshake(io).await.map_err(unanswered)?;
+        // Only the status counts, so the headers may be as sloppy as curl and Nacos allow.
+        let handshake = hyper::client::conn::http1::Builder::new()
+            .allow_spaces_after_header_name_in_responses(true)
+            .allow_obsolete_multiline_headers_in_responses(true)
+            .ignore_invalid_headers_in_responses(true)
+            .max_headers(HEADERS_MAX)
+            .handshake(io);
+        let (mut sender, connection) = handshake.await.map_err(unanswered)?;
         let answer = async {
             let answer = sender.send_request(request).await;
             answer.map(|response| response.status()).map_err(unanswered)
@@ -188,6 +197,19 @@ mod tests {
             String::from_utf8_lossy(&asked[..read]).into_owned()
         };
         tokio::join!(run(&probe), serve)
+    }
+
+    #[tokio::test]
+    async fn only_the_status_counts_also_beside_sloppy_headers() {
+        for headers in [
+            "Content-Type : x\r\n",
+            "A: b\r\n c\r\n",
+            "no colon\r\n",
+            &"A: b\r\n".repeat(200),
+        ] {
+            let (found, _) = against(&format!("HTTP/1.1 200 OK\r\n{headers}\r\n"), "/", "").await;
+            assert!(matches!(found.0, ProbeOutcome::Passed { .. }), "{headers}: {found:?}");
+        }
     }
 
     #[tokio::test]

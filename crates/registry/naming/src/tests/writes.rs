@@ -528,7 +528,7 @@ async fn an_edit_that_was_computed_from_an_older_registration_does_not_replace_t
 }
 
 #[tokio::test]
-async fn only_with_the_setting_an_update_removes_the_labels_that_it_leaves_out() {
+async fn an_update_removes_the_labels_that_it_leaves_out_unless_the_setting_is_off() {
     for (kind, replaces) in BOTH.into_iter().flat_map(|kind| [(kind, false), (kind, true)]) {
         let config = Config {
             update_replaces_metadata: replaces,

@@ -18,7 +18,7 @@ pub use config_listener::ConfigListener;
 pub use config_writer::ConfigWriter;
 pub use connected::Connected;
 pub use operator::{Change, Operator};
-pub use subscriber::Subscriber;
+pub use subscriber::{Subscriber, opts_in};
 pub use writer::Writer;
 
 use crate::facts::Facts;
@@ -104,6 +104,11 @@ pub trait Client {
     /// Receives a pushed list. Returns whether the client acknowledges it.
     fn pushed(&mut self, _from: MemberId, _pushed: &PushedList, _now_ms: u64) -> bool {
         false
+    }
+
+    /// Returns the notices that it acknowledges after an answer, with their senders.
+    fn late_acks(&mut self) -> Vec<(MemberId, PushedList)> {
+        Vec::new()
     }
 
     /// The server asks whether the client lives. Returns whether it answers.

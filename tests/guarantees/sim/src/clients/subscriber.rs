@@ -1,9 +1,13 @@
-//! A subscriber of 1.x. It polls every ten seconds and acknowledges the pushes in between.
+//! A UDP subscriber. It polls every ten seconds and acknowledges the pushes in between.
+//!
+//! Every second one opts in: it gets [notices](is_announced) for large lists, and follows the rules of the SDK. The others are like Nacos's
+//! clients 1.x.
 
 use super::{Client, Hands, Held, PushedList, Waiting};
 use crate::names::Service;
 use crate::requests::{List, Reply, Request, RequestId};
 use muster_model::MemberId;
+use muster_wire::{ArrivedList, HeldList};
 use std::net::SocketAddr;
 
 /// The interval of polls: the `cacheMillis` in the answers to subscribers that get pushes.
@@ -11,6 +15,19 @@ pub(super) const POLL_EVERY_MS: u64 = 10_000;
 const RETRY_MS: u64 = 200;
 /// The address for its datagrams. The port identifies the client.
 pub(super) const PORT_BASE: u16 = 20_000;
+
+pub fn opts_in(client: usize) -> bool {
+    client % 2 == 1
+}
+
+/// Whether the list is too large for a datagram. An odd number of instances counts as large, so that notices and lists alternate.
+fn is_announced(list: &List) -> bool {
+    list.instances.len() % 2 == 1
+}
+
+fn checksum(list: &List) -> String {
+    format!("{:?}", list.instances)
+}
 
 pub struct Subscriber {
     index: usize,
@@ -20,6 +37,11 @@ pub struct Subscriber {
     wakes_ms: u64,
     list: Option<List>,
     polled_ms: Option<u64>,
+    held: HeldList,
+    /// A notice has come after the last poll was sent.
+    polls_again: bool,
+    /// The notices whose lists it lacks, with their senders.
+    awaited: Vec<(MemberId, PushedList)>,
 }
 
 impl Subscriber {
@@ -32,6 +54,9 @@ impl Subscriber {
             wakes_ms: 300 + index as u64 * 211,
             list: None,
             polled_ms: None,
+            held: HeldList::default(),
+            polls_again: false,
+            awaited: Vec::new(),
         }
     }
 
@@ -47,10 +72,23 @@ impl Subscriber {
     }
 
     /// Ignores a list that is older than the present one, as SDKs do.
-    fn take_list(&mut self, list: List) {
-        if self.list.as_ref().is_none_or(|held| held.stamp_ms <= list.stamp_ms) {
+    fn take_list(&mut self, list: List, is_polled: bool) {
+        let arrived = ArrivedList {
+            stamp_ms: list.stamp_ms,
+            checksum: is_polled.then(|| checksum(&list)),
+            differs: self.list.as_ref().is_none_or(|held| held.instances != list.instances),
+        };
+        let replaces = match is_polled && opts_in(self.index) {
+            true => self.held.polled(arrived),
+            false => self.held.pushed(arrived),
+        };
+        if replaces {
             self.list = Some(list);
         }
+    }
+
+    fn has(&mut self, announced: &List) -> bool {
+        self.held.announced(announced.stamp_ms, &checksum(announced))
     }
 }
 
@@ -72,6 +110,7 @@ impl Client for Subscriber {
             address: self.address(),
         };
         let id = hands.send(self.server, request);
+        self.polls_again = false;
         self.waiting = Some(Waiting::new(id, hands.now_ms));
         self.wakes_ms = hands.now_ms + super::PATIENCE_MS;
     }
@@ -85,21 +124,46 @@ impl Client for Subscriber {
             return self.fail(hands);
         };
         // The stamps of two nodes do not tell which list is newer. Java and Node.js take the answer of the new one.
-        self.list.take_if(|_| self.polled_ms.is_none());
-        self.take_list(list);
+        if self.polled_ms.is_none() {
+            (self.list, self.held) = (None, HeldList::default());
+        }
+        self.take_list(list, true);
         self.polled_ms = Some(hands.now_ms);
-        self.wakes_ms = hands.now_ms + POLL_EVERY_MS;
+        self.wakes_ms = hands.now_ms + if self.polls_again { 0 } else { POLL_EVERY_MS };
     }
 
-    fn pushed(&mut self, _from: MemberId, pushed: &PushedList, _now_ms: u64) -> bool {
-        self.take_list(pushed.list.clone());
-        true
+    fn pushed(&mut self, from: MemberId, pushed: &PushedList, now_ms: u64) -> bool {
+        if !opts_in(self.index) || !is_announced(&pushed.list) {
+            self.take_list(pushed.list.clone(), false);
+            return true;
+        }
+        if self.has(&pushed.list) {
+            return true;
+        }
+        self.awaited.push((from, pushed.clone()));
+        self.polls_again = true;
+        if self.waiting.is_none() {
+            self.wakes_ms = now_ms;
+        }
+        false
+    }
+
+    fn late_acks(&mut self) -> Vec<(MemberId, PushedList)> {
+        let awaited = std::mem::take(&mut self.awaited);
+        let (acknowledged, rest) = awaited.into_iter().partition(|(_, notice)| self.has(&notice.list));
+        if self.polls_again {
+            self.awaited = rest;
+        }
+        acknowledged
     }
 
     fn holds(&self) -> Option<Held> {
         Some(Held {
             server: self.server,
-            list: self.list.clone()?,
+            list: List {
+                stamp_ms: self.held.stamp_ms(),
+                ..self.list.clone()?
+            },
             since_ms: self.polled_ms?,
         })
     }

@@ -34,7 +34,7 @@ const RECONNECTED_MS: u64 = 12_000;
 const POLLED_AGAIN_MS: u64 = 12_000;
 /// From a change to its first push.
 const MERGED_MS: u64 = 500;
-/// The simulated network delays a datagram by up to 440 ms.
+/// The simulated network delays a datagram by up to 440 ms. One that comes later is repeated, like a lost one.
 const NETWORK_MS: u64 = 500;
 const CALM_MS: u64 = 15_000;
 const REMEMBERED: usize = 700;

@@ -195,7 +195,14 @@ impl Listeners {
                 Reply::List(listed_by(naming, service))
             }
             Request::Poll { service, address } => {
-                let target = Target::Udp(address);
+                let client = crate::clients::subscriber_of(address.port());
+                let target = match crate::clients::opts_in(client) {
+                    true => Target::UdpById {
+                        id: muster_push::SubscriberId(client as u64),
+                        named: address,
+                    },
+                    false => Target::Udp(address),
+                };
                 let list = self.subscribe(naming, &context, service, target);
                 Reply::List(list)
             }

@@ -76,6 +76,23 @@ async fn a_batch_replaces_the_registration_and_an_empty_batch_removes_it() {
 }
 
 #[tokio::test]
+async fn a_batch_with_one_address_in_two_clusters_is_refused_and_changes_nothing() {
+    let rig = Rig::start();
+    let (one, _asked) = rig.connect(1);
+    for (ip, clusters, is_refused) in [("1.1.1.1", ["a", "a"], false), ("1.1.1.2", ["a", "b"], true)] {
+        let instances = clusters.map(|cluster| json!({"ip":ip,"port":80,"clusterName":cluster}));
+        let batch = json!({"serviceName":"s","type":"batchRegisterInstance","instances":instances});
+        let (_, answer) = rig.ask(&one, "BatchInstanceRequest", &batch.to_string()).await;
+        assert_eq!(
+            answer.contains("two different instances at 1.1.1.2:80"),
+            is_refused,
+            "{answer}"
+        );
+        assert_eq!(rig.listed("s"), ["1.1.1.1:80 ephemeral"]);
+    }
+}
+
+#[tokio::test]
 async fn persistent_instances_belong_to_no_connection() {
     let rig = Rig::start();
     let (one, _asked) = rig.connect(1);

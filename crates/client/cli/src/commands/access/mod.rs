@@ -82,7 +82,7 @@ pub(crate) async fn run(
     match command {
         AccessCommand::Report => report(connection, client, output).await,
         AccessCommand::Import { files, dump, dry_run } => {
-            import::run(&files, dump.dialect(), dry_run, client, output).await
+            import::run(&files, dump.hints(), dry_run, client, output).await
         }
         AccessCommand::RotateKey { end_others } => {
             client.rotate_token_key(end_others).await?;

@@ -2,10 +2,10 @@
 
 use crate::namespace_ids::NewNamespace;
 use clap::{Args, Subcommand, ValueEnum};
+use muster_config_files::{Dialect, Encoding, Hints};
 use muster_config_files::{KeyPattern, Secrets};
 use muster_model::Consent;
 use muster_sdk::ConfigWriteOptions;
-use muster_text::tables::Dialect;
 use std::path::PathBuf;
 
 #[derive(Clone, Debug, Subcommand)]
@@ -33,6 +33,9 @@ pub enum ConfigCommand {
         /// The file with the content, or - for standard input
         #[arg(required_unless_present = "content")]
         file: Option<PathBuf>,
+        /// The encoding of the file, such as gbk, if it is not UTF-8 and has no byte order mark
+        #[arg(long, conflicts_with = "content")]
+        encoding: Option<Encoding>,
         /// The content itself
         #[arg(long, value_name = "TEXT", conflicts_with = "file", allow_hyphen_values = true)]
         content: Option<String>,
@@ -376,11 +379,17 @@ pub struct DumpArgs {
     /// The database that has written an SQL dump. Needed only if the dump does not show what its backslashes mean
     #[arg(long, value_parser = Dialect::NAMES)]
     dialect: Option<String>,
+    /// The encoding of the files that are not UTF-8 and have no byte order mark, such as gbk
+    #[arg(long)]
+    encoding: Option<Encoding>,
 }
 
 impl DumpArgs {
-    pub(crate) fn dialect(&self) -> Option<Dialect> {
-        Dialect::named(self.dialect.as_deref()?)
+    pub(crate) fn hints(&self) -> Hints {
+        Hints {
+            dialect: self.dialect.as_deref().and_then(Dialect::named),
+            encoding: self.encoding,
+        }
     }
 }
 
@@ -492,6 +501,9 @@ pub struct Sides {
     /// A file to compare the content with
     #[arg(conflicts_with_all = ["to", "to_namespace"])]
     pub(super) file: Option<PathBuf>,
+    /// The encoding of the file, such as gbk, if it is not UTF-8 and has no byte order mark
+    #[arg(long, requires = "file")]
+    pub(super) encoding: Option<Encoding>,
     /// The old version
     #[arg(long, value_name = "NUMBER")]
     pub(super) from: Option<u64>,

@@ -145,10 +145,10 @@ fn is_folder_or_export(path: &Path) -> bool {
 
 fn read_files(path: &Path, arguments: &CompareArgs) -> anyhow::Result<Bundle> {
     if path.is_dir() {
-        return Ok(exported_folder::read(path)?.0);
+        return Ok(exported_folder::read(path, arguments.dump.hints().encoding)?.0);
     }
     let file = muster_text::read_bytes(Source::argument(path), Limits::LOCAL.bytes)?;
-    Ok(read_as(&file, Limits::LOCAL, arguments.dump.dialect())?)
+    Ok(read_as(&file, Limits::LOCAL, arguments.dump.hints())?)
 }
 
 /// Returns the files that the filter selects. Those that cannot be read go into the report.

@@ -106,7 +106,10 @@ impl Export<'_> {
         {
             return Ok(true);
         }
-        let Some(earlier) = read_zip(&file, Limits::LOCAL).ok().filter(|it| it.skipped.is_empty()) else {
+        let Some(earlier) = read_zip(&file, Limits::LOCAL, None)
+            .ok()
+            .filter(|it| it.skipped.is_empty())
+        else {
             return Ok(false);
         };
         for item in &earlier.items {
@@ -191,7 +194,7 @@ impl Export<'_> {
         if !self.target.join(METADATA_FILE).is_file() {
             return (unedited, others);
         }
-        for item in read_folder(self.target, Limits::LOCAL)
+        for item in read_folder(self.target, Limits::LOCAL, None)
             .into_iter()
             .flat_map(|it| it.items)
         {

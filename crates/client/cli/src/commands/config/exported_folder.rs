@@ -19,10 +19,13 @@ fn enclosing_export(source: &Path) -> Option<(PathBuf, PathBuf)> {
 }
 
 /// Reads a folder, or a part of an export with the groups and details that it has there. A damaged `.baseline` is an error.
-pub(super) fn read(source: &Path) -> anyhow::Result<(Bundle, Option<Baseline>)> {
+pub(super) fn read(
+    source: &Path,
+    encoding: Option<muster_text::Encoding>,
+) -> anyhow::Result<(Bundle, Option<Baseline>)> {
     let (export, part) = enclosing_export(source).unwrap_or_else(|| (source.to_owned(), PathBuf::new()));
     let baseline = Baseline::read(&export).map_err(|error| anyhow!("{error}; repair the file, or export again"))?;
-    let mut bundle = read_folder(&export, Limits::LOCAL)?;
+    let mut bundle = read_folder(&export, Limits::LOCAL, encoding)?;
     let namespaces = baseline.as_ref().map(Baseline::namespaces).unwrap_or_default();
     if !bundle.names_namespaces() && namespaces.len() == 1 {
         bundle.origin = namespaces.into_iter().next();

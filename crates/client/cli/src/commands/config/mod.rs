@@ -70,11 +70,13 @@ pub(crate) async fn run(
         C::Set {
             name,
             file,
+            encoding,
             content,
             options,
         } => {
             let target = target(name).await?;
-            let content = file.as_deref().map(target::read_content).transpose()?.or(content);
+            let read = file.map(|file| target::read_content(&file, encoding));
+            let content = read.transpose()?.or(content);
             publish::set(&target, content.unwrap_or_default(), &options, output).await
         }
         C::Edit { name, yes, options } => publish::edit(&target(name).await?, yes, &options, output).await,

@@ -239,7 +239,7 @@ pub(super) async fn edit(
     let asks = !yes && io::stdin().is_terminal();
     let content = loop {
         run_editor(&editor, file.path())?;
-        let content = read_content(file.path())?;
+        let content = read_content(file.path(), None)?;
         // The publication reports a failure of the plan, and keeps the text.
         let plan = change
             .planner()

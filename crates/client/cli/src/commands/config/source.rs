@@ -31,22 +31,27 @@ pub(super) fn read(
     connection: &Connection,
     read_backup: ReadBackup,
 ) -> anyhow::Result<Selected> {
-    let (source, dialect) = (&*options.source, options.dump.dialect());
+    let (source, hints) = (&*options.source, options.dump.hints());
     let name = || source.display().to_string();
     let (mut bundle, baseline, is_dump) = if source.is_dir() {
-        let (bundle, baseline) = exported_folder::read(source).with_context(name)?;
+        let (bundle, baseline) = exported_folder::read(source, hints.encoding).with_context(name)?;
         (bundle, baseline, false)
     } else {
         let file = muster_text::read_bytes(Source::argument(source), Limits::LOCAL.bytes)?;
         if let Some(bundle) = read_backup(&file, options.key.as_deref()).with_context(name)? {
-            ensure!(dialect.is_none(), "{} is no SQL dump, so it takes no --dialect", name());
+            let has_hints = hints.dialect.is_some() || hints.encoding.is_some();
+            ensure!(
+                !has_hints,
+                "{} is no SQL dump, so it takes no --dialect and no --encoding",
+                name()
+            );
             return select_from_backup(bundle, options, connection);
         }
-        let bundle = read_as(&file, Limits::LOCAL, dialect).with_context(name)?;
+        let bundle = read_as(&file, Limits::LOCAL, hints).with_context(name)?;
         (bundle, None, !file.starts_with(b"PK"))
     };
     ensure!(
-        is_dump || dialect.is_none(),
+        is_dump || hints.dialect.is_none(),
         "{} is no SQL dump, so it takes no --dialect",
         name()
     );

@@ -64,8 +64,8 @@ pub(super) fn key_of(text: &str, connection: &Connection) -> anyhow::Result<Conf
     Ok(ConfigKey::parse(namespace, group, id)?)
 }
 
-pub(super) fn read_content(file: &Path) -> anyhow::Result<String> {
-    Ok(muster_text::read(Source::argument(file), CONTENT_BYTES_MAX)?)
+pub(super) fn read_content(file: &Path, encoding: Option<muster_text::Encoding>) -> anyhow::Result<String> {
+    Ok(muster_text::read(Source::argument(file), CONTENT_BYTES_MAX, encoding)?)
 }
 
 pub(super) fn content_of(version: Option<&ConfigVersion>) -> &str {

@@ -113,7 +113,7 @@ pub(super) async fn diff(
 ) -> anyhow::Result<()> {
     let content = async |target: &Target<'_>, number| anyhow::Ok(target.version(number).await?.value.content);
     let (old, new) = match (sides.file, sides.to_namespace, sides.from) {
-        (Some(file), _, from) => (content(target, from).await?, read_content(&file)?),
+        (Some(file), _, from) => (content(target, from).await?, read_content(&file, sides.encoding)?),
         (_, Some(namespace), from) => {
             let (mut key, client) = (target.key.clone(), target.client);
             key.namespace = namespace_ids::resolve(&namespace, Intent::Read, connection, client).await?;

@@ -92,8 +92,14 @@ impl<'a> Tokens<'a> {
 
     /// Queues the next token, after the ends of the blocks that it leaves.
     fn scan(&mut self) -> Checked {
-        while self.reader.skip_line_end() {
-            self.allows_key |= self.brackets == 0;
+        let in_brackets = self.brackets > 0;
+        loop {
+            // Since Spring Boot 4.2, a tab between brackets is a space.
+            self.reader.until(|it| it != ' ' && (it != '\t' || !in_brackets));
+            if !self.reader.skip_line_end() {
+                break;
+            }
+            self.allows_key |= !in_brackets;
         }
         self.expire_candidates()?;
         let offset = self.reader.offset;

@@ -68,38 +68,16 @@ impl World {
                         .trace
                         .note("reply", &[id.0], || format!("{} from {of}: {reply:?}", id.0));
                     self.with_client(client, |client, hands| client.hear(id, reply, hands));
+                    for (from, notice) in self.clients[client].late_acks() {
+                        self.acknowledge(client, from, &notice);
+                    }
                 }
             }
             Arrival::Pushed { from, client, pushed } => {
                 let now_ms = self.field.now_ms;
                 let acks = self.clients[client].pushed(from, &pushed, now_ms);
-                let target = match pushed.connection {
-                    Some(id) => Target::Connection {
-                        id,
-                        peer: ([10, 8, 0, 1], 1_000).into(),
-                    },
-                    None => Target::Udp(([10, 8, 0, 1], crate::clients::subscriber_port(client)).into()),
-                };
-                let run = self
-                    .field
-                    .node(from)
-                    .and_then(|node| node.running.as_ref())
-                    .map(|running| running.run);
-                let (Some(to), true) = (run, acks) else { return };
-                let token = pushed.token;
-                let ack = Arrival::Ack { to, token, target };
-                if let Some(connection) = pushed.connection {
-                    let way = Way {
-                        member: from,
-                        connection,
-                        client,
-                        to_client: false,
-                    };
-                    self.stream(way, ack);
-                } else if !self.traffic.datagrams.chance(self.plan.datagrams_lost_per_mille)
-                    && let Some(at_ms) = self.arrival_ms(client, from)
-                {
-                    self.traffic.travelling.send(at_ms, ack);
+                if acks {
+                    self.acknowledge(client, from, &pushed);
                 }
             }
             Arrival::Ack { to, token, target } => {
@@ -164,6 +142,37 @@ impl World {
             });
             wire.post(Posted::Answered { call, result });
         });
+    }
+
+    fn acknowledge(&mut self, client: usize, from: muster_model::MemberId, pushed: &crate::clients::PushedList) {
+        let target = match pushed.connection {
+            Some(id) => Target::Connection {
+                id,
+                peer: ([10, 8, 0, 1], 1_000).into(),
+            },
+            None => Target::Udp(([10, 8, 0, 1], crate::clients::subscriber_port(client)).into()),
+        };
+        let run = self
+            .field
+            .node(from)
+            .and_then(|node| node.running.as_ref())
+            .map(|running| running.run);
+        let Some(to) = run else { return };
+        let token = pushed.token;
+        let ack = Arrival::Ack { to, token, target };
+        if let Some(connection) = pushed.connection {
+            let way = Way {
+                member: from,
+                connection,
+                client,
+                to_client: false,
+            };
+            self.stream(way, ack);
+        } else if !self.traffic.datagrams.chance(self.plan.datagrams_lost_per_mille)
+            && let Some(at_ms) = self.arrival_ms(client, from)
+        {
+            self.traffic.travelling.send(at_ms, ack);
+        }
     }
 
     fn arrive_request(&mut self, to: MemberId, client: usize, id: RequestId, request: Request) {

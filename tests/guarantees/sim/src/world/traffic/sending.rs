@@ -254,7 +254,9 @@ impl World {
             let Fate::Arrives { after_ms, .. } = fate else { continue };
             let mut at_ms = self.field.now_ms + after_ms;
             if self.traffic.datagrams.chance(self.plan.datagrams_lost_per_mille) {
-                at_ms += self.traffic.datagrams.between(20, 400);
+                // After 1 s, the node has sent the next list.
+                let late_ms_max = if crate::clients::opts_in(client) { 3_000 } else { 400 };
+                at_ms += self.traffic.datagrams.between(20, late_ms_max);
             }
             self.traffic.travelling.send(
                 at_ms,

@@ -14,7 +14,7 @@ use crate::output::Output;
 use anyhow::ensure;
 use muster_sdk::Client;
 use muster_text::Source;
-use muster_text::tables::{Dialect, Table};
+use muster_text::tables::Table;
 use report::Report;
 use rows::{File, Import};
 use std::path::PathBuf;
@@ -23,14 +23,14 @@ const TABLES: &[Table] = &[users::USERS, users::ROLES, permissions::TABLE, clien
 
 pub(crate) async fn run(
     paths: &[PathBuf],
-    dialect: Option<Dialect>,
+    hints: muster_config_files::Hints,
     dry_run: bool,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
     let files: Vec<_> = paths
         .iter()
-        .map(|path| File::read(Source::argument(path), TABLES, dialect))
+        .map(|path| File::read(Source::argument(path), TABLES, hints))
         .collect::<Result<_, _>>()?;
     let is_in_doubt = files.iter().any(|file| file.rows.are_in_doubt);
     let mut import = Import {

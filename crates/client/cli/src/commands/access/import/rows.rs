@@ -3,8 +3,8 @@
 use super::report::{Outcome, Place, Report};
 use super::version::DefaultConfigs;
 use muster_sdk::Client;
-use muster_text::tables::{self, Dialect, Options, Problem, Row, Rows, Table};
-use muster_text::{Encoding, Source};
+use muster_text::Source;
+use muster_text::tables::{self, Options, Problem, Row, Rows, Table};
 
 /// A dump of a whole database also has all configurations with their history.
 const FILE_BYTES_MAX: usize = 1 << 30;
@@ -19,16 +19,17 @@ impl File {
     pub(super) fn read(
         source: Source<'_>,
         wanted: &'static [Table],
-        dialect: Option<Dialect>,
+        hints: muster_config_files::Hints,
     ) -> Result<Self, muster_text::Error> {
         let bytes = muster_text::read_bytes(source, FILE_BYTES_MAX)?;
         let options = Options {
-            dialect,
+            dialect: hints.dialect,
+            encoding: hints.encoding,
             ..Options::default()
         };
         let rows = tables::read_with(&bytes, wanted, options, None).map_err(|cause| source.error(cause))?;
         let name = source.to_string();
-        let default_configs = DefaultConfigs::count(&bytes, &rows, dialect);
+        let default_configs = DefaultConfigs::count(&bytes, &rows, options);
         Ok(Self {
             name,
             rows,
@@ -39,9 +40,6 @@ impl File {
     /// Reports all that is no row of a wanted table.
     pub(super) fn describe<'a>(&'a self, report: &mut Report<'a>) {
         let file = &self.name;
-        if self.rows.encoding == Encoding::Gbk {
-            report.notes.push(format!("{file} is not UTF-8, and is read as GBK"));
-        }
         for (table, count) in &self.rows.other_tables {
             report
                 .notes

@@ -18,14 +18,14 @@ pub(super) struct DefaultConfigs {
 
 impl DefaultConfigs {
     /// Counts them in a file whose accounts are `accounts`. They are read apart, because a wrong configuration is no fault of this import.
-    pub(super) fn count(bytes: &[u8], accounts: &Rows, dialect: Option<Dialect>) -> Self {
+    pub(super) fn count(bytes: &[u8], accounts: &Rows, options: Options) -> Self {
         if !accounts.other_tables.contains_key(CONFIGS.name) {
             return Self::default();
         }
         // The ids are the same in both dialects.
         let options = Options {
-            dialect: dialect.or(Some(Dialect::MySql)),
-            ..Options::default()
+            dialect: options.dialect.or(Some(Dialect::MySql)),
+            ..options
         };
         let Ok(configs) = tables::read_with(bytes, &[CONFIGS], options, None) else {
             return Self::default();

@@ -30,9 +30,9 @@ pub(super) struct Plan {
     pub(super) backup_dir: Option<BackupDir>,
     #[serde(default)]
     pub(super) lookups: Lookups,
-    /// The setting of this name. A stored plan without it keeps it off, also for a new node: all must agree.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) put_replaces_metadata: bool,
+    /// Stored plans have it. It is the default of the setting.
+    #[serde(default, skip_serializing)]
+    put_replaces_metadata: serde::de::IgnoredAny,
     /// The setting `backup.await_restore`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) awaits_restore: bool,
@@ -47,7 +47,7 @@ impl Plan {
             proxy: Vec::new(),
             backup_dir: None,
             lookups: Lookups::default(),
-            put_replaces_metadata: true,
+            put_replaces_metadata: serde::de::IgnoredAny,
             awaits_restore: false,
         }
     }

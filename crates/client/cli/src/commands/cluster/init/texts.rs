@@ -15,9 +15,6 @@ pub(super) fn node_settings(plan: &Plan, id: u64) -> String {
         listen = listen(plan, &plan.nodes[&id]),
         members = list(plan.members()),
     );
-    if plan.put_replaces_metadata {
-        text += "\n[nacos_api]\n# As in Nacos, a PUT of an instance removes the labels that it leaves out.\nput_replaces_metadata = true\n";
-    }
     if !plan.proxy.is_empty() {
         let proxies = list(plan.proxy_ips());
         text += &format!("\n[sources]\n# nginx, which reports the addresses of its clients.\nproxies = {proxies}\n");
