@@ -6,6 +6,8 @@ use std::borrow::Cow;
 use std::io::Read;
 
 const PART_BYTES: u64 = 64 << 10;
+/// The memory that a parsed value can need, however short it is.
+pub(crate) const VALUE_BYTES: usize = 600;
 
 /// The body of a registration, as it was sent.
 pub struct RequestBody<'a> {
@@ -36,13 +38,17 @@ pub(crate) fn plain<'a>(sent: &RequestBody<'a>, count: impl Fn(usize) -> bool) -
             return Err(Refusal::Invalid(why));
         }
         if !count(part) {
-            let why = "there is no memory for more long requests".to_owned();
-            return Err(Refusal::Naming(muster_naming::Error::Full(why)));
+            return Err(no_room());
         }
     }
 }
 
-/// Returns how many values a text in JSON has at most. Parsed values can need 600 bytes of memory each, however short they are.
+pub(crate) fn no_room() -> Refusal {
+    let why = "there is no memory for more long requests".to_owned();
+    Refusal::Naming(muster_naming::Error::Full(why))
+}
+
+/// Returns how many values a text in JSON has at most.
 pub(crate) fn values(json: &[u8]) -> usize {
     // Each value except the outermost one is behind one of these. They can also be in texts.
     1 + json.iter().filter(|byte| b",[{".contains(*byte)).count()

@@ -23,7 +23,7 @@ const VALUES_MAX: usize = 100_000;
 impl Eureka {
     /// `POST peerreplication/batch`. Each change has an answer of its own.
     ///
-    /// `count` counts the memory of a decompressed body until the answer is sent, and returns whether there is room.
+    /// `count` counts the memory of the decompressed and the parsed body until the answer is sent, and returns whether there is room.
     ///
     /// # Errors
     /// [`Refusal`].
@@ -183,10 +183,14 @@ impl Eureka {
 }
 
 fn read(sent: &RequestBody<'_>, count: impl Fn(usize) -> bool) -> Result<Vec<Item<Value>>, Refusal> {
-    let body = body::plain(sent, count)?;
-    if body::values(&body) > VALUES_MAX {
+    let body = body::plain(sent, &count)?;
+    let values = body::values(&body);
+    if values > VALUES_MAX {
         let why = format!("a batch must not have more than {VALUES_MAX} values");
         return Err(Refusal::Invalid(why));
+    }
+    if !count(values * body::VALUE_BYTES) {
+        return Err(body::no_room());
     }
     batch::read(&body)
 }

@@ -154,7 +154,13 @@ impl Fields<'_> {
 
     /// The checks are in the order of Eureka.
     fn registration(&self, app_in_path: &str, now_ms: u64) -> Result<Registration, Refusal> {
-        let metadata = self.object("metadata").map_or(Ok(Vec::new()), |pairs| pairs.pairs())?;
+        let metadata = match self.0.get("metadata") {
+            Some(Value::Object(pairs)) => Fields(pairs).pairs()?,
+            // PHP writes an empty map as a list.
+            Some(Value::Array(items)) if !items.is_empty() => return Err(unreadable()),
+            Some(other) if scalar(other).is_some() => return Err(unreadable()),
+            _ => Vec::new(),
+        };
         let data_center = self.object("dataCenterInfo");
         let center = data_center.as_ref().and_then(|center| center.text("name"));
         let amazon = match (&data_center, center.as_deref()) {

@@ -343,6 +343,7 @@ impl Guard {
             last_token: request.last_token,
         };
         form.check()?;
+        upload::check_charset(&head.headers, &form)?;
         let context = identify(stage, route.api.login, endpoint, &sender).await?;
         stage.plain_clients.note(&context, &form, request.is_plain);
         unsupported::refuse(endpoint.unsupported, &form, &head.headers)?;

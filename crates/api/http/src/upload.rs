@@ -12,7 +12,7 @@ use std::fmt::Display;
 pub(crate) struct Upload {
     /// The parts, encoded as a usual form. For the file, it has its name.
     pub(crate) fields: Bytes,
-    /// For [`BodyKind::FormOrFile`]: the first part that is called `file`, or that has a file name and is no parameter.
+    /// For [`BodyKind::FormOrFile`]: the part that is called `file`, or that has a file name and is no parameter.
     pub(crate) file: Bytes,
 }
 
@@ -21,6 +21,31 @@ pub(crate) fn has_type(headers: &HeaderMap, media_type: &str) -> bool {
     let sent = headers.get(header::CONTENT_TYPE);
     let start = sent.and_then(|sent| sent.as_bytes().get(..media_type.len()));
     start.is_some_and(|start| start.eq_ignore_ascii_case(media_type.as_bytes()))
+}
+
+/// Refuses text beyond ASCII in a form that declares another charset than UTF-8. Some words in GBK are valid UTF-8 too.
+pub(crate) fn check_charset(headers: &HeaderMap, form: &Form<'_>) -> Result<(), Refusal> {
+    let header = |name: &str| {
+        headers
+            .get(name)
+            .and_then(|sent| sent.to_str().ok())
+            .unwrap_or_default()
+    };
+    let Some((_, charset)) = header("content-type").split_once("charset=") else {
+        return Ok(());
+    };
+    let charset = charset.split(';').next().unwrap_or_default().trim_matches(['"', ' ']);
+    // Many libraries declare Latin-1 by default, and old versions of Node's client declare GBK, whatever they send.
+    let is_utf8 = ["utf-8", "utf8", "iso-8859-1"]
+        .iter()
+        .any(|it| charset.eq_ignore_ascii_case(it))
+        || header("client-version").starts_with("nodejs-");
+    match is_utf8 || form.iter().all(|(_, value)| value.is_ascii()) {
+        true => Ok(()),
+        false => Err(Refusal::Text(
+            "the form declares another charset; send it in UTF-8".to_owned(),
+        )),
+    }
 }
 
 pub(crate) fn is_multipart(headers: &HeaderMap) -> bool {
@@ -50,7 +75,10 @@ pub(crate) async fn read(
         let content = part.bytes().await.map_err(invalid)?;
         let value = match file_name {
             Some(file_name) => {
-                file.get_or_insert(content);
+                // Browsers send an empty part for a field in which no file was chosen.
+                if !content.is_empty() && file.replace(content).is_some() {
+                    return Err(invalid("it has more than one file"));
+                }
                 file_name
             }
             // A file in another encoding would be stored with replacement characters.

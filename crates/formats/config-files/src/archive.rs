@@ -1,7 +1,7 @@
 //! Nacos's exports: zip files with one entry `GROUP/id` for each configuration.
 
 use crate::baseline::BASELINE_FILE;
-use crate::bundle::{Bundle, CONTENT_BYTES_MAX, Collector, Error, Item, Limits, text_of};
+use crate::bundle::{Bundle, CONTENT_BYTES_MAX, Collector, Error, Item, Limits, own_text_of, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
 use crate::paths::{decoded, in_zip};
 use crate::stamp::stamped_namespace;
@@ -39,7 +39,7 @@ pub fn read_zip(file: &[u8], limits: Limits, encoding: Option<Encoding>) -> Resu
         let bytes = entries.remove(position).1.ok_or_else(|| "it is too long".to_owned());
         Some(
             bytes
-                .and_then(|bytes| text_of(&bytes, encoding).map_err(|error| error.text))
+                .and_then(|bytes| own_text_of(&bytes, encoding).map_err(|error| error.text))
                 .map_err(Error::Metadata),
         )
     };
@@ -103,7 +103,7 @@ fn unpack(
         if entry.is_dir() {
             continue;
         }
-        let path = match text_of(entry.name_raw(), encoding) {
+        let path = match own_text_of(entry.name_raw(), encoding) {
             // Tools on Windows write backslashes.
             Ok(path) => path.trim_start_matches("./").replace('\\', "/"),
             Err(reason) => {

@@ -333,9 +333,20 @@ fn parse(namespace: Option<&str>, group: &str, id: &str, draft: ConfigDraft) -> 
 ///
 /// `named` is the encoding of the other files: an export is UTF-8, and an editor converts only the files that it saves.
 pub(crate) fn text_of(bytes: &[u8], named: Option<Encoding>) -> Result<String, ErrorMessage> {
-    let text = muster_text::utf8(bytes).map(Into::into);
-    let text = text.or_else(|_| muster_text::decode(bytes, named));
-    text.map(Cow::into_owned).map_err(|error| error.to_message())
+    let as_named = || muster_text::decode(bytes, named);
+    let Ok(text) = muster_text::utf8(bytes) else {
+        return as_named().map(Cow::into_owned).map_err(|error| error.to_message());
+    };
+    if named.is_some() && as_named().is_ok_and(|other| other != text.trim_start_matches('\u{feff}')) {
+        let why = "it is valid both in UTF-8 and in the named encoding; save all files as UTF-8, and name no encoding";
+        return Err(ErrorKind::UnknownEncoding.with(why));
+    }
+    Ok(text.to_owned())
+}
+
+/// As [`text_of`], for what Nacos and muster write in UTF-8: the list of the files, and the names in a zip.
+pub(crate) fn own_text_of(bytes: &[u8], named: Option<Encoding>) -> Result<String, ErrorMessage> {
+    text_of(bytes, None).or_else(|_| text_of(bytes, named))
 }
 
 #[cfg(test)]

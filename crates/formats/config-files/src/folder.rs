@@ -3,7 +3,7 @@
 //! The files are `GROUP/id`, as in an unpacked export. If `.metadata.yml` lists namespaces, they are `NAMESPACE/GROUP/id`. In a folder
 //! without subfolders, the files belong to the default group. Hidden files count only if the metadata lists them.
 
-use crate::bundle::{Bundle, CONTENT_BYTES_MAX, Collector, Error, Limits, text_of};
+use crate::bundle::{Bundle, CONTENT_BYTES_MAX, Collector, Error, Limits, own_text_of, text_of};
 use crate::metadata::{self, Metadata, NEW_FILE, OLD_FILE};
 use crate::paths::{decoded, in_folder, plain_in_folder};
 use muster_model::{ErrorKind, GroupName};
@@ -73,7 +73,7 @@ fn read_metadata(folder: &Path, limits: Limits, encoding: Option<Encoding>) -> R
     let text = |name: &str| {
         let file = Some(folder.join(name)).filter(|file| file.is_file())?;
         let bytes = fs::read(&file).map_err(unreadable(&file));
-        Some(bytes.and_then(|bytes| text_of(&bytes, encoding).map_err(|error| Error::Metadata(error.text))))
+        Some(bytes.and_then(|bytes| own_text_of(&bytes, encoding).map_err(|error| Error::Metadata(error.text))))
     };
     match (text(NEW_FILE), text(OLD_FILE)) {
         (Some(text), _) => Metadata::parse_of_folder(&text?, limits),
@@ -262,14 +262,16 @@ mod tests {
     }
 
     #[test]
-    fn the_named_encoding_is_that_of_the_files_that_are_not_utf8() {
-        let folder = folder_with(&["G/a", "G/b"]);
-        fs::write(folder.path().join("G/a"), "\u{914d}\u{7f6e}").unwrap();
-        fs::write(folder.path().join("G/b"), b"\xc5\xe4\xd6\xc3").unwrap();
+    fn the_named_encoding_is_that_of_the_files_that_are_not_utf8_and_an_ambiguous_file_is_not_read() {
+        let folder = folder_with(&["G/a", "G/b", "G/c"]);
+        fs::write(folder.path().join("G/a"), "\u{914d}").unwrap();
+        fs::write(folder.path().join("G/b"), b"\xc5\xe4").unwrap();
+        fs::write(folder.path().join("G/c"), b"\xc4\xbf\xc2\xbc").unwrap();
         let read = |label: &str| read_folder(folder.path(), Limits::LOCAL, label.parse().ok()).unwrap();
-        assert_eq!((read("").items.len(), read("").unreadable()), (1, 1));
+        assert_eq!((read("").unreadable(), &*read("").skipped[0].name), (1, "G/b"));
+        assert_eq!((read("gbk").unreadable(), &*read("gbk").skipped[0].name), (1, "G/c"));
         let contents = Vec::from_iter(read("gbk").items.into_iter().map(|it| it.draft.content));
-        assert_eq!(contents, ["\u{914d}\u{7f6e}"; 2]);
+        assert_eq!(contents, ["\u{914d}"; 2]);
     }
 
     #[test]

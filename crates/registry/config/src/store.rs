@@ -43,6 +43,8 @@ pub(crate) fn reading(context: &Context) -> Cow<'_, Context> {
 pub struct Store {
     inner: Arc<Inner>,
     options: Option<Arc<WriteOptions>>,
+    /// The note of a write without options.
+    message: Option<Arc<str>>,
     origin: Origin,
     /// Only in [`WriteMode::Propose`].
     pending: Option<Arc<Mutex<PendingProposal>>>,
@@ -99,6 +101,7 @@ impl Store {
         let store = Self {
             inner: Arc::new(inner),
             options: None,
+            message: None,
             origin: Origin::Caller,
             pending: None,
         };
@@ -129,6 +132,7 @@ impl Store {
             inner: Arc::clone(&self.inner),
             pending: (options.mode == WriteMode::Propose).then(Arc::default),
             options: Some(Arc::new(options.checked()?)),
+            message: None,
             origin: Origin::Caller,
         })
     }
@@ -141,11 +145,11 @@ impl Store {
         let Some(message) = message else {
             return Ok(Cow::Borrowed(self));
         };
-        let options = WriteOptions {
-            note: message.replace("\r\n", " ").replace(['\r', '\n', '\t'], " "),
-            ..WriteOptions::default()
-        };
-        self.with_options(options).map(Cow::Owned)
+        let note = crate::options::checked_note(&message.replace("\r\n", " ").replace(['\r', '\n', '\t'], " "))?;
+        Ok(Cow::Owned(Self {
+            message: Some(note.into()),
+            ..self.clone()
+        }))
     }
 
     /// Returns a handle that writes only the configurations whose home is `site`.
@@ -192,7 +196,8 @@ impl Store {
     }
 
     pub(crate) fn note(&self) -> &str {
-        self.options().map_or("", |options| &options.note)
+        let of_options = self.options().map(|options| &*options.note);
+        of_options.or(self.message.as_deref()).unwrap_or_default()
     }
 
     pub(crate) fn pending(&self) -> Option<&Mutex<PendingProposal>> {

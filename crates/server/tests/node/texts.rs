@@ -41,6 +41,7 @@ fn a_form_that_is_not_utf8_is_refused_and_changes_nothing() {
     let node = Process::start(&[]);
     for (path, form) in [
         ("/nacos/v1/cs/configs", "dataId=a&group=G&content=%C5%E4%D6%C3"),
+        ("/nacos/v1/cs/configs", "dataId=a&group=G&content=%C4%BF%C2%BC"),
         (
             "/nacos/v3/admin/cs/config",
             "dataId=a&groupName=G&content=a&desc=%C5%E4",
@@ -52,7 +53,7 @@ fn a_form_that_is_not_utf8_is_refused_and_changes_nothing() {
     ] {
         let answer = node.send("POST", path, FORM, form);
         assert!(
-            answer.contains(" 400 ") && answer.contains("is not valid UTF-8"),
+            answer.contains(" 400 ") && answer.split_once("\r\n\r\n").unwrap().1.contains(" UTF-8"),
             "{answer}"
         );
     }
@@ -84,7 +85,7 @@ fn a_number_in_metadata_keeps_its_spelling_and_a_put_removes_what_it_leaves_out(
 fn the_change_message_of_nacos_is_the_note_of_the_version() {
     let node = Process::start(&[]);
     let publish = |message: &str| {
-        let form = format!("dataId=a&groupName=DEFAULT_GROUP&content=1&changeMessage={message}");
+        let form = format!("dataId=a&groupName=DEFAULT_GROUP&type=json&content=broken&changeMessage={message}");
         node.send("POST", "/nacos/v3/admin/cs/config", FORM, &form)
     };
     assert_has(&publish(&"x".repeat(513)), " 400 ");

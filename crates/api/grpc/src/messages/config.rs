@@ -94,7 +94,9 @@ impl From<Error> for Failure {
             Error::Denied(error) => Failure::Naming(error.into()),
             Error::Consensus(error) => Failure::Naming(error.into()),
             Error::Internal(text) => Failure::Naming(muster_naming::Error::Internal(text)),
-            Error::Changed | Error::NotMerged(_) => Failure::Typed(CONFLICT, error.to_string()),
+            // Node's client 3.0 looks for these words of Nacos, and throws without them.
+            Error::Changed => Failure::Typed(CONFLICT, format!("Cas publish fail: {error}")),
+            Error::NotMerged(_) => Failure::Typed(CONFLICT, error.to_string()),
             Error::NotFound(text) => Failure::Typed(NOT_FOUND, text),
             Error::Invalid(_) | Error::TooManyGrays { .. } => Failure::Typed(BAD_REQUEST, error.to_string()),
             // Java's client would repeat the request after an `ErrorResponse`, and log in again after 403.

@@ -55,10 +55,10 @@ pub(super) fn batch(call: &Call<'_>) -> HandlerResult {
 fn refuse_shared_addresses(instances: &[Instance]) -> Result<(), Refusal> {
     let mut seen = HashMap::with_capacity(instances.len());
     for instance in instances {
-        if seen
-            .insert(&instance.key, instance)
-            .is_some_and(|other| other != instance)
-        {
+        // Dubbo registers each protocol of one port. After a refusal, its client would repeat the batch for good, and register nothing.
+        let is_of_dubbo = instance.metadata.get("dubbo").is_some();
+        let conflicts = |other: &Instance| other.cluster != instance.cluster || (other != instance && !is_of_dubbo);
+        if seen.insert(&instance.key, instance).is_some_and(conflicts) {
             let address = &instance.key;
             return Err(Refusal::Text(format!(
                 "the batch has two different instances at {address}; a service has one for each address, also across its clusters"

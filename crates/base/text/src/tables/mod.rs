@@ -40,10 +40,14 @@ pub fn read_with(
         Err(cause @ Cause::UnknownEncoding { .. }) => {
             let text = String::from_utf8_lossy(bytes);
             let text = text.trim_start_matches('\u{feff}');
+            if !sql::has_insert(text) {
+                return Err(cause);
+            }
+            let mut rows = dump(text)?;
             // In GBK and Big5, the second byte of a character can be that of a backslash, and then breaks its statement.
-            let is_whole = |rows: &Rows| rows.problems.is_empty();
-            let rows = sql::has_insert(text).then(|| dump(text)).transpose()?;
-            let mut rows = rows.filter(is_whole).ok_or(cause)?;
+            if let Some(first) = rows.problems.first_mut() {
+                first.message = format!("{}; this may be because {cause}", first.message);
+            }
             rows.rows.iter_mut().for_each(Row::refuse_replaced_bytes);
             return Ok(rows);
         }

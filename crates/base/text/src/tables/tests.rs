@@ -178,7 +178,7 @@ fn a_backslash_inside_a_character_of_gbk_is_no_escape() {
         dialect: Some(Dialect::MySql),
         ..Options::default()
     };
-    let refusal = read_with(&bytes, &TABLES, unnamed, None).unwrap_err();
+    let refusal = read_with(&bytes, &TABLES, unnamed, None).unwrap().problems.remove(0);
     assert!(refusal.to_string().contains("--encoding"), "{refusal}");
 }
 

@@ -319,6 +319,11 @@ impl Library {
             _ if begins("Nacos-Rust-Client") => &RUST,
             _ if begins("Nacos-CSharp-Client") => &C_SHARP,
             _ if begins("Nacos-Hyperf-Client") => &HYPERF,
+            // From 3.0 on. Earlier versions call themselves Java's.
+            _ if begins("Nacos-Node-Client") => &Self {
+                answers_probes: true,
+                ..NACOS
+            },
             _ if begins("Nacos-SDK-Java") => &Self {
                 may_cache_lists: true,
                 ..NACOS

@@ -100,11 +100,15 @@ impl Store {
             }
             all.extend_from_slice(of_key);
         }
-        for change in all.iter_mut().filter(|_| !self.note().is_empty()) {
+        self.annotate(&mut all);
+        Ok(all)
+    }
+
+    fn annotate(&self, changes: &mut [Change<'_>]) {
+        for change in changes.iter_mut().filter(|_| !self.note().is_empty()) {
             self.note()
                 .clone_into(&mut change.stored.annotation.get_or_insert_default().note);
         }
-        Ok(all)
     }
 
     /// Writes changes in one command, and returns whether anything has changed. The caller has checked the permissions.
@@ -118,6 +122,8 @@ impl Store {
             self.persistent().read_barrier(context.deadline).await?;
             changes = self.with_options_applied(context, changes)?;
             self.check_consents(&long_work(|| self.cautions_of(&changes)))?;
+        } else {
+            self.annotate(&mut changes);
         }
         self.write_accepted(context, author, changes).await
     }

@@ -93,6 +93,19 @@ async fn a_batch_with_one_address_in_two_clusters_is_refused_and_changes_nothing
 }
 
 #[tokio::test]
+async fn only_dubbo_may_send_one_address_with_two_sets_of_metadata() {
+    let rig = Rig::start();
+    let (one, _asked) = rig.connect(1);
+    for (label, listed) in [("other", 0), ("dubbo", 1)] {
+        let instance = |protocol| json!({"ip":"1.1.1.1","port":80,"metadata":{label:"2.0.2","protocol":protocol}});
+        let batch =
+            json!({"serviceName":"s","type":"batchRegisterInstance","instances":[instance("tri"), instance("dubbo")]});
+        rig.ask(&one, "BatchInstanceRequest", &batch.to_string()).await;
+        assert_eq!(rig.listed("s").len(), listed, "{label}");
+    }
+}
+
+#[tokio::test]
 async fn persistent_instances_belong_to_no_connection() {
     let rig = Rig::start();
     let (one, _asked) = rig.connect(1);
