@@ -237,10 +237,10 @@ mod tests {
         let text = "\u{feff}old\u{4e0a}\r\nnew\r\n";
         let little: Vec<_> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big: Vec<_> = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
-        for mut input in [text.as_bytes(), &little, &big] {
-            for expected in ["old\u{4e0a}", "new"] {
-                assert_eq!(secret(&next_line(&mut input).unwrap()).unwrap(), expected);
-            }
+        // Only the first line of UTF-16 has the byte order mark.
+        for (mut input, second) in [(text.as_bytes(), Some("new")), (&little, None), (&big, None)] {
+            let mut next = || secret(&next_line(&mut input).unwrap()).ok();
+            assert_eq!((next().as_deref(), next().as_deref()), (Some("old\u{4e0a}"), second));
         }
     }
 }

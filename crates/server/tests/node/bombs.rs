@@ -53,7 +53,7 @@ fn a_command_refuses_an_endless_or_inflated_file_under_a_cap_on_memory() {
 #[test]
 fn a_node_counts_bodies_while_it_unpacks_them() {
     let settings = [
-        r#"eureka.servers=["http://127.0.0.1:1/eureka/"]"#,
+        r#"eureka.peers=["http://127.0.0.1:1/eureka/"]"#,
         "collector.enabled=true",
     ];
     let node = Process::start(&settings.map(|setting| format!("--set={setting}")));

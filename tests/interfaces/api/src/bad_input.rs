@@ -82,7 +82,7 @@ async fn bad_registrations_change_nothing() {
                 method,
                 "/v1/ns/instance?serviceName=%ff%fe&ip=1.1.1.1&port=80",
                 400,
-                NAME,
+                "the parameter 'serviceName' is not valid UTF-8",
             ),
             (
                 method,
@@ -106,7 +106,12 @@ async fn bad_registrations_change_nothing() {
             (method, "/v1/ns/instance?serviceName=s&ip=1.1.1.1&port=-1", 400, PORT),
             (method, "/v1/ns/instance?serviceName=s&ip=a%20b&port=80", 400, IP),
             (method, "/v1/ns/instance?serviceName=s&ip=a%23b&port=80", 400, IP),
-            (method, "/v1/ns/instance?serviceName=s&ip=%ff&port=80", 400, IP),
+            (
+                method,
+                "/v1/ns/instance?serviceName=s&ip=%ff&port=80",
+                400,
+                "the parameter 'ip' is not valid UTF-8",
+            ),
             (
                 method,
                 "/v1/ns/instance?serviceName=s&ip=1.1.1.1&port=80&namespaceId=../etc",

@@ -111,7 +111,7 @@ texts! {
     file_is "A zip export of Nacos or muster, or an SQL dump of Nacos's database." "Nacos 或 muster 导出的 zip 文件，或 Nacos 数据库的 SQL 脚本。"
     dialect "Database of an SQL dump" "SQL 脚本的数据库"
     encoding "Encoding" "编码"
-    encoding_is "Only for files that are not UTF-8, for example GBK." "仅用于非 UTF-8 的文件，例如 GBK。"
+    encoding_is "For example GBK. Leave it empty for UTF-8." "例如 GBK。UTF-8 文件请留空。"
     dialect_of_file "as the file shows" "按文件判断"
     exceed_history "Go on anyway" "仍然继续"
     file_again "Without JavaScript, choose the file again." "未启用 JavaScript 时，请重新选择文件。"

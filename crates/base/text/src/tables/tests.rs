@@ -154,7 +154,7 @@ fn a_value_that_cannot_be_read_fails_only_when_it_is_asked_for() {
     assert_eq!((row.optional("d"), row.flag("enabled")), (Ok(None), Ok(None)));
     assert_eq!(
         row.text("b").unwrap_err().to_string(),
-        "line 1: users.b is not valid UTF-8"
+        "line 1: users.b is not valid UTF-8; if the file has another encoding, such as GBK, name it (option --encoding)"
     );
     assert!(row.optional("a").is_err() && row.optional("c").is_err());
     assert!(row.flag("d").is_err() && row.flag("e").is_err());

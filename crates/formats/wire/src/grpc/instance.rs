@@ -31,6 +31,7 @@ pub(super) struct InstanceJson<'a> {
     weight: Scalar<'a>,
     healthy: Scalar<'a>,
     enabled: Scalar<'a>,
+    pub(super) ephemeral: Scalar<'a>,
     cluster_name: Scalar<'a>,
     metadata: Pairs,
 }

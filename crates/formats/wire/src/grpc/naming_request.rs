@@ -172,6 +172,9 @@ impl BatchInstanceRequest {
             return Err(unsupported(json.r#type.text().as_deref()));
         }
         let instances = json.instances.0.ok_or(Refusal::Required("instances"))?;
+        if instances.iter().any(|one| one.ephemeral.flag() == Ok(Some(false))) {
+            return Err(Refusal::Text("a batch takes only ephemeral instances".to_owned()).into());
+        }
         let instances = instances.into_iter().map(|one| one.instance(Kind::Ephemeral));
         Ok(Self {
             service,

@@ -163,7 +163,7 @@ mod tests {
             ("serviceName=s&ip=1.1.1.1&port=65536", port),
             ("serviceName=s&ip=1.1.1.1&port=-1", port),
             ("serviceName=s&ip=a%20b&port=80", ip),
-            ("serviceName=s&ip=%ff&port=80", ip),
+            ("serviceName=s&ip=%ef%bf%bd&port=80", ip),
             ("serviceName=s&ip=1.1.1.1&port=80&weight=x", "For input string: \"x\""),
             ("serviceName=s&ip=1.1.1.1&port=80&weight=NaN", weight),
             ("serviceName=s&ip=1.1.1.1&port=80&weight=-1", weight),

@@ -83,7 +83,7 @@ mod tests {
             ),
             ("serviceName=a@@b@@c", illegal),
             ("serviceName=a%09b", illegal),
-            ("serviceName=%ff", illegal),
+            ("serviceName=%ef%bf%bd", illegal),
             ("serviceName=a%00b", illegal),
             (
                 "serviceName=svc&groupName=a*b",

@@ -202,6 +202,10 @@ impl Gray {
     /// # Errors
     /// [`Error::Invalid`].
     pub fn beta(addresses: &str) -> Result<Self, Error> {
+        if !addresses.is_ascii() {
+            let why = "the addresses of a beta release, and the commas between them, must be ASCII";
+            return Err(Error::Invalid(ErrorKind::Invalid.with(why)));
+        }
         Ok(Self {
             name: BETA.to_owned(),
             priority: i32::MAX,

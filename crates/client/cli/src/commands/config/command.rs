@@ -379,7 +379,7 @@ pub struct DumpArgs {
     /// The database that has written an SQL dump. Needed only if the dump does not show what its backslashes mean
     #[arg(long, value_parser = Dialect::NAMES)]
     dialect: Option<String>,
-    /// The encoding of the files that are not UTF-8 and have no byte order mark, such as gbk
+    /// The encoding of a dump or a table, or of the files in a folder or a zip that are not UTF-8, such as gbk
     #[arg(long)]
     encoding: Option<Encoding>,
 }

@@ -167,7 +167,7 @@ fn invalid_registrations_are_refused_with_the_messages_of_nacos() {
 fn a_batch_with_an_invalid_instance_is_refused_completely() {
     let decode = |body: Value| BatchInstanceRequest::decode(body.to_string().as_bytes());
     let batch = decode(json!({"serviceName":"s","type":"batchRegisterInstance",
-        "instances":[{"ip":"1.1.1.1","port":80},{"ip":"1.1.1.2","port":80,"ephemeral":false}]}))
+        "instances":[{"ip":"1.1.1.1","port":80},{"ip":"1.1.1.2","port":80,"ephemeral":true}]}))
     .unwrap();
     assert_eq!(batch.instances.len(), 2);
     assert!(batch.instances.iter().all(|instance| instance.kind == Kind::Ephemeral));
@@ -176,6 +176,7 @@ fn a_batch_with_an_invalid_instance_is_refused_completely() {
     for body in [
         json!({"serviceName":"s","type":"batchRegisterInstance","instances":null}),
         json!({"serviceName":"s","type":"batchRegisterInstance"}),
+        json!({"serviceName":"s","type":"batchRegisterInstance","instances":[{"ip":"1.1.1.1","ephemeral":false}]}),
         json!({"serviceName":"s","type":"batchRegisterInstance","instances":[{"ip":"1.1.1.1"},{}]}),
     ] {
         assert!(matches!(decode(body.clone()), Err(RequestError::Refused(_))), "{body}");
