@@ -31,6 +31,7 @@ const ACCEPTED: &[&str] = &[
 const REFUSED: &[&str] = &[
     "a: 1\n\t\nb: 2",
     "a:\t1",
+    "a: [b,\t c]",
     "a: 'b'\t",
     "\t# note",
     "password: !Q2w#E4r",

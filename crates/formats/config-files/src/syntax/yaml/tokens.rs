@@ -94,8 +94,12 @@ impl<'a> Tokens<'a> {
     fn scan(&mut self) -> Checked {
         let in_brackets = self.brackets > 0;
         loop {
-            // Since Spring Boot 4.2, a tab between brackets is a space.
-            self.reader.until(|it| it != ' ' && (it != '\t' || !in_brackets));
+            // Since Spring Boot 4.2, tabs may end a gap between brackets.
+            self.reader.until(|it| it != ' ');
+            if in_brackets && self.reader.peek(0) == '\t' {
+                self.reader.until(|it| it != '\t');
+                ensure(self.reader.peek(0) != ' ', self.reader.offset - 1, SyntaxFault::Tab)?;
+            }
             if !self.reader.skip_line_end() {
                 break;
             }
