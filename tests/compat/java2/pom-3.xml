@@ -14,13 +14,20 @@
     <dependency>
       <groupId>com.alibaba.nacos</groupId>
       <artifactId>nacos-client</artifactId>
-      <version>3.3.2</version>
+      <version>3.3.1</version>
+      <exclusions>
+        <!-- The tests do not log with Logback. -->
+        <exclusion>
+          <groupId>com.alibaba.nacos</groupId>
+          <artifactId>nacos-logback-adapter-12</artifactId>
+        </exclusion>
+      </exclusions>
     </dependency>
     <!-- nacos-client carries its own copies of these two, with gRPC renamed inside: a second copy may shadow the first. -->
     <dependency>
       <groupId>com.alibaba.nacos</groupId>
       <artifactId>nacos-maintainer-client</artifactId>
-      <version>3.3.2</version>
+      <version>3.2.1-2026.03.30</version>
       <exclusions>
         <exclusion>
           <groupId>com.alibaba.nacos</groupId>

@@ -144,7 +144,7 @@ const JAVA_2_4: Client = Client {
 
 const JAVA_3: Client = Client {
     name: "java-3",
-    version: "3.3.2",
+    version: "3.3.1",
     steps: V3,
     config: CONFIG_3,
     failover: FAILOVER_3,
