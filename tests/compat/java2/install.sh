@@ -27,4 +27,5 @@ install_java2() {
   java2_compile 2.0.4 java2/src/*.java java2/src-2.0.4/*.java
   java2_compile 2.4.3 java2/src/*.java java2/src-batch/*.java java2/src-2.4.3/*.java
   java2_compile 3 java2/src/*.java java2/src-batch/*.java java2/src-3/*.java
+  java2_compile maintainer java2/src/*.java java2/src-batch/*.java java2/src-3/*.java java2/src-maintainer/*.java
 }

@@ -23,25 +23,5 @@
         </exclusion>
       </exclusions>
     </dependency>
-    <!-- nacos-client carries its own copies of these two, with gRPC renamed inside: a second copy may shadow the first. -->
-    <dependency>
-      <groupId>com.alibaba.nacos</groupId>
-      <artifactId>nacos-maintainer-client</artifactId>
-      <version>3.2.1-2026.03.30</version>
-      <exclusions>
-        <exclusion>
-          <groupId>com.alibaba.nacos</groupId>
-          <artifactId>nacos-api</artifactId>
-        </exclusion>
-        <exclusion>
-          <groupId>com.alibaba.nacos</groupId>
-          <artifactId>nacos-common</artifactId>
-        </exclusion>
-        <exclusion>
-          <groupId>com.alibaba.nacos</groupId>
-          <artifactId>nacos-client-basic</artifactId>
-        </exclusion>
-      </exclusions>
-    </dependency>
   </dependencies>
 </project>

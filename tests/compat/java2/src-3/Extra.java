@@ -1,5 +1,12 @@
 import com.alibaba.nacos.api.naming.NamingService;
+import java.io.File;
+import java.lang.reflect.Method;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
@@ -14,7 +21,25 @@ final class Extra {
     static void steps(NamingService publisher, NamingService subscriber, NamingService third) throws Exception {
         Batch.steps(publisher, third);
         Fuzzy.steps(publisher, subscriber);
-        Maintainer.steps();
+        maintainerSteps();
+    }
+
+    /** The maintainer client 3.2 needs classes that nacos-client 3.3 has lost, so it has its own jars and class loader. */
+    private static void maintainerSteps() throws Exception {
+        Path folder = Path.of(Extra.class.getProtectionDomain().getCodeSource().getLocation().toURI()).resolve("../../maintainer");
+        List<URL> urls = new ArrayList<>(List.of(folder.resolve("classes").toUri().toURL()));
+        for (File jar : folder.resolve("lib").toFile().listFiles()) {
+            urls.add(jar.toURI().toURL());
+        }
+        ClassLoader loader = new URLClassLoader(urls.toArray(URL[]::new), ClassLoader.getPlatformClassLoader());
+        Thread.currentThread().setContextClassLoader(loader);
+        try {
+            Method steps = loader.loadClass("Maintainer").getDeclaredMethod("steps");
+            steps.setAccessible(true);
+            steps.invoke(null);
+        } finally {
+            Thread.currentThread().setContextClassLoader(Extra.class.getClassLoader());
+        }
     }
 
     /** Watches by pattern of the clients that may have to move: they go on as subscriptions do. */
