@@ -41,7 +41,11 @@ impl Rights for AccessRights {
         self.0.record(AuditEvent {
             principal: context.caller.principal.clone(),
             source: Some(context.source),
-            action: access.to_string(),
+            action: match resource {
+                // The same permissions cover services and configurations.
+                Resource::Config { .. } | Resource::AnyConfig(_) => access.to_string().replace("naming:", "config:"),
+                _ => access.to_string(),
+            },
             resource: resource.to_string(),
             outcome: match self.0.mode() {
                 Mode::Observe => Outcome::Observed,

@@ -98,6 +98,7 @@ impl States {
             .with_settings(parts.settings),
         );
         let (sites, clock) = (parts.sites.clone(), server.clock.clone());
+        muster_admin::copy_audit(admin.clone(), &parts.tasks);
         let examiner = Examiner::new(
             admin.clone(),
             naming.clone(),

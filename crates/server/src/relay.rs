@@ -2,6 +2,7 @@
 
 use futures_util::future::BoxFuture;
 use muster_admin::Admin;
+use muster_admin_model::audit::Filter;
 use muster_admin_model::envelopes::AccessEvents;
 use muster_admin_model::logins::Logins;
 use muster_console::Members;
@@ -18,8 +19,8 @@ impl Members for Relay {
         Box::pin(self.0.logins(Some(user)))
     }
 
-    fn events(&self, count: usize, outcome: Option<String>) -> BoxFuture<'_, Answers<AccessEvents>> {
-        Box::pin(self.0.events_of_members(count, outcome))
+    fn events(&self, filter: Filter) -> BoxFuture<'_, Answers<AccessEvents>> {
+        Box::pin(self.0.events_of_members(filter))
     }
 
     fn activity(&self) -> BoxFuture<'_, Answers<Activity>> {

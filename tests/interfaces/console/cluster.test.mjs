@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { after, before, test as runTest } from 'node:test'
-import { ADMIN_PASSWORD, fault, HERE, installed, launch, logIn, NODES, PROXY, tabOf } from './deployment.mjs'
+import { ADMIN_PASSWORD, fault, HERE, installed, launch, logIn, NODES, press, PROXY, tabOf } from './deployment.mjs'
 import { LONG, until } from './rig.mjs'
 
 const { MUSTER, SCREENSHOTS } = process.env
@@ -27,7 +27,6 @@ const test = (name, run) => runTest(name, { timeout: 5 * LONG }, run)
 const muster = (...words) => execFileSync(MUSTER, words, { encoding: 'utf8' })
 const row = (tab, text) => tab.locator('tbody tr', { hasText: text })
 const follow = (tab, name) => tab.getByRole('main').getByRole('link', { name, exact: true }).click()
-const press = (tab, name) => tab.getByRole('button', { name, exact: true }).last().click()
 
 let browser, admin
 async function call(method, path, fields, { server = PROXY, token = admin } = {}) {

@@ -494,6 +494,17 @@ test('a trace is found by its error, and the map shows the call that has failed'
   await row(tab, 'failed: 1').waitFor()
 })
 
+test('a list of traces that is cut says so, and leads to the slowest call', async t => {
+  const span = (id, age, duration) => ({ traceId: id.toString(16), id: '1', name: `took-${duration}`, timestamp: (Date.now() - age) * 1000, duration, localEndpoint: { serviceName: 'crowd' } })
+  const spans = [span(999, 60_000, 900_000), ...Array.from({ length: 100 }, (_, number) => span(1000 + number, 1000, 2000))]
+  assert.equal((await fetch(`http://127.0.0.1:${port}/api/v2/spans`, { method: 'POST', body: JSON.stringify(spans) })).status, 202)
+  const tab = await open(t, 'traces?service=crowd')
+  await tab.getByText('Only the newest 100 traces are shown.').waitFor()
+  assert.equal(await row(tab, 'took-900000').count(), 0)
+  await tab.getByRole('link', { name: 'Show slower ones' }).click()
+  await row(tab, 'took-900000').waitFor()
+})
+
 test('the statistics of the demo lead to the traces of one operation', async t => {
   const tab = await open(t, 'statistics')
   await until('the demo has traces', async () => await tab.reload() && await row(tab, 'payments').count() === 1)

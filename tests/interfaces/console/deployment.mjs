@@ -16,7 +16,21 @@ export const ADMIN_PASSWORD = readFileSync(`${HOME}/written/admin-password`, 'ut
 
 export const launch = () => installed('playwright-core').chromium.launch({ executablePath: CHROMIUM, args: ['--no-proxy-server'], timeout: LONG })
 
-// `kill/ID` or `restore`.
+// Presses a button with a double click, as some people always do. That must send one form at most.
+export async function press(tab, name) {
+  const button = tab.getByRole('button', { name, exact: true }).last(), sent = []
+  await button.waitFor()
+  await tab.waitForLoadState()
+  // Without the script, the server alone refuses a repetition.
+  if (await tab.evaluate('typeof morph') !== 'function') return button.click()
+  const count = request => request.method() === 'POST' && request.headers()['muster-console'] && sent.push(request.url())
+  tab.on('request', count)
+  await button.dblclick({ delay: 40 })
+  tab.off('request', count)
+  assert.ok(sent.filter(url => !url.includes('syntax')).length <= 1, `${name}: ${sent}`)
+}
+
+// `kill/ID`, `pause/ID` or `restore`.
 export const fault = async order => assert.equal((await fetch(`${FAULTS}/${order}`, { method: 'POST' })).status, 204)
 
 export async function logIn(username, password, server = PROXY) {

@@ -16,13 +16,15 @@ from reference import Reference, reference
 
 
 def serve_faults(deployment: Reference) -> str:
-    """Answers `POST /kill/ID` and `POST /restore` when that is done. Returns the address."""
+    """Answers `POST /kill/ID`, `POST /pause/ID` and `POST /restore` when that is done. Returns the address."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             match self.path.split("/")[1:]:
                 case ["kill", member]:
                     deployment.nodes[int(member) - 1].kill()
+                case ["pause", member]:
+                    deployment.nodes[int(member) - 1].pause()
                 case ["restore"]:
                     deployment.restore()
                 case _:

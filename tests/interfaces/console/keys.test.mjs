@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import assert from 'node:assert/strict'
-import { ADMIN_PASSWORD, installed, launch, logIn, PROXY, tabOf } from './deployment.mjs'
+import { ADMIN_PASSWORD, installed, launch, logIn, press, PROXY, tabOf } from './deployment.mjs'
 
 const { SCREENSHOTS } = process.env
 const AXE = readFileSync(installed.resolve('axe-core/axe.min.js'), 'utf8')
@@ -38,7 +38,6 @@ async function open(t, path, options = {}) {
   await tab.goto(`${PROXY}/ui/${path}`)
   return tab
 }
-const press = (tab, name) => tab.getByRole('button', { name, exact: true }).click()
 const tickNewKeys = tab => tab.locator('#all-New').check()
 const choose = (tab, name, buffer) => tab.locator('[type=file]').setInputFiles({ name, mimeType: 'application/octet-stream', buffer })
 const exported = async () => Buffer.from(await (await fetch(`${PROXY}/ui/export-configs?ns=test`, { headers: { cookie: `muster_session=${token}` } })).arrayBuffer())

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { ADMIN_PASSWORD, fault, HERE, installed, launch, logIn, PROXY } from './deployment.mjs'
+import { ADMIN_PASSWORD, fault, HERE, installed, launch, logIn, press, PROXY } from './deployment.mjs'
 import { LONG, until } from './rig.mjs'
 
 const { LOCALE, NODE_DOWN, SCREENSHOTS } = process.env
@@ -14,7 +14,6 @@ const AXE = readFileSync(installed.resolve('axe-core/axe.min.js'), 'utf8')
 const PASSWORD = 'test-password', WINDOW = { width: 1280, height: 800 }
 
 const yaml = (pool, timeout = 3) => `db:\n  pool: ${pool}\n  password: hush-hush\nhttp:\n  timeout: ${timeout}\n`
-const press = (tab, name) => tab.getByRole('button', { name, exact: true }).last().click()
 const follow = (tab, name) => tab.locator('main').getByRole('link', { name }).first().click()
 const sees = (tab, text) => tab.getByText(text).filter({ visible: true }).first().waitFor()
 

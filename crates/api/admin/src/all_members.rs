@@ -1,8 +1,9 @@
 //! Collects what each member knows alone, so that the console shows the same at every node. The caller has checked the permission.
 
-use crate::access::{Filter, own_events};
+use crate::access::own_events;
 use crate::relay::{Query, ask_others, own_edit};
 use crate::state::Admin;
+use muster_admin_model::audit::Filter;
 use muster_admin_model::envelopes::AccessEvents;
 use muster_model::ServiceKey;
 use muster_operations::activity::Activity;
@@ -12,9 +13,8 @@ use muster_operations::verdicts::{LatestVerdict, Outline, SentVerdict};
 use serde::de::DeserializeOwned;
 
 impl Admin {
-    /// The newest `count` events of access control at each member.
-    pub async fn events_of_members(&self, count: usize, outcome: Option<String>) -> Answers<AccessEvents> {
-        let filter = Filter { count, outcome };
+    /// The events of the audit at each member.
+    pub async fn events_of_members(&self, filter: Filter) -> Answers<AccessEvents> {
         let own = own_events(self, &filter);
         self.with_others(own, &Query::Events(filter)).await
     }

@@ -4,6 +4,7 @@
 
 mod access;
 mod all_members;
+mod audit_copies;
 mod changes;
 mod cluster;
 mod configs;
@@ -28,6 +29,7 @@ mod snapshot;
 mod state;
 mod subscribers;
 
+pub use audit_copies::copy_audit;
 pub use endpoints::apis;
 pub use relay::serve_members;
 pub use services::disabled_since_ms;

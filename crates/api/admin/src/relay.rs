@@ -3,7 +3,7 @@
 //! The node that gets the request checks the permission, and asks the member over the connection between members. The caller names an
 //! id and no address, so only members are reached, and its token stays on this node.
 
-use crate::access::{Filter, own_events};
+use crate::access::own_events;
 use crate::cluster::status_of;
 use crate::details::{has_first_password, own_details};
 use crate::node::metrics_text;
@@ -14,6 +14,7 @@ use bytes::Bytes;
 use futures_util::future::join_all;
 use hyper::StatusCode;
 use muster_admin_model::answers::{LdapServer, LdapServers, MemberReport};
+use muster_admin_model::audit::Filter;
 use muster_admin_model::details::SecretComparison;
 use muster_admin_model::envelopes::AccessEvents;
 use muster_admin_model::pods::PodsStatus;
@@ -100,6 +101,8 @@ pub(crate) enum Query {
     Report,
     QuickReport,
     Events(Filter),
+    /// Changes in the audit of the asking member. Taking them twice does no harm.
+    AuditCopies(muster_auth::AuditBatch),
     Ldap,
     /// Without the servers that have lately refused the password.
     LdapNotPaused,
@@ -222,7 +225,7 @@ pub(crate) async fn ask_others<T: DeserializeOwned>(admin: &Admin, query: &Query
         .collect()
 }
 
-async fn ask_member<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: &Query) -> Result<T, String> {
+pub(crate) async fn ask_member<T: DeserializeOwned>(admin: &Admin, id: MemberId, query: &Query) -> Result<T, String> {
     let (transport, rpc) = (&*admin.operations.parts.transport, json_rpc(Route::Relay));
     let answer = rpc.call(transport, id, query, QUICK_WAIT).await;
     let body = answer.map_err(|error| error.to_string())?;
@@ -254,6 +257,10 @@ async fn repeated_if_broken<F: Future<Output = Result<Bytes, RpcError>>>(
 async fn respond(admin: &Admin, query: Query) -> Result<Bytes, String> {
     match query {
         Query::Activity => to_json(&Activity::of_this_node(&admin.operations)),
+        Query::AuditCopies(batch) => {
+            let local = admin.naming.membership().view().local;
+            to_json(&admin.auth.audit_replica().take(local.0, batch))
+        }
         Query::Events(filter) => to_json(&own_events(admin, &filter)),
         Query::LatestEdit {
             by,

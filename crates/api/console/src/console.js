@@ -90,9 +90,9 @@ function exchange({ answer, page }, isUnasked) {
 
 let busy // The request under way. A newer one ends it if it only reads.
 // Returns null if no answer came, and undefined if a newer request ended this one.
-async function load(url, body, headers = {}) {
+async function load(url, body, headers = {}, patience = 20_000) {
   busy?.abort()
-  const own = busy = new AbortController(), signal = AbortSignal.any([own.signal, AbortSignal.timeout(20_000)])
+  const own = busy = new AbortController(), signal = AbortSignal.any([own.signal, AbortSignal.timeout(patience)])
   try {
     const answer = await fetch(url, body ? { method: 'POST', body, headers: { 'Muster-Console': 1 } } : { signal, headers })
     return { answer, page: localized(new DOMParser().parseFromString(await answer.text(), 'text/html')) }
@@ -105,13 +105,18 @@ async function load(url, body, headers = {}) {
 const here = url => new URL(url, location).pathname === location.pathname
 // Whether the node, or a proxy in front of it, cannot answer now. What the page shows then stays.
 const isBusy = answer => answer.status === 429 || answer.status > 499
+let isSending // A form is on its way, or the page after it. No other is sent meanwhile.
+function leave(url) {
+  setTimeout(() => { isSending = true; setTimeout(() => { isSending = false }, 3000) }) // The visitor can cancel, and a download leaves nothing.
+  location.assign(url)
+}
 // Returns true if this page shows something else now.
 async function show(url, body, keep, form) {
   const found = await load(url, body)
   if (found === null) say(body ? text.unknown : text.noAnswer, !body)
   if (!found) return
   const { answer, page } = found, [ask, main, list] = ['ask', 'main', 'list'].map(id => page.getElementById(id))
-  if (form && answer.redirected) { form.dataset.sent = ''; return location.assign(answer.url) }
+  if (form && answer.redirected) { form.dataset.sent = ''; return leave(answer.url) }
   if (form && page.getElementById('review')) { // The text, the cursor and the chosen file stay.
     morph(form, page.getElementById(idOf(form)))
     const refused = form.querySelector('.refused [data-ticks]') ?? form.querySelector('.refused .pick')
@@ -128,7 +133,7 @@ async function show(url, body, keep, form) {
     return say((main.querySelector('[role=alert]') ?? main.querySelector('h1')).textContent)
   }
   if (body && !main && !answer.ok) return say(page.getElementById('sign-in') ? text.signedOut : text.unknown) // What was typed stays.
-  if (!main || !$('dialog') || !here(answer.url)) return location.assign(answer.url) // Signed out, or another page.
+  if (!main || !$('dialog') || !here(answer.url)) return leave(answer.url) // Signed out, or another page.
   $('dialog').close()
   if (body) { // The answer to a form knows neither the search nor the number of the page.
     if (await show(location.href)) say(text.done)
@@ -152,6 +157,8 @@ function question(ask, sent) {
 }
 
 addEventListener('click', e => {
+  // The second click of a double click would hit what the first one has put in its place, such as Confirm after Preview.
+  if (e.detail > 1 && e.target.closest('form button:not([type=button]), a[data-dialog], a[data-close]')) return e.preventDefault()
   if (!passes) say('')
   const a = e.target.closest('a[href]:not(svg a)'), copied = $(e.target.dataset.copy)
   if (copied) { getSelection().selectAllChildren(copied); document.execCommand('copy') } // The newer API needs HTTPS.
@@ -173,7 +180,13 @@ addEventListener('click', e => {
   }
 })
 let isLeaving // The browser sends a form, such as to sign out. A reload would cancel that.
-addEventListener('pageshow', () => { isLeaving = false })
+addEventListener('pageshow', e => {
+  isLeaving = isSending = false
+  // After Back, the browser shows the page as it was. A form stays so: it knows the version that it is based on.
+  if (!e.persisted && performance.getEntriesByType('navigation')[0]?.type !== 'back_forward') return
+  if (isLive()) refresh()
+  else if (!hasForm()) location.reload()
+})
 addEventListener('submit', async e => {
   const form = e.target, button = e.submitter
   isLeaving = 'reload' in form.dataset && form.method === 'post'
@@ -182,8 +195,10 @@ addEventListener('submit', async e => {
   const fields = new FormData(form, button), to = form.getAttribute('action')
   const data = form.enctype === 'multipart/form-data' ? fields : new URLSearchParams(fields)
   if (form.method === 'post') {
+    if (isSending) return
+    isSending = true
     if (button) button.disabled = true
-    await show(to, data, null, 'stay' in form.dataset && form)
+    await show(to, data, null, 'stay' in form.dataset && form).finally(() => { isSending = false })
     if (button) button.disabled = false
     // Another button can be in its place, such as Disable after Enable.
     if (button?.id && document.activeElement === document.body) $(button.id)?.focus()
@@ -221,21 +236,26 @@ function state(word, look) {
   $('live').textContent = word
   $('live').className = 'quiet ' + look
 }
+const isLive = () => 'live' in ($('main')?.dataset ?? {}), hasForm = () => !!document.querySelector('main form[method=post]')
+const sayAge = () => say(text.lost.replace('{}', seen.toLocaleTimeString()), true)
 function follow() {
   clearTimeout(next)
-  const isLive = 'live' in ($('main')?.dataset ?? {})
-  if ($('live')) $('live').hidden = !isLive
-  if (isLive && !paused && !document.hidden) next = setTimeout(refresh, Math.min(Math.max(800, 20 * took), 30_000)) // A slow node is asked less often.
+  if ($('live')) $('live').hidden = !isLive()
+  if (!isLive()) { // It says how old it is.
+    seen = new Date()
+    if (text.lost && !hasForm()) next = setTimeout(sayAge, 60_000)
+  } else if (!paused && !document.hidden) next = setTimeout(refresh, Math.min(Math.max(800, 5 * took), 3000)) // A slow node is asked less often.
 }
 async function refresh() {
   // Like this, open pages share the work of the node: see `asks_again`.
   const headers = { 'Cache-Control': 'max-age=1', ...tag && { 'If-None-Match': tag } }
-  const asked = performance.now(), found = busy ? undefined : await load(location.href, null, headers)
+  // Behind a proxy, the next request goes to another node than the one that hangs.
+  const asked = performance.now(), found = busy ? undefined : await load(location.href, null, headers, 6000)
   took = performance.now() - asked
   const isSame = found?.answer.status === 304
   if (found === null || found && isBusy(found.answer)) {
     state(text.notLive, 'ill')
-    say(text.lost.replace('{}', seen.toLocaleTimeString()), true)
+    sayAge()
   } else if (found && !isSame && !found.page.getElementById('main')) return $('dialog').open || isLeaving ? follow() : location.reload() // Signed out.
   else if (found && !paused) {
     seen = new Date()
@@ -249,7 +269,7 @@ if ($('live')) $('live').onclick = () => {
   paused = !paused
   if (paused) { state(text.paused, 'off'); follow() } else refresh()
 }
-addEventListener('visibilitychange', () => document.hidden || paused || !('live' in $('main').dataset) ? follow() : refresh())
+addEventListener('visibilitychange', () => isLive() && (document.hidden || paused ? follow() : refresh()))
 follow()
 if (document.querySelector('[data-again]')) setTimeout(() => location.reload(), 2000)
 

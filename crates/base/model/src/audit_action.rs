@@ -11,6 +11,8 @@ macro_rules! actions {
         }
 
         impl AuditAction {
+            pub const ALL: &[Self] = &[$(Self::$action),*];
+
             pub fn as_str(self) -> &'static str {
                 match self {
                     $(Self::$action => $name,)*

@@ -8,13 +8,13 @@ use std::fmt;
 pub enum ServiceState {
     /// Somebody subscribes to it, and it has no instance.
     Missing,
-    /// It has instances, and none is both healthy and enabled.
+    /// It has instances, and none gets calls.
     Down,
     /// So few instances are healthy that clients see all as healthy.
     Protected,
     /// Some instances are unhealthy.
     Degraded,
-    /// Some instances are disabled, the others are healthy.
+    /// Some instances are disabled or have the weight 0, and all are healthy.
     Draining,
     Healthy,
     /// It has neither instances nor subscribers.
@@ -37,9 +37,9 @@ impl ServiceState {
         let InstanceCounts {
             total,
             healthy,
-            enabled,
             serving,
             at_sites,
+            ..
         } = instances;
         match () {
             () if total == 0 && subscribers > 0 => ServiceState::Missing,
@@ -47,7 +47,7 @@ impl ServiceState {
             () if serving == 0 => ServiceState::Down,
             () if healthy < total && at_sites == 0 && settings.protects(healthy, total) => ServiceState::Protected,
             () if healthy < total => ServiceState::Degraded,
-            () if enabled < total => ServiceState::Draining,
+            () if serving < total => ServiceState::Draining,
             () => ServiceState::Healthy,
         }
     }
@@ -83,7 +83,7 @@ pub struct InstanceCounts {
     /// Without the copies from a silent site, whose health is unknown.
     pub healthy: usize,
     pub enabled: usize,
-    /// Healthy and enabled.
+    /// Healthy, enabled, and with a weight above 0.
     pub serving: usize,
     /// Copies from other sites.
     pub at_sites: usize,
@@ -100,7 +100,7 @@ impl InstanceCounts {
             counts.total += 1;
             counts.healthy += usize::from(healthy);
             counts.enabled += usize::from(enabled);
-            counts.serving += usize::from(healthy && enabled);
+            counts.serving += usize::from(healthy && entry.is_usable());
         }
         counts
     }

@@ -153,9 +153,8 @@ pub enum Command {
     },
     /// List who has logged in or changed something, and the refused requests, of all members
     Audit {
-        /// The most events of each member
-        #[arg(long, default_value_t = 100)]
-        count: usize,
+        #[command(flatten)]
+        search: crate::commands::access::AuditArgs,
         #[command(flatten)]
         options: Options,
     },

@@ -104,7 +104,7 @@ async fn execute(
         Command::Role { command, .. } => accounts::role(command, &client, output).await,
         Command::Permission { command, .. } => accounts::permission(command, connection, &client, output).await,
         Command::Client { command, .. } => oauth_clients::run(command, &client, output).await,
-        Command::Audit { count, .. } => access::audit(count, connection, &client, output).await,
+        Command::Audit { search, .. } => access::audit(search, connection, &client, output).await,
         Command::Access { command, .. } => access::run(command, connection, &client, output).await,
     }
 }

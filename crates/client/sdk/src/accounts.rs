@@ -5,6 +5,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::servers::{Answer, Call, Repeat};
 use hyper::Method;
+use muster_admin_model::audit::Filter;
 use muster_admin_model::envelopes::AccessEvents;
 use muster_admin_model::logins::Logins;
 use serde::Deserialize;
@@ -35,6 +36,23 @@ struct Wrapped<T> {
 struct Page<T> {
     pages_available: usize,
     page_items: Vec<T>,
+}
+
+fn parameters_of(filter: &Filter) -> Vec<(&'static str, String)> {
+    let all = [
+        ("count", Some(filter.count.to_string())),
+        ("outcome", filter.outcome.clone()),
+        ("user", filter.user.clone()),
+        ("action", filter.action.clone()),
+        ("resource", filter.resource.clone()),
+        ("since", filter.since.map(|ms| ms.to_string())),
+        ("until", filter.until.map(|ms| ms.to_string())),
+        ("before", filter.before.map(String::from)),
+        ("copies", filter.copies.then(|| true.to_string())),
+    ];
+    all.into_iter()
+        .filter_map(|(name, value)| Some((name, value?)))
+        .collect()
 }
 
 impl Client {
@@ -186,25 +204,22 @@ impl Client {
             .await
     }
 
-    /// Returns the newest events of the server that answers, newest first: changes of accounts and refused requests.
-    pub async fn access_events(&self, count: usize, outcome: Option<&str>) -> Result<Vec<AccessEvent>, Error> {
-        let mut parameters = vec![("count", count.to_string())];
-        parameters.extend(outcome.map(|outcome| ("outcome", outcome.to_owned())));
-        Ok(self.get(EVENTS, &parameters).await?.json::<AccessEvents>()?.events)
+    /// Returns the newest events of the server that answers, newest first: changes, logins and refused requests.
+    pub async fn access_events(&self, filter: &Filter) -> Result<Vec<AccessEvent>, Error> {
+        Ok(self
+            .get(EVENTS, &parameters_of(filter))
+            .await?
+            .json::<AccessEvents>()?
+            .events)
     }
 
     /// As [`Client::access_events`], for any member. The server that answers asks that member.
     ///
     /// # Errors
     /// As [`Client::member_report`].
-    pub async fn member_events(
-        &self,
-        member: u64,
-        count: usize,
-        outcome: Option<&str>,
-    ) -> Result<Vec<AccessEvent>, Error> {
-        let mut parameters = vec![("member", member.to_string()), ("count", count.to_string())];
-        parameters.extend(outcome.map(|outcome| ("outcome", outcome.to_owned())));
+    pub async fn member_events(&self, member: u64, filter: &Filter) -> Result<Vec<AccessEvent>, Error> {
+        let mut parameters = parameters_of(filter);
+        parameters.push(("member", member.to_string()));
         Ok(self
             .get(MEMBER_EVENTS, &parameters)
             .await?

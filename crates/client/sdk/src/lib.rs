@@ -139,7 +139,7 @@ pub use discovery::{ConfigWatch, Configs, Drained, Instance, Naming, NamingBuild
 #[doc(hidden)]
 pub use muster_admin_model::sentences;
 pub use muster_admin_model::{
-    answers, approval, configs, details, drains, logins, migration, plans, pods, pushes, refusals, sites,
+    answers, approval, audit, configs, details, drains, logins, migration, plans, pods, pushes, refusals, sites,
 };
 pub use muster_calls as calls;
 pub use muster_calls::{Endpoint, Endpoints, ServiceClient};

@@ -632,6 +632,11 @@ pub struct AccessEvent {
     pub resource: String,
     #[cfg_attr(feature = "schema", schemars(extend("enum" = ["done", "refused", "observed", "failed"])))]
     pub outcome: String,
+    /// The member that has taken the request, and its number for the event.
+    #[serde(default)]
+    pub member: u64,
+    #[serde(default)]
+    pub number: u64,
 }
 
 /// The result of an import.

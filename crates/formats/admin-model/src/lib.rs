@@ -6,6 +6,7 @@
 
 pub mod answers;
 pub mod approval;
+pub mod audit;
 pub mod configs;
 pub mod details;
 pub mod drains;

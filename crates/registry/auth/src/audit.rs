@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::cmp::Reverse;
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::fs::OpenOptions;
 use std::hash::BuildHasher;
 use std::io::{self, Write};
@@ -79,6 +79,15 @@ pub struct AuditEntry {
     pub event: AuditEvent,
     /// The revision of the audit at which this entry has last changed.
     pub(crate) revision: u64,
+    /// Only for the copy of another member's entry.
+    pub origin: Option<AuditOrigin>,
+}
+
+/// The member that has recorded an entry, and the number that it has given it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Deserialize, Serialize)]
+pub struct AuditOrigin {
+    pub member: u64,
+    pub number: u64,
 }
 
 impl AuditEntry {
@@ -90,6 +99,7 @@ impl AuditEntry {
             count: 1,
             event,
             revision: number,
+            origin: None,
         }
     }
 }
@@ -127,15 +137,19 @@ impl Default for FairList {
 impl FairList {
     /// Adds an entry to the queue with this index. Returns the entry that was dropped for it.
     fn push(&mut self, queue: usize, entry: AuditEntry) -> Option<AuditEntry> {
-        let dropped = if self.len == EVENTS_MAX {
-            let longest = self.queues.iter_mut().max_by_key(|queue| queue.len());
-            longest.and_then(VecDeque::pop_front)
-        } else {
-            self.len += 1;
-            None
+        let entries = &mut self.queues[queue];
+        let place = match entry.origin {
+            // Copies arrive in any order, and an old one must not push out a newer one.
+            Some(_) => entries.partition_point(|held| held.first_ms <= entry.first_ms),
+            None => entries.len(),
         };
-        self.queues[queue].push_back(entry);
-        dropped
+        entries.insert(place, entry);
+        if self.len < EVENTS_MAX {
+            self.len += 1;
+            return None;
+        }
+        let longest = self.queues.iter_mut().max_by_key(|queue| queue.len());
+        longest.and_then(VecDeque::pop_front)
     }
 }
 
@@ -148,6 +162,8 @@ struct Entries {
     refusals: FairList,
     /// The number of the entry of each refusal.
     numbers: HashMap<AuditEvent, u64>,
+    /// The origin and the time of each copy. A member whose folder was wiped gives its numbers again.
+    copied: HashSet<(AuditOrigin, u64)>,
     /// For each queue of refusals, the last minute with a line in the file, and the number of lines in it.
     written: HashMap<usize, (u64, usize)>,
     /// Grows with each event. It is the revision of the next change, and the number of the next new entry.
@@ -177,6 +193,7 @@ impl Entries {
     fn put_back(&mut self, list: List, entry: AuditEntry) {
         let queue = self.queue_of(&entry.event);
         self.next = entry.number + 1;
+        self.copied.extend(entry.origin.map(|origin| (origin, entry.first_ms)));
         let list = match (entry.event.outcome, list) {
             (Outcome::Refused | Outcome::Observed, _) => {
                 self.numbers.insert(entry.event.clone(), entry.number);
@@ -188,6 +205,9 @@ impl Entries {
         };
         if let Some(dropped) = list.push(queue, entry) {
             self.numbers.remove(&dropped.event);
+            if let Some(origin) = dropped.origin {
+                self.copied.remove(&(origin, dropped.first_ms));
+            }
         }
     }
 
@@ -244,6 +264,8 @@ impl Entries {
 pub(crate) struct Audit {
     /// Notified after each event.
     pub(crate) changed: Notify,
+    /// Notified after each event that the other members get.
+    pub(crate) has_new_change: Notify,
     entries: Mutex<Entries>,
     lines: Option<mpsc::Sender<String>>,
 }
@@ -299,6 +321,47 @@ impl Audit {
         changed.map(|(list, entry)| (list, entry.clone())).collect()
     }
 
+    /// Returns the first `count` changes whose number is at least `from`. Refusals and logins are no changes.
+    pub(crate) fn changes_from(&self, from: u64, count: usize) -> Vec<(List, AuditEntry)> {
+        let entries = self.entries.lock();
+        if from >= entries.next {
+            return Vec::new();
+        }
+        let lists = [(List::Changes, &entries.changes), (List::Writes, &entries.writes)];
+        let all = lists
+            .iter()
+            .flat_map(|(list, held)| held.queues.iter().flatten().map(|entry| (*list, entry)));
+        let mut found: Vec<_> = all.filter(|(_, entry)| entry.number >= from).collect();
+        found.sort_unstable_by_key(|(_, entry)| entry.number);
+        found
+            .into_iter()
+            .take(count)
+            .map(|(list, entry)| (list, entry.clone()))
+            .collect()
+    }
+
+    /// Adds the entries of other members that it lacks.
+    pub(crate) fn add_copies(&self, copies: impl IntoIterator<Item = (List, AuditEntry)>) {
+        let mut entries = self.entries.lock();
+        for (list, copy) in copies {
+            if copy
+                .origin
+                .is_some_and(|origin| !entries.copied.contains(&(origin, copy.first_ms)))
+            {
+                let (number, revision) = (entries.next, entries.next);
+                entries.put_back(
+                    list,
+                    AuditEntry {
+                        number,
+                        revision,
+                        ..copy
+                    },
+                );
+                self.changed.notify_one();
+            }
+        }
+    }
+
     /// `list` does not matter for a refusal.
     pub(crate) fn record(&self, list: List, mut event: AuditEvent, now_ms: u64) {
         for text in [&mut event.action, &mut event.resource] {
@@ -311,6 +374,9 @@ impl Audit {
         }
         let mut entries = self.entries.lock();
         self.changed.notify_one();
+        if !matches!(list, List::Sessions) && matches!(event.outcome, Outcome::Done | Outcome::Failed) {
+            self.has_new_change.notify_one();
+        }
         let Some(entry) = entries.add(event, list, now_ms) else {
             return;
         };
@@ -327,7 +393,12 @@ impl Audit {
         let entries = self.entries.lock();
         let all = entries.all().map(|(_, entry)| entry);
         let mut found: Vec<&AuditEntry> = all.filter(|entry| wanted(entry)).collect();
-        let newest_first = |entry: &&AuditEntry| Reverse((entry.last_ms, entry.number));
+        let newest_first = |entry: &&AuditEntry| {
+            Reverse((
+                entry.last_ms,
+                entry.origin.map_or((0, entry.number), |it| (it.member, it.number)),
+            ))
+        };
         if found.len() > count {
             // Open pages of the console ask every second, and sorting all entries takes longer.
             found.select_nth_unstable_by_key(count, newest_first);

@@ -6,7 +6,7 @@
 //! Invariant: the two files together have every entry that was in memory at the last save. An entry keeps its number and its count only
 //! grows, so the files can be merged whichever is newer.
 
-use crate::audit::{Audit, AuditEntry, AuditEvent, List, Outcome};
+use crate::audit::{Audit, AuditEntry, AuditEvent, AuditOrigin, List, Outcome};
 use muster_model::{Bearer, External, ExternalSession, Principal};
 use muster_runtime::{TaskKind, Tasks, blocking};
 use muster_storage::Disk;
@@ -22,6 +22,9 @@ use std::time::Duration;
 const ALL: &str = "all.audit";
 const RECENT: &str = "recent.audit";
 const DRAFT: &str = "draft";
+/// The start of the names of the files with this member's entries, and of those with the copies from other members.
+pub(crate) const OWN: &str = "";
+pub(crate) const COPIES: &str = "copies-";
 const FORMAT: u32 = 1;
 /// With more changed entries, all entries are written again.
 const RECENT_MAX: usize = 1_000;
@@ -32,8 +35,14 @@ const RESERVE_BYTES: u64 = 64 << 20;
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
 /// Loads the stored entries into `audit`, and starts the task that saves it.
-pub(crate) async fn start(audit: Arc<Audit>, disk: Arc<dyn Disk>, folder: PathBuf, tasks: &Tasks) {
-    let Ok(mut store) = blocking(move || Store::open(audit, disk, folder)).await else {
+pub(crate) async fn start(
+    audit: Arc<Audit>,
+    disk: Arc<dyn Disk>,
+    folder: PathBuf,
+    prefix: &'static str,
+    tasks: &Tasks,
+) {
+    let Ok(mut store) = blocking(move || Store::open(audit, disk, folder, prefix)).await else {
         return;
     };
     let shutdown = tasks.shutdown().clone();
@@ -64,6 +73,7 @@ struct Store {
     audit: Arc<Audit>,
     disk: Arc<dyn Disk>,
     folder: PathBuf,
+    prefix: &'static str,
     /// The files have all changes before this revision.
     saved_before: u64,
     /// [`ALL`] has all changes before this revision. `None` until this run has written it.
@@ -71,11 +81,12 @@ struct Store {
 }
 
 impl Store {
-    fn open(audit: Arc<Audit>, disk: Arc<dyn Disk>, folder: PathBuf) -> Self {
+    fn open(audit: Arc<Audit>, disk: Arc<dyn Disk>, folder: PathBuf, prefix: &'static str) -> Self {
         let mut store = Self {
             audit,
             disk,
             folder,
+            prefix,
             saved_before: 0,
             all_before: None,
         };
@@ -91,16 +102,20 @@ impl Store {
         store
     }
 
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.join(format!("{}{name}", self.prefix))
+    }
+
     /// A damaged audit does not keep a node from serving.
     fn read_or_set_aside(&self, name: &str) -> Vec<Record> {
         match self.read(name) {
             Ok(records) => records,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             Err(error) => {
-                let file = self.folder.join(name);
+                let file = self.path(name);
                 let is_set_aside = self
                     .disk
-                    .rename(&file, &self.folder.join(format!("unreadable-{name}")))
+                    .rename(&file, &self.path(&format!("unreadable-{name}")))
                     .is_ok();
                 tracing::error!(%error, file = %file.display(), is_set_aside, "cannot read the audit of earlier runs");
                 Vec::new()
@@ -109,7 +124,7 @@ impl Store {
     }
 
     fn read(&self, name: &str) -> io::Result<Vec<Record>> {
-        let file = self.disk.open(&self.folder.join(name))?;
+        let file = self.disk.open(&self.path(name))?;
         let mut bytes = vec![0; file.length()? as usize];
         file.read_at(0, &mut bytes)?;
         let content: Content = serde_json::from_slice(&bytes)?;
@@ -165,17 +180,17 @@ impl Store {
         if space.is_below(RESERVE_BYTES, 16) {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let draft = self.folder.join(DRAFT);
+        let draft = self.path(DRAFT);
         let file = self.disk.create(&draft)?;
         file.write_at(0, &bytes)?;
         file.sync()?;
-        self.disk.rename(&draft, &self.folder.join(name))?;
+        self.disk.rename(&draft, &self.path(name))?;
         self.disk.sync_folder(&self.folder)?;
         Ok(bytes.len())
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
-        match self.disk.remove(&self.folder.join(name)) {
+        match self.disk.remove(&self.path(name)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
             removed => removed,
         }
@@ -189,7 +204,7 @@ struct Content {
 }
 
 #[derive(Deserialize, Serialize)]
-struct Record {
+pub(crate) struct Record {
     number: u64,
     list: List,
     first_ms: u64,
@@ -200,10 +215,12 @@ struct Record {
     action: String,
     resource: String,
     outcome: Outcome,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    origin: Option<AuditOrigin>,
 }
 
 impl Record {
-    fn of((list, entry): (List, AuditEntry)) -> Self {
+    pub(crate) fn of((list, entry): (List, AuditEntry)) -> Self {
         Self {
             number: entry.number,
             list,
@@ -215,10 +232,11 @@ impl Record {
             action: entry.event.action,
             resource: entry.event.resource,
             outcome: entry.event.outcome,
+            origin: entry.origin,
         }
     }
 
-    fn into_entry(self) -> (List, AuditEntry) {
+    pub(crate) fn into_entry(self) -> (List, AuditEntry) {
         let event = AuditEvent {
             principal: self.who.into_principal(),
             source: self.source,
@@ -233,6 +251,7 @@ impl Record {
             count: self.count,
             event,
             revision: self.number,
+            origin: self.origin,
         };
         (self.list, entry)
     }
@@ -319,7 +338,7 @@ mod tests {
     );
 
     fn open(folder: &TempDir) -> Store {
-        Store::open(Arc::default(), Arc::new(RealDisk), folder.path().to_owned())
+        Store::open(Arc::default(), Arc::new(RealDisk), folder.path().to_owned(), OWN)
     }
 
     fn event(number: u64) -> AuditEvent {
@@ -383,7 +402,7 @@ mod tests {
         fs::write(folder.path().join(ALL), FORMAT_1).unwrap();
         let audit = Arc::new(Audit::default());
         audit.record(List::Changes, event(0), 9);
-        Store::open(audit, Arc::new(RealDisk), folder.path().to_owned())
+        Store::open(audit, Arc::new(RealDisk), folder.path().to_owned(), OWN)
             .save()
             .unwrap();
         assert_eq!(listed(&open(&folder).audit).len(), 2);

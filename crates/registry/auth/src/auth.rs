@@ -4,6 +4,7 @@ use crate::accounts::Accounts;
 use crate::assertion::UsedAssertions;
 use crate::attempts::Attempts;
 use crate::audit::{Audit, List};
+use crate::audit_store;
 use crate::client_table::RunningClients;
 use crate::hashing::HashPool;
 use crate::issuers::{Issuer, IssuerConfig, may_have_new_key};
@@ -135,7 +136,7 @@ pub(crate) struct Inner {
     pub(crate) attempts: Attempts,
     pub(crate) running: RunningClients,
     pub(crate) assertions: UsedAssertions,
-    pub(crate) audit: Arc<Audit>,
+    pub(crate) audit: crate::AuditReplica,
     anonymous: Arc<Caller>,
     unrestricted: Arc<Caller>,
     /// Counts the changes of users, roles and permissions.
@@ -161,7 +162,7 @@ impl Auth {
         let group_rules = config.ldap.iter().flat_map(|ldap| &ldap.roles);
         let issuers: Vec<_> = config.issuers.iter().cloned().map(Issuer::new).collect();
         let inner = Inner {
-            audit: Arc::new(Audit::open(config.audit_file.as_deref(), tasks)?),
+            audit: crate::AuditReplica::new(Audit::open(config.audit_file.as_deref(), tasks)?, clock.wall_ms()),
             accounts: Accounts {
                 persistent: persistent.clone(),
                 external_roles: rules
@@ -435,12 +436,18 @@ impl Auth {
         metrics::EVENTS.with_label_values(&[event.outcome.as_str()]).inc();
         // Otherwise equal refusals with a new token each would be different ones.
         event.principal = event.principal.with_any_token();
-        self.inner.audit.record(list, event, self.inner.clock.trusted_ms());
+        self.inner.audit.own.record(list, event, self.inner.clock.trusted_ms());
     }
 
     /// Loads the audit of earlier runs from `folder`, and keeps it there from now on.
     pub async fn keep_audit(&self, disk: Arc<dyn muster_storage::Disk>, folder: PathBuf, tasks: &Tasks) {
-        crate::audit_store::start(self.inner.audit.clone(), disk, folder, tasks).await;
+        let audit = &self.inner.audit;
+        audit_store::start(audit.own.clone(), disk.clone(), folder.clone(), audit_store::OWN, tasks).await;
+        audit_store::start(audit.copies.clone(), disk, folder, audit_store::COPIES, tasks).await;
+    }
+
+    pub fn audit_replica(&self) -> &crate::AuditReplica {
+        &self.inner.audit
     }
 
     /// The id of the cluster whose logins these are. A cluster below feature level 5 may have none.
@@ -455,7 +462,7 @@ impl Auth {
 
     /// Returns the newest events of this member that `wanted` accepts, newest first.
     pub fn audit(&self, count: usize, wanted: impl Fn(&AuditEntry) -> bool) -> Vec<AuditEntry> {
-        self.inner.audit.newest(count, wanted)
+        self.inner.audit.own.newest(count, wanted)
     }
 
     pub(crate) fn caller_of(&self, user: &str, record: &UserRecord, token_id: &str, is_plain: bool) -> Arc<Caller> {

@@ -30,6 +30,7 @@ mod accounts;
 mod assertion;
 mod attempts;
 mod audit;
+mod audit_copies;
 mod audit_store;
 mod auth;
 mod authorizations;
@@ -86,7 +87,8 @@ mod users;
 
 pub use access_token::{AccessClaims, JwtType, PublicKey};
 pub use accounts::{Grant, ImportedUser, User};
-pub use audit::{AuditEntry, AuditEvent, Outcome};
+pub use audit::{AuditEntry, AuditEvent, AuditOrigin, Outcome};
+pub use audit_copies::{AuditBatch, AuditCursor, AuditReplica};
 pub use auth::{Auth, Config, Credentials, Mode};
 pub use authorizations::Authorization;
 pub use client_table::{ClientInfo, ClientKind, ConnectedClients, HttpRequest, PlainConnection};

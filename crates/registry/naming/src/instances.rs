@@ -262,6 +262,7 @@ impl Naming {
                 self.refuse_other_kind(service, Kind::Persistent)?;
                 self.admit(service)?;
                 self.room_for_persistent(service, &instance.key)?;
+                instance.healthy &= !self.fails_its_check(service, &instance);
                 let restarted = self.end_drain_of_process(context, service, &instance.key).await?;
                 let registered = self.persistent().register(service, instance, context.deadline).await?;
                 self.remember_request(context, ChangeCause::Request, registered);
@@ -469,6 +470,14 @@ impl Naming {
             Some(Kind::Persistent) => persistent(),
             None => ephemeral().or_else(persistent),
         }
+    }
+
+    /// Whether a persistent instance is registered as unhealthy, and a check decides its health. A new registration proves nothing then.
+    fn fails_its_check(&self, service: &ServiceKey, instance: &Instance) -> bool {
+        let known = self.find(service, &instance.key, Some(Kind::Persistent));
+        known.is_some_and(|(_, known)| !known.healthy && known.cluster == instance.cluster)
+            && self.switches().health_check
+            && self.refuse_if_checked(service, instance).is_err()
     }
 
     fn refuse_if_checked(&self, service: &ServiceKey, instance: &Instance) -> Result<(), Error> {

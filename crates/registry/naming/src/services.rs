@@ -2,7 +2,7 @@
 
 use crate::metrics::REQUESTS;
 use crate::{Context, Error, Naming};
-use muster_model::{AuditAction, ClusterName, ClusterSettings, Resource, ServiceKey, ServiceSettings};
+use muster_model::{AuditAction, ClusterName, ClusterSettings, HealthChecker, Resource, ServiceKey, ServiceSettings};
 use muster_persistent::{Rejection, WriteError};
 
 impl Naming {
@@ -168,7 +168,13 @@ impl Naming {
         settings: ClusterSettings,
     ) -> Result<(), Error> {
         self.check_write(context, Resource::Service(service))?;
-        let checked = format!("{cluster} of {}", Resource::Service(service));
+        let check = match &settings.checker {
+            HealthChecker::Tcp => "TCP".to_owned(),
+            // A query can have a secret.
+            HealthChecker::Http { path, .. } => format!("HTTP {}", path.split('?').next().unwrap_or_default()),
+            HealthChecker::None => "none".to_owned(),
+        };
+        let checked = format!("{cluster} of {} to {check}", Resource::Service(service));
         let mut change = self.audit(context, AuditAction::ChangeHealthCheck, checked);
         self.config().check_cluster(&settings)?;
         if !self.model().snapshot(service).exists {

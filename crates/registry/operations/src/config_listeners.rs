@@ -8,12 +8,16 @@ use muster_model::{ConfigKey, MemberId};
 use muster_naming::{Context, Naming};
 use muster_runtime::long_work;
 use muster_transport::{Route, Rpc};
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 pub(crate) const RPC: Rpc<ConfigListenersQuery, ConfigListenersResponse> = Rpc::new(Route::ConfigListeners);
 
 /// Most listeners that a member reports. With more, the answer would not fit into a message.
 const LISTENERS_MAX: usize = 60_000;
+
+/// By how much the moments at which two members answer may differ.
+const SKEW_MS: u64 = 100;
 
 /// A client that listens to a configuration.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -115,11 +119,50 @@ async fn collect(
     context: &Context,
     query: &ConfigListenersQuery,
 ) -> Delivery {
+    // First, so that all members tell their times at about the same moment.
+    let own = long_work(|| local(configs, query));
     let mut responses = ask_members(operations, naming, &RPC, query).await;
     long_work(|| {
-        responses.insert(naming.membership().view().local, local(configs, query));
+        responses.insert(naming.membership().view().local, own);
+        drop_moved(&mut responses);
         compare(configs, context, responses)
     })
+}
+
+/// Behind a load balancer, a client's next poll goes to another member, while the first one still waits for it. Drops a client that is
+/// between two polls if an equal one has begun to listen elsewhere since. Each such request accounts for one client.
+fn drop_moved(responses: &mut BTreeMap<MemberId, Result<ConfigListenersResponse, String>>) {
+    let mut equals: HashMap<_, Vec<_>> = HashMap::new();
+    for (member, response) in responses.iter() {
+        for (index, it) in response.iter().flat_map(|response| &response.listeners).enumerate() {
+            let same = equals
+                .entry((&it.key, &it.address, &it.app, &it.agent, &it.tag))
+                .or_default();
+            same.push((*member, index, it.age_ms, it.away_ms));
+        }
+    }
+    let mut moved = HashSet::new();
+    for mut polls in equals.into_values() {
+        polls.sort_by_key(|(_, _, age_ms, _)| Reverse(*age_ms));
+        // In this order, a poll follows the one that it continues.
+        let mut away: Vec<(MemberId, usize, u64)> = Vec::new();
+        for (member, index, age_ms, away_ms) in polls {
+            let continues = |(other, _, away_ms): &(_, _, u64)| *other != member && age_ms <= away_ms + SKEW_MS;
+            if let Some(place) = away.iter().position(continues) {
+                let (other, index, _) = away.remove(place);
+                moved.insert((other, index));
+            }
+            away.extend(away_ms.map(|away_ms| (member, index, away_ms)));
+        }
+    }
+    for (member, response) in responses.iter_mut() {
+        if let Ok(response) = response {
+            let mut indices = 0..;
+            response
+                .listeners
+                .retain(|_| indices.next().is_some_and(|index| !moved.contains(&(*member, index))));
+        }
+    }
 }
 
 fn compare(
@@ -181,6 +224,8 @@ fn local(configs: &Store, query: &ConfigListenersQuery) -> Result<ConfigListener
             agent: client.agent,
             tag: client.tag,
             labels: client.labels.into_iter().collect(),
+            age_ms: listening.age.as_millis() as u64,
+            away_ms: listening.away_for.map(|time| time.as_millis() as u64),
         }
     });
     let listeners = listeners.collect();
@@ -194,4 +239,26 @@ pub(crate) fn respond(
     query: &ConfigListenersQuery,
 ) -> Result<ConfigListenersResponse, String> {
     long_work(|| local(&operations.parts.configs, query))
+}
+
+#[test]
+fn a_client_that_polls_at_another_member_counts_once_and_its_twin_still_counts() {
+    let at = |member, polls: &[(u64, Option<u64>)]| {
+        let poll = |&(age_ms, away_ms)| ConfigListener {
+            age_ms,
+            away_ms,
+            ..ConfigListener::default()
+        };
+        let listeners = polls.iter().map(poll).collect();
+        (MemberId(member), Ok(ConfigListenersResponse { listeners }))
+    };
+    // One client has polled at 1, 2 and 3. Its twin has waited at 3 for long, and a third one has just left 1.
+    let mut responses = BTreeMap::from([
+        at(1, &[(9_000, Some(3_000)), (8_000, Some(200))]),
+        at(2, &[(2_990, Some(1_000))]),
+        at(3, &[(990, None), (20_000, None)]),
+    ]);
+    drop_moved(&mut responses);
+    let left = responses.into_values().flat_map(|it| it.unwrap().listeners);
+    assert_eq!(Vec::from_iter(left.map(|it| it.age_ms)), [8_000, 990, 20_000]);
 }

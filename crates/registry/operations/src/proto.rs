@@ -344,6 +344,10 @@ pub struct ConfigListenersResponse {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ConfigListener {
+    #[prost(uint64, tag = "8")]
+    pub age_ms: u64,
+    #[prost(uint64, optional, tag = "9")]
+    pub away_ms: ::core::option::Option<u64>,
     #[prost(string, tag = "1")]
     pub key: ::prost::alloc::string::String,
     #[prost(string, tag = "2")]

@@ -4,6 +4,7 @@ use crate::state::Admin;
 use axum::Json;
 use axum::extract::State;
 use muster_admin_model::answers::{AccessEvent, Imported};
+use muster_admin_model::audit::{Facts, Filter, Position};
 use muster_admin_model::envelopes::{AccessEvents, DONE, Done};
 use muster_auth::{AuditEntry, ImportedUser};
 use muster_http::extract::{Caller, Params};
@@ -11,27 +12,8 @@ use muster_http::failure::Failure;
 use muster_model::AuditAction;
 use muster_wire::Refusal;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use std::sync::Arc;
-
-#[derive(Deserialize, Serialize, JsonSchema)]
-#[serde(default)]
-pub(crate) struct Filter {
-    /// the most events
-    pub(crate) count: usize,
-    /// only events with this end
-    #[schemars(extend("enum" = ["done", "refused", "observed", "failed"]))]
-    pub(crate) outcome: Option<String>,
-}
-
-impl Default for Filter {
-    fn default() -> Self {
-        Self {
-            count: 100,
-            outcome: None,
-        }
-    }
-}
 
 /// The newest events of this node, newest first.
 pub(super) async fn events(
@@ -44,13 +26,32 @@ pub(super) async fn events(
 }
 
 pub(crate) fn own_events(admin: &Admin, filter: &Filter) -> AccessEvents {
-    let outcome = filter.outcome.as_deref();
-    let wanted = |entry: &AuditEntry| outcome.is_none_or(|outcome| entry.event.outcome.as_str() == outcome);
-    let events = admin.auth.audit(filter.count, wanted).iter().map(row).collect();
+    let local = admin.naming.membership().view().local.0;
+    let position = |entry: &AuditEntry| Position {
+        time_ms: entry.last_ms,
+        member: entry.origin.map_or(local, |origin| origin.member),
+        number: entry.origin.map_or(entry.number, |origin| origin.number),
+    };
+    let wanted = |entry: &AuditEntry| {
+        filter.accepts(Facts {
+            position: position(entry),
+            outcome: entry.event.outcome.as_str(),
+            action: &entry.event.action,
+            resource: &entry.event.resource,
+            principal: || entry.event.principal.with_name(),
+        })
+    };
+    let mut entries = admin.auth.audit(filter.count, wanted);
+    if filter.copies {
+        entries.extend(admin.auth.audit_replica().copies(filter.count, wanted));
+        entries.sort_by_key(|entry| std::cmp::Reverse(position(entry)));
+        entries.truncate(filter.count);
+    }
+    let events = entries.iter().map(|entry| row(entry, position(entry))).collect();
     AccessEvents { events }
 }
 
-fn row(entry: &AuditEntry) -> AccessEvent {
+fn row(entry: &AuditEntry, Position { member, number, .. }: Position) -> AccessEvent {
     let event = &entry.event;
     AccessEvent {
         time_ms: entry.last_ms,
@@ -61,6 +62,8 @@ fn row(entry: &AuditEntry) -> AccessEvent {
         action: event.action.clone(),
         resource: event.resource.clone(),
         outcome: event.outcome.as_str().to_owned(),
+        member,
+        number,
     }
 }
 

@@ -5,5 +5,5 @@ mod clients;
 mod endpoints;
 mod session;
 
-pub(crate) use accounts::{Filter, own_events};
+pub(crate) use accounts::own_events;
 pub(crate) use endpoints::routes;

@@ -6,7 +6,7 @@ use muster_model::AuditAction;
 
 impl Texts {
     /// The name of a permission, such as `naming:write`, is the same in both languages.
-    pub(super) fn action_of(self, name: &str) -> &str {
+    pub(crate) fn action_of(self, name: &str) -> &str {
         match (self, AuditAction::parse(name)) {
             (Texts::Chinese, Some(action)) => chinese(action),
             _ => name,

@@ -32,8 +32,6 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 struct AccessForm {
     tab: String,
     q: String,
-    /// The outcome of events.
-    is: String,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -86,7 +84,7 @@ pub(crate) async fn administrator(call: &Visit) -> Result<Request, Failure> {
 pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     let (visitor, auth) = (administrator(&call).await?, &call.auth);
     let form: AccessForm = call.form.parse()?;
-    let (outcome, search) = (&*form.is, &*form.q);
+    let search = &*form.q;
     let view = AccessPage {
         rows: match &*form.tab {
             "roles" => AccessRows::Roles(
@@ -110,7 +108,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
                 let found = call.server.listings.in_turn(call.context.source, find).await??;
                 AccessRows::Tokens(found)
             }
-            "events" => AccessRows::Events(EventList::of_all_members(&call, outcome).await),
+            "events" => AccessRows::Events(EventList::of_all_members(&call).await?.into()),
             _ => {
                 let users = auth.users(&visitor)?.into_iter();
                 let found = users.filter(|user| user.name.contains(search));

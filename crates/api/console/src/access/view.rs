@@ -24,7 +24,7 @@ pub(crate) enum AccessRows {
     Roles(Vec<RoleRow>, Vec<NamespaceRow>),
     Clients(Vec<OAuthClient>),
     Tokens(Vec<Authorization>),
-    Events(EventList),
+    Events(Box<EventList>),
 }
 
 #[derive(Clone, Debug)]

@@ -1,5 +1,7 @@
 //! The changes of instances and the writes of configurations in one namespace, in the order of time.
 
+use super::edits::ServiceEdit;
+use super::names::group_beside;
 use super::rows::{SHOWN, list};
 use super::view::{ChangeList, ChangeRow};
 use crate::configs::parts::{audience, author, link_in, link_to, operation_of, review_mark};
@@ -36,6 +38,7 @@ struct TimelineForm {
 
 enum Row<'a> {
     Instance(&'a ChangeRow),
+    Edit(&'a ServiceEdit),
     Config(&'a ConfigKey, &'a Version),
 }
 
@@ -43,6 +46,7 @@ impl Row<'_> {
     fn time_ms(&self) -> u64 {
         match self {
             Row::Instance(row) => row.change.record.time_ms,
+            Row::Edit(edit) => edit.time_ms,
             Row::Config(_, version) => version.entry.modified_ms,
         }
     }
@@ -59,6 +63,16 @@ impl Row<'_> {
                 let (name, group) = (service.name().as_str(), service.group().as_str());
                 let by = record.by.as_deref().unwrap_or_default();
                 is_in([name, group, &record.address, texts.event_of(&record.event), by])
+            }
+            Row::Edit(edit) => {
+                let (name, group) = (edit.service.name().as_str(), edit.service.group().as_str());
+                is_in([
+                    name,
+                    group,
+                    &edit.detail,
+                    texts.action_of(edit.action.as_str()),
+                    &edit.by,
+                ])
             }
             Row::Config(key, version) => {
                 let (entry, operation) = (&version.entry, operation_of(texts, version));
@@ -95,7 +109,10 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
     };
     let instances = match &*form.is {
         CONFIGS => ChangeList::empty(call.server.clock.wall_ms()),
-        _ => list(&call, query, count).await?,
+        _ => ChangeList {
+            edits: ServiceEdit::latest(&call, count, |service| *service.namespace() == namespace),
+            ..list(&call, query, count).await?
+        },
     };
     let frame = frame(&call, Some(Section::Changes));
     let (texts, search) = (frame.texts(), form.q.to_lowercase());
@@ -125,7 +142,10 @@ impl Timeline {
     fn render(&self, texts: Texts) -> Html {
         let instances = self.instances.rows.iter().map(Row::Instance);
         let writes = self.writes.iter().map(|(key, version)| Row::Config(key, version));
-        let mut rows: Vec<_> = instances.chain(writes).collect();
+        let mut rows: Vec<_> = instances
+            .chain(self.instances.edits.iter().map(Row::Edit))
+            .chain(writes)
+            .collect();
         rows.sort_by_key(|row| Reverse(row.time_ms()));
         let search = self.form.q.to_lowercase();
         rows.retain(|row| row.shows(texts, &search));
@@ -149,6 +169,7 @@ impl Timeline {
                     }
                 }
                 @if is_cut && self.count < CHANGES_MAX { p.centre { a.btn href=(earlier) { (texts.earlier_changes()) } } }
+                @else if is_cut { p.centre.dim { (texts.only_newest_changes()) } }
             }
         }
     }
@@ -184,6 +205,7 @@ impl Timeline {
             } }
             tbody #rows { @for row in rows { @match row {
                 Row::Instance(row) => (self.instances.row(texts, row, true)),
+                Row::Edit(edit) => (edit.row(texts, true, self.instances.now_ms)),
                 Row::Config(key, version) => (write_row(texts, key, version, self.instances.now_ms)),
             } } }
         } }
@@ -196,7 +218,7 @@ fn write_row(texts: Texts, key: &ConfigKey, version: &Version, now_ms: u64) -> H
     html! { tr id=(short_id('v', &(key, entry.version))) {
         td { (age(texts, entry.modified_ms, now_ms)) }
         td.long {
-            a href=(link_to("config", key, &[])) { (wrappable(key.id.as_str())) }
+            a href=(link_to("config", key, &[])) { (wrappable(key.id.as_str())) } (group_beside(&key.group))
             // On narrow screens, instead of the next column.
             small.slim { (name) }
         }
@@ -204,6 +226,7 @@ fn write_row(texts: Texts, key: &ConfigKey, version: &Version, now_ms: u64) -> H
         td {
             a.name.term href=(link_to("config-diff", key, &[("to", &entry.version.to_string())])) { (operation_of(texts, version)) }
             @if let Some(gray) = &entry.gray { " " small { (texts.gray()) " · " (audience(texts, &gray.rule)) } }
+            small.narrow { (author(entry)) }
         }
         td.wide.plain { (author(entry)) (review_mark(texts, entry)) @if !entry.note.is_empty() { " · " bdi.dim { (entry.note) } } }
         td.mid { @if version.is_current { a href=(link_to("config", key, &[("tab", "clients")])) { (texts.listeners()) } } @else { (texts.no_details()) } }

@@ -1,5 +1,7 @@
 //! The latest changes of instances, and the subscribers that have learned of one.
 
+use super::edits::ServiceEdit;
+use super::names::service_name;
 use crate::html::format::{age, or_dash, time, with_time, wrappable};
 use crate::html::frame::Frame;
 use crate::html::{Texts, bars};
@@ -19,6 +21,7 @@ pub(crate) struct ChangeRow {
 #[derive(Clone, Debug)]
 pub(crate) struct ChangeList {
     pub rows: Vec<ChangeRow>,
+    pub edits: Vec<ServiceEdit>,
     /// Members that did not answer.
     pub silent: Vec<u64>,
     /// The time since which none is missing.
@@ -67,6 +70,7 @@ impl ChangeList {
     pub(super) fn empty(now_ms: u64) -> Self {
         Self {
             rows: Vec::new(),
+            edits: Vec::new(),
             silent: Vec::new(),
             known_since_ms: None,
             now_ms,
@@ -80,10 +84,20 @@ impl ChangeList {
 
     /// The changes of one service.
     pub(crate) fn render(&self, texts: Texts) -> Html {
+        let changes = self
+            .rows
+            .iter()
+            .map(|row| (row.change.record.time_ms, self.row(texts, row, false)));
+        let edits = self
+            .edits
+            .iter()
+            .map(|edit| (edit.time_ms, edit.row(texts, false, self.now_ms)));
+        let mut rows: Vec<_> = changes.chain(edits).collect();
+        rows.sort_by_key(|(time_ms, _)| std::cmp::Reverse(*time_ms));
         html! {
             (self.missing(texts))
             div.card {
-                @if self.rows.is_empty() { div.none { h2 { (texts.no_changes()) } } } @else {
+                @if rows.is_empty() { div.none { h2 { (texts.no_changes()) } } } @else {
                     table.fit {
                         thead { tr {
                             th scope="col" { (texts.time()) }
@@ -92,7 +106,7 @@ impl ChangeList {
                             th.wide scope="col" { (texts.why()) }
                             th.mid scope="col" { (texts.notified()) }
                         } }
-                        tbody #rows { @for row in &self.rows { (self.row(texts, row, false)) } }
+                        tbody #rows { @for (_, row) in &rows { (row) } }
                     }
                 }
                 @if let Some(since_ms) = self.known_since_ms {
@@ -109,13 +123,15 @@ impl ChangeList {
                 td { (age(texts, record.time_ms, self.now_ms)) }
                 @if with_service {
                     td.long {
-                        a href=(service_link(service)) { (wrappable(service.name().as_str())) }
+                        (service_name(service))
                         // On narrow screens, instead of the next column.
                         small.slim { (record.address) }
                     }
                 }
                 th.address.mid[with_service] scope="row" { a href=(row.link("why", ("address", &record.address))) { (record.address) } }
-                td { a.name.term href=(row.link("change", ("id", &id))) { (texts.event_of(&record.event)) } (row.values(texts)) }
+                td { a.name.term href=(row.link("change", ("id", &id))) { (texts.event_of(&record.event)) } (row.values(texts))
+                    @if let Some(by) = &record.by { small.narrow { (by) } }
+                }
                 td.wide { (row.cause(texts)) }
                 td.mid { (or_dash(texts, &row.progress.as_ref().map_or_else(String::new, |it| confirmations(texts, it)))) }
             }

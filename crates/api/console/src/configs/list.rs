@@ -11,7 +11,7 @@ use crate::html::bars::short_id;
 use crate::html::format::{action_on, age, hidden_fields, wrappable};
 use crate::html::number::grouped;
 use crate::request::namespace::listed_namespace;
-use crate::request::visit::{Visit, may};
+use crate::request::visit::{Visit, may, may_clone};
 use maud::{Html, html};
 use muster_config::{Entry, Page, Proposal, ProposalState, Protection};
 use muster_config_files::mask;
@@ -82,7 +82,9 @@ impl List<'_> {
         }
         let mut all = if self.query.deleted {
             let removed = self.call.configs.removed(&self.call.context, &self.namespace)?;
-            let found = removed.into_iter().filter(|(key, _)| self.wanted.finds_name(key));
+            let found = removed
+                .into_iter()
+                .filter(|(key, version)| self.wanted.finds_deleted(key, &version.entry));
             found.map(|(key, version)| (key, version.entry)).collect()
         } else {
             self.wanted.find(self.call, 0, usize::MAX)?.entries
@@ -138,7 +140,7 @@ impl List<'_> {
                     (hidden_fields(&[("ns", self.namespace.as_str())]))
                     (texts.chosen_configs())
                     button.small { (texts.export()) }
-                    button.small formaction="clone-configs" { (texts.clone_verb()) "…" }
+                    @if may_clone(self.call) { button.small formaction="clone-configs" { (texts.clone_verb()) "…" } }
                     @if may_change { button.small formaction="delete-configs" { (texts.delete()) "…" } }
                 }
             }
@@ -160,7 +162,7 @@ impl List<'_> {
             @if total > 0 && !query.deleted { div.acts.wraps {
                 span.dim { @if query.q.is_empty() { (texts.all_configs(total)) } @else { (texts.found_configs(total)) } }
                 a.btn.small href=(of_results("export-configs")) { (texts.export()) }
-                a.btn.small href=(of_results("clone-configs")) { (texts.clone_verb()) "…" }
+                @if may_clone(self.call) { a.btn.small href=(of_results("clone-configs")) { (texts.clone_verb()) "…" } }
             } }
             div.acts.wraps {
                 a.btn.small href=(link_in("compare-configs", &self.namespace, &[])) { (texts.compare_namespaces()) }

@@ -117,7 +117,7 @@ fn head(call: &Visit, texts: Texts, key: &ConfigKey, exists: bool, may_change: b
         div.head {
             h1.long { (key.id) }
             @if exists && !is_protected { (protections::protect_link(call, texts, &protect)) }
-            @if exists { a.btn href=(selected("clone-configs")) { (texts.clone_verb()) "…" } }
+            @if exists && crate::request::visit::may_clone(call) { a.btn href=(selected("clone-configs")) { (texts.clone_verb()) "…" } }
             @if exists && may_change { a.btn href=(selected("delete-configs")) data-dialog { (texts.delete()) "…" } }
             @if may_change { a.btn.main href=(link_to("edit-config", key, &[])) { (if exists { texts.edit() } else { texts.new_config() }) } }
         }

@@ -40,6 +40,10 @@ impl ConfigSearch {
         self.is_in(&selector(key)) || matches_wildcards(&self.text, &key.id.as_str().to_ascii_lowercase())
     }
 
+    pub(super) fn finds_deleted(&self, key: &ConfigKey, entry: &Entry) -> bool {
+        self.finds_name(key) && self.filters.finds_key(key) && self.filters.finds(entry)
+    }
+
     /// Returns a part of the results. Those with the text in their name come before those with it in their content.
     pub(super) fn find(&self, call: &Visit, offset: usize, limit: usize) -> Result<Page, Failure> {
         let store = &call.configs;

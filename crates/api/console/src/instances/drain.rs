@@ -93,14 +93,11 @@ impl DrainPage {
     pub(crate) fn render(&self, frame: &Frame) -> Html {
         let texts = frame.texts();
         let instances = self.target.title();
-        if self.verdict.safe_to_stop {
-            // The result is final, so the page stops polling.
-            let title = texts.safe_to_stop(&instances);
-            frame.around(&title, &self.content(frame, &title))
-        } else {
-            let title = texts.not_safe_yet(&instances);
-            frame.live(&title, &self.content(frame, &title))
-        }
+        let title = match self.verdict.safe_to_stop {
+            true => texts.safe_to_stop(&instances),
+            false => texts.not_safe_yet(&instances),
+        };
+        frame.live(&title, &self.content(frame, &title))
     }
 
     fn content(&self, frame: &Frame, title: &str) -> Html {

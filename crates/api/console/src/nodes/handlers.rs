@@ -98,10 +98,6 @@ pub(super) async fn ask_add(call: Visit) -> Result<Reply, Failure> {
 
 fn new_node(call: &Visit, refused: Option<FormError>) -> Result<Reply, Failure> {
     let members = members(call);
-    let present: Vec<_> = members
-        .iter()
-        .map(|member| format!("{}@{}", member.id, member.client_address))
-        .collect();
     let typed: NewNodeForm = call.form.parse()?;
     let view = NewNode {
         next: members
@@ -110,7 +106,6 @@ fn new_node(call: &Visit, refused: Option<FormError>) -> Result<Reply, Failure> 
             .max()
             .unwrap_or(0)
             .saturating_add(1),
-        members: present.join(","),
         id: typed.id,
         client_address: typed.client_address,
         peer_address: typed.peer_address,

@@ -10,8 +10,6 @@ use maud::{Html, html};
 pub(crate) struct NewNode {
     /// The id that is free next.
     pub next: u64,
-    /// The members as in the setting `members`, separated by commas.
-    pub members: String,
     /// What the visitor has typed.
     pub id: Option<String>,
     pub client_address: String,
@@ -29,14 +27,10 @@ impl NewNode {
                 }
             }
         };
-        // Nothing that the visitor has typed, because people copy it into a shell.
-        let command = format!(
-            "muster server --id {next} --data-dir data --listen HOST:8848 --cluster-key cluster.key --members {next}@HOST:8848,{}",
-            self.members
-        );
         let fields = html! {
+            p { (texts.write_node_files()) }
+            pre { "muster cluster init --out FOLDER --add HOST" }
             p { (texts.add_node_is()) }
-            pre { (command) }
             (line("id", texts.node_id(), self.id.as_deref().unwrap_or(&next), "", false))
             (line("client_address", texts.client_address(), &self.client_address, "10.0.0.4:8848", true))
             (line("peer_address", texts.peer_address(), &self.peer_address, "10.0.0.4:9849", false))

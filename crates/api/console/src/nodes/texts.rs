@@ -35,6 +35,7 @@ texts! {
     make_leader_ask "Make leader…" "设为 Leader…"
     make_leader_is "Persistent changes wait for some milliseconds while the leadership moves. Nothing is lost." "转移期间持久化写入会等待几毫秒，不会丢失数据。"
     add_node "Add node" "添加节点"
+    write_node_files "The node needs the settings and keys of this cluster. This command writes them into the folder of the cluster. Without such a folder, copy those of another node, and change id and members." "新节点需要本集群的配置和密钥。以下命令会将它们写入集群目录。如果没有该目录，请从其他节点复制，并修改 id 和 members。"
     add_node_is "Start the node first. It waits until you add it here, then gets all data, and votes. This can take a minute." "请先启动该节点。它会等待您在此添加，随后获取全部数据并参与投票，可能需要一分钟。"
     node_id "Id" "编号"
     client_address "Address for clients" "客户端地址"

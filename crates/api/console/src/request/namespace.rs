@@ -75,7 +75,19 @@ pub(crate) fn namespaces(call: &Visit, chosen: &NamespaceId) -> Vec<NamespaceRow
         id: id.to_string(),
         count: None,
     };
-    all.into_iter().map(row).collect()
+    let mut rows: Vec<_> = all.into_iter().map(row).collect();
+    let mut counts = std::collections::HashMap::<_, usize>::new();
+    for row in &rows {
+        *counts.entry(row.name.clone()).or_default() += 1;
+    }
+    // A select cuts the end off, so the id that tells them apart comes first.
+    for row in rows
+        .iter_mut()
+        .filter(|row| counts[&row.name] > 1 && row.name != row.id)
+    {
+        row.name = format!("{} · {}", row.id, row.name);
+    }
+    rows
 }
 
 /// The choice of the namespace and the search, for a page in `section`.

@@ -4,6 +4,7 @@ use super::service_list::{ServicesPage, ServicesQuery};
 use crate::html::label::ClusterLabel;
 use futures_util::future::BoxFuture;
 use hyper::StatusCode;
+use muster_admin_model::audit::Filter;
 use muster_admin_model::envelopes::AccessEvents;
 use muster_admin_model::logins::Logins;
 use muster_auth::Auth;
@@ -36,7 +37,7 @@ pub trait Members: Send + Sync {
     /// The running clients of a user.
     fn logins<'a>(&'a self, user: &'a str) -> BoxFuture<'a, Logins>;
     /// The newest `count` events of access control at each member.
-    fn events(&self, count: usize, outcome: Option<String>) -> BoxFuture<'_, Answers<AccessEvents>>;
+    fn events(&self, filter: Filter) -> BoxFuture<'_, Answers<AccessEvents>>;
     fn activity(&self) -> BoxFuture<'_, Answers<Activity>>;
     /// The latest edit of a service that the person `by` has made at each member.
     fn latest_edit<'a>(&'a self, by: &'a str, service: &'a ServiceKey) -> BoxFuture<'a, Answers<Option<LatestEdit>>>;

@@ -167,6 +167,11 @@ pub(crate) fn may(call: &Visit, access: Access, resource: Resource<'_>) -> bool 
     call.server.config.access != Mode::Enforced || call.context.caller.allows(access, resource)
 }
 
+/// Whether the visitor may write anywhere, as a clone into another namespace needs.
+pub(crate) fn may_clone(call: &Visit) -> bool {
+    may(call, muster_http::endpoint::WRITE, Resource::Anything)
+}
+
 /// The response with a page.
 pub(crate) fn page(page: Html) -> Reply {
     Reply::of_type("text/html; charset=utf-8", page.into_string().into())

@@ -136,7 +136,11 @@ async fn view(call: &Visit, tab: Tab) -> Result<ServicePage, Failure> {
                 })
                 .collect();
         }
-        Tab::Changes => view.changes = Some(list(call, recent_changes::Query::of(&key), SHOWN).await?),
+        Tab::Changes => {
+            let mut changes = list(call, recent_changes::Query::of(&key), SHOWN).await?;
+            changes.edits = crate::changes::edits::ServiceEdit::latest(call, SHOWN, |service| *service == key);
+            view.changes = Some(changes);
+        }
         Tab::Settings => view.settings = settings(snapshot, call.naming.has_sites()),
     }
     Ok(view)

@@ -144,6 +144,9 @@ impl TracesPage {
                             }
                         } @else { div.none { h2 { (texts.nothing_found()) } } }
                     }
+                    @if self.rows.len() >= Self::SIZE {
+                        p.centre { (texts.only_newest_traces(Self::SIZE)) " " a.btn.small href=(self.slower_ones()) { (texts.slower_traces()) } }
+                    }
                     p.first.dim {
                         @if let Some(since_ms) = self.since_ms { (with_time(texts.traces_since(), since_ms)) " " }
                         (texts.traces_are_kept())
@@ -153,8 +156,26 @@ impl TracesPage {
         )
     }
 
+    /// The address of the same search for traces that are slower than half of those on this page.
+    fn slower_ones(&self) -> String {
+        let mut durations_us: Vec<_> = self.rows.iter().map(|row| row.duration_us).collect();
+        durations_us.sort_unstable();
+        let (query, ms) = (&self.query, durations_us[durations_us.len() / 2] / 1_000 + 1);
+        let (minutes, ms) = (query.minutes.to_string(), ms.to_string());
+        let search = [
+            ("service", &query.service),
+            ("operation", &query.operation),
+            ("q", &query.search),
+            ("minutes", &minutes),
+            ("ms", &ms),
+        ];
+        link("traces", &search.map(|(name, value)| (name, value.as_str())))
+    }
+
     fn head(&self, texts: Texts) -> Html {
         let query = &self.query;
+        let shortest_ms =
+            std::collections::BTreeSet::from_iter(TracesQuery::SHORTEST_MS.into_iter().chain([query.shortest_ms]));
         html! {
             div.head {
                 h1 { (texts.traces()) }
@@ -163,7 +184,7 @@ impl TracesPage {
                     (options(texts.all_operations(), &self.operations, &query.operation))
                 }
                 select name="ms" form="find" aria-label=(texts.shortest()) {
-                    @for ms in TracesQuery::SHORTEST_MS {
+                    @for ms in shortest_ms {
                         option value=(ms) selected[ms == query.shortest_ms] {
                             @if ms == 0 { (texts.any_duration()) } @else { (texts.at_least(&duration(ms * 1_000))) }
                         }

@@ -9,6 +9,7 @@ texts! {
     search_traces "Search traces" "查询链路"
     search_traces_hint "Trace id, error or http.method=POST" "Trace ID、error 或 http.method=POST"
     period "Period" "时间范围"
+    slower_traces "Show slower ones" "显示更慢的"
     shortest "Duration" "耗时"
     any_duration "any duration" "不限耗时"
     failed "failed" "失败"
@@ -32,6 +33,7 @@ texts! {
 }
 
 sentences! {
+    only_newest_traces(count: usize) "Only the newest {count} traces are shown." "仅显示最新的 {count} 条调用链。"
     spans_of_silent(member: u64) "Node {member} did not answer: its spans are missing." "节点 {member} 没有响应：缺少它的 Span。"
     spans_of_full(member: u64) "Node {member} has sent only its newest traces." "节点 {member} 只返回了最新的链路数据。"
     last_minutes(minutes: u64) "last {minutes} min" "最近 {minutes} 分钟"

@@ -84,6 +84,7 @@ impl Listener {
                 client,
                 md5,
                 next_barrier,
+                arrived: context.received,
             };
             match self.add(named, &mut doubts.barrier)? {
                 State::Equal | State::Unconfirmed(_) => {}

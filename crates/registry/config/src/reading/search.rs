@@ -83,7 +83,7 @@ impl Search {
         filter == text || (self.wildcards && matches_wildcards(filter, text))
     }
 
-    fn finds_key(&self, key: &ConfigKey) -> bool {
+    pub fn finds_key(&self, key: &ConfigKey) -> bool {
         let fits = |filter: &str, text: &str| filter.is_empty() || self.matches(filter, text);
         fits(&self.group, key.group.as_str()) && fits(&self.id, key.id.as_str())
     }
@@ -94,7 +94,7 @@ impl Search {
             .any(|filter| !filter.is_empty())
     }
 
-    fn finds(&self, entry: &Entry) -> bool {
+    pub fn finds(&self, entry: &Entry) -> bool {
         let has_one = |wanted: &str, held: &str| {
             wanted.is_empty()
                 || wanted

@@ -21,6 +21,10 @@ pub struct ListenerInfo {
     pub client: Arc<Client>,
     /// MD5 of its copy, as it has last named or read it. Empty if it has none.
     pub md5: String,
+    /// The time since its request to listen.
+    pub age: Duration,
+    /// The time since its long poll has ended, if it is between two polls.
+    pub away_for: Option<Duration>,
 }
 
 /// All listeners of this node.
@@ -41,8 +45,8 @@ struct Registry {
     swept: Option<Instant>,
 }
 
-/// The MD5s of the copies that equal clients have, each with the time until which its client is expected back.
-type Copies = Vec<(Box<str>, Instant)>;
+/// The MD5s of the copies that equal clients have, each with the time until which its client is expected back, and the start of its poll.
+type Copies = Vec<(Box<str>, Instant, Instant)>;
 
 /// A configuration that one listener listens to.
 struct Subscription {
@@ -51,6 +55,7 @@ struct Subscription {
     md5: Box<str>,
     state: State,
     mailbox: Arc<Mailbox>,
+    since: Instant,
 }
 
 /// What this node knows about the copy of a client.
@@ -101,6 +106,7 @@ pub(crate) struct ClientCopy<'a> {
     pub(crate) md5: &'a str,
     /// The number of the first read barrier that begins after the request has arrived.
     pub(crate) next_barrier: u64,
+    pub(crate) arrived: Instant,
 }
 
 /// What a listener has not been told yet.
@@ -208,6 +214,7 @@ impl Listeners {
             client,
             md5,
             next_barrier,
+            arrived,
         } = named;
         let mut registry = self.0.lock();
         let is_full = registry.listened >= listened_max;
@@ -237,6 +244,7 @@ impl Listeners {
             md5: md5.into(),
             state,
             mailbox: Arc::clone(mailbox),
+            since: arrived,
         };
         registry.by_key.entry(key.clone()).or_default().insert(id, listened);
         Ok((key, state))
@@ -280,17 +288,17 @@ impl Listeners {
         let mut registry = self.0.lock();
         if registry.swept.is_none_or(|swept| swept + RETURNS_WITHIN <= now) {
             registry.away.retain(|_, copies| {
-                copies.retain(|(_, until)| *until > now);
+                copies.retain(|(_, until, _)| *until > now);
                 !copies.is_empty()
             });
             (registry.swept, registry.left) = (Some(now), 0);
         }
-        if let Some(Subscription { client, md5, .. }) = registry.remove(&key, id)
+        if let Some(Subscription { client, md5, since, .. }) = registry.remove(&key, id)
             && registry.left < listened_max
         {
             registry.left += 1;
             let copies = registry.away.entry((key, client)).or_default();
-            copies.push((md5, now + RETURNS_WITHIN));
+            copies.push((md5, now + RETURNS_WITHIN, since));
         }
     }
 
@@ -321,19 +329,31 @@ impl Listeners {
             Some(key) => registry.by_key.get_key_value(key).into_iter().collect(),
             None => registry.by_key.iter().collect(),
         };
-        let present = of_keys
-            .into_iter()
-            .flat_map(|(key, listened)| listened.values().map(move |one| (key, &one.client, &one.md5)));
+        let present = of_keys.into_iter().flat_map(|(key, listened)| {
+            listened
+                .values()
+                .map(move |one| (key, &one.client, &one.md5, one.since, None))
+        });
         let away = registry
             .away
             .iter()
             .filter(|((held, _), _)| key.is_none_or(|key| key == held));
         let away = away.flat_map(|((key, client), copies)| {
-            let expected = copies.iter().filter(move |(_, until)| *until > now);
-            expected.map(move |(md5, _)| (key, client, md5))
+            let expected = copies.iter().filter(move |(_, until, _)| *until > now);
+            expected.map(move |(md5, until, since)| {
+                (
+                    key,
+                    client,
+                    md5,
+                    *since,
+                    Some(RETURNS_WITHIN.saturating_sub(*until - now)),
+                )
+            })
         });
-        let found = present.chain(away).filter(|(_, client, _)| wanted(client));
-        let listening = found.map(|(key, client, md5)| ListenerInfo {
+        let found = present.chain(away).filter(|(_, client, ..)| wanted(client));
+        let listening = found.map(|(key, client, md5, since, away_for)| ListenerInfo {
+            age: now.saturating_duration_since(since),
+            away_for,
             key: key.clone(),
             client: Arc::clone(client),
             md5: md5.to_string(),

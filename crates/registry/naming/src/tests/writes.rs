@@ -411,6 +411,31 @@ async fn a_persistent_instance_has_the_health_that_it_registers_with() {
 }
 
 #[tokio::test]
+async fn a_new_registration_makes_a_persistent_instance_healthy_only_if_no_check_decides() {
+    for (checker, is_healthy) in [
+        (muster_model::HealthChecker::Tcp, false),
+        (muster_model::HealthChecker::None, true),
+    ] {
+        let bed = Testbed::start();
+        let (s, context) = (service("s"), bed.context());
+        let mut one = instance("h:1", Kind::Persistent);
+        one.healthy = false;
+        bed.naming.register(&context, &s, one.clone()).await.unwrap();
+        let settings = muster_model::ClusterSettings {
+            checker,
+            ..Default::default()
+        };
+        bed.naming
+            .set_cluster(&context, &s, &one.cluster, settings)
+            .await
+            .unwrap();
+        one.healthy = true;
+        bed.naming.register(&context, &s, one).await.unwrap();
+        assert_eq!(bed.snapshot(&s).instances[0].healthy, is_healthy);
+    }
+}
+
+#[tokio::test]
 async fn namespaces_have_names_and_can_be_used_without_them() {
     let bed = Testbed::start();
     let context = bed.context();

@@ -12,6 +12,7 @@ use clap::Subcommand;
 use muster_runtime::Clock;
 use muster_sdk::Client;
 use muster_sdk::answers::AccessEvent;
+use muster_sdk::audit::{Filter, Page, Position, parse_time};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -44,14 +45,63 @@ pub enum AccessCommand {
     },
 }
 
+#[derive(Clone, Debug, clap::Args)]
+pub struct AuditArgs {
+    /// The most events. The newest ones are listed
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
+    count: u32,
+    /// Only events of users or clients whose names have this text
+    #[arg(long, value_name = "TEXT")]
+    by: Option<String>,
+    /// Only actions with this text, such as delete
+    #[arg(long, value_name = "TEXT")]
+    action: Option<String>,
+    /// Only resources with this text, such as the name of a service
+    #[arg(long, value_name = "TEXT")]
+    resource: Option<String>,
+    /// Only events with this end
+    #[arg(long, value_parser = ["done", "refused", "observed", "failed"])]
+    outcome: Option<String>,
+    /// Only events from this time on: an age such as 2h, or a date such as 2026-01-31T08:00. The default zone is UTC
+    #[arg(long, value_name = "TIME", value_parser = time_ms)]
+    since: Option<u64>,
+    /// Only events before this time
+    #[arg(long, value_name = "TIME", value_parser = time_ms)]
+    until: Option<u64>,
+    /// The next page: the position that the command prints if there are older events
+    #[arg(long, value_name = "POSITION")]
+    before: Option<Position>,
+}
+
+fn time_ms(text: &str) -> Result<u64, &'static str> {
+    parse_time(text, Clock::system().wall_ms())
+}
+
 pub(crate) async fn audit(
-    count: usize,
+    search: AuditArgs,
     connection: &Connection,
     client: &Client,
     output: &mut Output,
 ) -> anyhow::Result<()> {
-    let (mut events, complete) = of_all_members(connection, client, count, None).await?;
-    events.sort_by_key(|event| event.time_ms);
+    let filter = Filter {
+        count: search.count as usize,
+        outcome: search.outcome,
+        user: search.by,
+        action: search.action,
+        resource: search.resource,
+        since: search.since,
+        until: search.until,
+        before: search.before,
+        copies: true,
+    };
+    let (answers, complete) = of_all_members(connection, client, &filter.for_members()).await?;
+    let Page { mut events, next } = filter.page(answers);
+    events.reverse();
+    if let Some(next) = next {
+        crate::output::note(format_args!(
+            "there are older events; for the next page, add --before {next}"
+        ));
+    }
     if output.format == Format::Json {
         output.json(&events)?;
         return complete;
@@ -97,24 +147,23 @@ pub(crate) async fn run(
     }
 }
 
-/// Returns the events of the members that answer, and an error if others do not. Each member knows only the requests that it has
-/// answered.
+/// Returns the events of the members that answer, and an error if others do not. Each member knows only the refusals and
+/// logins that it has answered.
 async fn of_all_members(
     connection: &Connection,
     client: &Client,
-    count: usize,
-    outcome: Option<&str>,
-) -> anyhow::Result<(Vec<AccessEvent>, anyhow::Result<()>)> {
+    filter: &Filter,
+) -> anyhow::Result<(Vec<(u64, Vec<AccessEvent>)>, anyhow::Result<()>)> {
     let members = client.cluster_status().await?.members;
-    let direct = async |member: &Client| member.access_events(count, outcome).await;
-    let relayed = async |cluster: &Client, id| cluster.member_events(id, count, outcome).await;
+    let direct = async |member: &Client| member.access_events(filter).await;
+    let relayed = async |cluster: &Client, id| cluster.member_events(id, filter).await;
     let (mut events, mut missing) = (Vec::new(), Vec::new());
     for (member, asked) in members
         .iter()
         .zip(ask_members(connection, &members, direct, relayed).await?)
     {
         match asked {
-            Ok(found) => events.extend(found),
+            Ok(found) => events.push((member.id, found)),
             Err(error) => missing.push((member.id, error)),
         }
     }
@@ -153,7 +202,13 @@ impl Refusals {
 }
 
 async fn report(connection: &Connection, client: &Client, output: &mut Output) -> anyhow::Result<()> {
-    let (events, complete) = of_all_members(connection, client, EVENTS_MAX, Some("observed")).await?;
+    let filter = Filter {
+        count: EVENTS_MAX,
+        outcome: Some("observed".to_owned()),
+        ..Filter::default()
+    };
+    let (answers, complete) = of_all_members(connection, client, &filter).await?;
+    let events = answers.into_iter().flat_map(|(_, events)| events);
     let mut missing = BTreeMap::<_, Refusals>::new();
     for event in events {
         let found = missing
@@ -200,8 +255,8 @@ async fn report(connection: &Connection, client: &Client, output: &mut Output) -
 /// Returns what `muster permission add` calls the action of an event.
 fn as_granted(action: &str) -> &str {
     match action {
-        "naming:read" | "admin:read" => "r",
-        "naming:write" | "admin:write" => "w",
+        "naming:read" | "config:read" | "admin:read" => "r",
+        "naming:write" | "config:write" | "admin:write" => "w",
         "authenticated" => "a login",
         other => other,
     }
