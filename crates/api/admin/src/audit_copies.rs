@@ -17,27 +17,55 @@ use tokio::time::{sleep, timeout};
 const PAUSE: Duration = Duration::from_millis(100);
 /// Without changes, an empty message finds out whether a member has started anew.
 const IDLE: Duration = Duration::from_secs(5);
+/// The most time for the last message of a node that stops.
+const LAST_WAIT: Duration = Duration::from_millis(300);
 
 pub fn copy_audit(admin: Arc<Admin>, tasks: &Tasks) {
-    tasks.spawn_until_shutdown("audit copies", TaskKind::Contained, async move {
-        let mut cursors = BTreeMap::<MemberId, AuditCursor>::new();
-        loop {
-            let peers = answering(&admin.naming);
-            cursors.retain(|id, _| peers.contains_key(id));
-            let reached = peers
-                .iter()
-                .filter(|(id, answers)| answers.is_ok() && takes_copies(&admin, **id));
-            let sending = reached.map(|(id, _)| send(&admin, *id, cursors.get(id).copied().unwrap_or_default()));
-            let mut has_advanced = false;
-            for (id, cursor) in join_all(sending).await.into_iter().flatten() {
-                has_advanced |= cursors.insert(id, cursor) != Some(cursor);
+    let shutdown = tasks.shutdown().clone();
+    tasks.spawn("audit copies", TaskKind::Contained, async move {
+        let mut sender = Sender::default();
+        let running = async {
+            loop {
+                let has_advanced = sender.round(&admin).await;
+                sleep(PAUSE).await;
+                if !has_advanced {
+                    _ = timeout(IDLE, admin.auth.audit_replica().changed()).await;
+                }
             }
-            sleep(PAUSE).await;
-            if !has_advanced {
-                _ = timeout(IDLE, admin.auth.audit_replica().changed()).await;
-            }
+        };
+        tokio::select! {
+            () = running => {}
+            () = shutdown.begun() => {}
         }
+        _ = timeout(LAST_WAIT, sender.round(&admin)).await;
     });
+}
+
+#[derive(Default)]
+struct Sender {
+    cursors: BTreeMap<MemberId, AuditCursor>,
+    /// The members that were alive in the last round.
+    living: Vec<MemberId>,
+}
+
+impl Sender {
+    /// Sends each living member one message. Returns whether any has had something new.
+    async fn round(&mut self, admin: &Admin) -> bool {
+        let mut peers = answering(&admin.naming);
+        self.cursors.retain(|id, _| peers.contains_key(id));
+        peers.retain(|id, answers| answers.is_ok() && takes_copies(admin, *id));
+        if self.living.iter().any(|id| !peers.contains_key(id)) {
+            self.cursors.values_mut().for_each(AuditCursor::repeat_copies);
+        }
+        self.living = peers.into_keys().collect();
+        let cursor = |id| self.cursors.get(id).copied().unwrap_or_default();
+        let answers = join_all(self.living.iter().map(|id| send(admin, *id, cursor(id)))).await;
+        let mut has_advanced = false;
+        for (id, cursor) in answers.into_iter().flatten() {
+            has_advanced |= self.cursors.insert(id, cursor) != Some(cursor);
+        }
+        has_advanced
+    }
 }
 
 /// An older member would count the message as a failed call.

@@ -22,16 +22,20 @@ pub(crate) const SCRIPT_PATH: &str = text(&path::<{ STEM.len() + DIGITS + 3 }>(S
 pub(crate) static STYLE: Asset = Asset {
     path: STYLE_PATH,
     content_type: "text/css; charset=utf-8",
-    plain: STYLE_BYTES,
+    plain: LazyLock::new(|| STYLE_BYTES),
     gzip: LazyLock::new(|| gzip(STYLE_BYTES, Compression::best())),
 };
 
-/// The script of all pages.
+/// The script of all pages, without the lines that are comments.
 pub(crate) static SCRIPT: Asset = Asset {
     path: SCRIPT_PATH,
     content_type: "text/javascript; charset=utf-8",
-    plain: SCRIPT_BYTES,
-    gzip: LazyLock::new(|| gzip(SCRIPT_BYTES, Compression::best())),
+    plain: LazyLock::new(|| {
+        let lines = text(SCRIPT_BYTES).split_inclusive('\n');
+        let code: String = lines.filter(|line| !line.trim_start().starts_with("//")).collect();
+        code.leak().as_bytes()
+    }),
+    gzip: LazyLock::new(|| gzip(*SCRIPT.plain, Compression::best())),
 };
 
 const EDITOR_BYTES: &[u8] = include_bytes!("../assets/editor/bundle.js");
@@ -42,7 +46,7 @@ pub(crate) const EDITOR_PATH: &str = include_str!("../assets/editor/bundle.path"
 pub(crate) static EDITOR: Asset = Asset {
     path: EDITOR_PATH,
     content_type: "text/javascript; charset=utf-8",
-    plain: EDITOR_BYTES,
+    plain: LazyLock::new(|| EDITOR_BYTES),
     gzip: LazyLock::new(|| gzip(EDITOR_BYTES, Compression::default())),
 };
 
@@ -50,7 +54,7 @@ pub(crate) static EDITOR: Asset = Asset {
 pub(crate) struct Asset {
     path: &'static str,
     pub content_type: &'static str,
-    pub plain: &'static [u8],
+    pub plain: LazyLock<&'static [u8]>,
     pub gzip: LazyLock<Vec<u8>>,
 }
 

@@ -146,7 +146,7 @@ async function show(url, body, keep, form) {
 }
 // What was typed into the search belongs to the page before.
 async function visit(url, keep) {
-  if (await show(url, null, keep)) for (const id of ['seek', 'find']) $(id)?.reset()
+  if (await show(url, null, keep)) for (const id of ['seek', 'find', 'filter']) $(id)?.reset()
 }
 function question(ask, sent) {
   // The server does not send these back.
@@ -185,7 +185,7 @@ addEventListener('pageshow', e => {
   // After Back, the browser shows the page as it was. A form stays so: it knows the version that it is based on.
   if (!e.persisted && performance.getEntriesByType('navigation')[0]?.type !== 'back_forward') return
   if (isLive()) refresh()
-  else if (!hasForm()) location.reload()
+  else if (!document.querySelector('main form[method=post]')) location.reload()
 })
 addEventListener('submit', async e => {
   const form = e.target, button = e.submitter
@@ -236,14 +236,14 @@ function state(word, look) {
   $('live').textContent = word
   $('live').className = 'quiet ' + look
 }
-const isLive = () => 'live' in ($('main')?.dataset ?? {}), hasForm = () => !!document.querySelector('main form[method=post]')
+const isLive = () => 'live' in ($('main')?.dataset ?? {})
 const sayAge = () => say(text.lost.replace('{}', seen.toLocaleTimeString()), true)
 function follow() {
   clearTimeout(next)
   if ($('live')) $('live').hidden = !isLive()
   if (!isLive()) { // It says how old it is.
     seen = new Date()
-    if (text.lost && !hasForm()) next = setTimeout(sayAge, 60_000)
+    if (text.lost && !document.querySelector('#ask, [data-stay]')) next = setTimeout(sayAge, 60_000)
   } else if (!paused && !document.hidden) next = setTimeout(refresh, Math.min(Math.max(800, 5 * took), 3000)) // A slow node is asked less often.
 }
 async function refresh() {
@@ -253,7 +253,7 @@ async function refresh() {
   const asked = performance.now(), found = busy ? undefined : await load(location.href, null, headers, 6000)
   took = performance.now() - asked
   const isSame = found?.answer.status === 304
-  if (found === null || found && isBusy(found.answer)) {
+  if (found ? isBusy(found.answer) : found === null || new Date() - seen > 6000) {
     state(text.notLive, 'ill')
     sayAge()
   } else if (found && !isSame && !found.page.getElementById('main')) return $('dialog').open || isLeaving ? follow() : location.reload() // Signed out.

@@ -6,8 +6,9 @@ use std::borrow::Cow;
 use std::io::Read;
 
 const PART_BYTES: u64 = 64 << 10;
-/// The memory that a parsed value can need, however short it is.
-pub(crate) const VALUE_BYTES: usize = 600;
+/// The memory that a parsed value can need, however short it is, and what an object needs besides.
+const VALUE_BYTES: usize = 100;
+const OBJECT_BYTES: usize = 640;
 
 /// The body of a registration, as it was sent.
 pub struct RequestBody<'a> {
@@ -52,4 +53,10 @@ pub(crate) fn no_room() -> Refusal {
 pub(crate) fn values(json: &[u8]) -> usize {
     // Each value except the outermost one is behind one of these. They can also be in texts.
     1 + json.iter().filter(|byte| b",[{".contains(*byte)).count()
+}
+
+/// Returns about how much memory a text in JSON takes when it is parsed, without its strings.
+pub(crate) fn parsed_bytes(json: &[u8]) -> usize {
+    let objects = json.split(|byte| *byte == b'{').count();
+    values(json) * VALUE_BYTES + objects * OBJECT_BYTES
 }

@@ -184,12 +184,11 @@ impl Eureka {
 
 fn read(sent: &RequestBody<'_>, count: impl Fn(usize) -> bool) -> Result<Vec<Item<Value>>, Refusal> {
     let body = body::plain(sent, &count)?;
-    let values = body::values(&body);
-    if values > VALUES_MAX {
+    if body::values(&body) > VALUES_MAX {
         let why = format!("a batch must not have more than {VALUES_MAX} values");
         return Err(Refusal::Invalid(why));
     }
-    if !count(values * body::VALUE_BYTES) {
+    if !count(body::parsed_bytes(&body)) {
         return Err(body::no_room());
     }
     batch::read(&body)

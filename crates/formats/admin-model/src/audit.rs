@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::fmt;
 use std::str::FromStr;
 
-/// Texts are found anywhere in their field, in any letter case.
+/// Texts are found anywhere in their field, in any case of ASCII letters.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default)]
@@ -115,12 +115,17 @@ pub struct Page {
     pub events: Vec<AccessEvent>,
     /// The value of [`Filter::before`] for the next page, if there is one.
     pub next: Option<Position>,
+    /// The members of 0.7.0 whose older events were not searched. They ignore the filter.
+    pub unsearched: Vec<u64>,
 }
 
 impl Filter {
     /// Whether the event meets all conditions.
     pub fn accepts(&self, event: Facts<'_, impl FnOnce() -> String>) -> bool {
-        let has = |text: &str, wanted: &str| text.to_lowercase().contains(&wanted.to_lowercase());
+        let has = |text: &str, wanted: &str| {
+            let mut parts = text.as_bytes().windows(wanted.len().max(1));
+            wanted.is_empty() || parts.any(|part| part.eq_ignore_ascii_case(wanted.as_bytes()))
+        };
         let time_ms = event.position.time_ms;
         self.before.is_none_or(|before| event.position < before)
             && self.since.is_none_or(|since| time_ms >= since)
@@ -146,9 +151,10 @@ impl Filter {
 
     /// Merges the answers of the members with these ids. A change that several have counts once.
     pub fn page(&self, answers: impl IntoIterator<Item = (u64, Vec<AccessEvent>)>) -> Page {
-        let mut events = Vec::new();
+        let (mut events, mut unsearched) = (Vec::new(), Vec::new());
         for (member, answer) in answers {
-            // A member of 0.7.0 names neither itself nor numbers, and ignores the filter.
+            // A member of 0.7.0 names neither itself nor numbers.
+            unsearched.extend(answer.get(self.count).filter(|event| event.member == 0).map(|_| member));
             events.extend(
                 answer
                     .into_iter()
@@ -178,7 +184,15 @@ impl Filter {
         let has_more = events.len() > self.count;
         events.truncate(self.count);
         let next = events.last().filter(|_| has_more).map(AccessEvent::position);
-        Page { events, next }
+        let is_search = [&self.user, &self.action, &self.resource]
+            .iter()
+            .any(|text| text.is_some());
+        unsearched.retain(|_| is_search || self.until.is_some() || self.before.is_some());
+        Page {
+            events,
+            next,
+            unsearched,
+        }
     }
 }
 

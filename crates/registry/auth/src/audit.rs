@@ -340,6 +340,12 @@ impl Audit {
             .collect()
     }
 
+    /// Returns the number and the first time of each entry.
+    pub(crate) fn keys(&self) -> HashSet<(u64, u64)> {
+        let entries = self.entries.lock();
+        entries.all().map(|(_, entry)| (entry.number, entry.first_ms)).collect()
+    }
+
     /// Adds the entries of other members that it lacks.
     pub(crate) fn add_copies(&self, copies: impl IntoIterator<Item = (List, AuditEntry)>) {
         let mut entries = self.entries.lock();

@@ -8,7 +8,6 @@
 use crate::audit::{Audit, AuditEntry, AuditOrigin, List};
 use crate::audit_store::Record;
 use serde::{Deserialize, Serialize};
-use std::collections::HashSet;
 use std::sync::Arc;
 
 /// The most entries in one message.
@@ -39,6 +38,11 @@ impl Default for AuditCursor {
 }
 
 impl AuditCursor {
+    /// Sends the copies again. A member that is lost may have sent a change to only some of the others.
+    pub fn repeat_copies(&mut self) {
+        self.copies = Some(0);
+    }
+
     /// Returns the cursor after the batch that leads to `self` was taken by this run of the peer.
     #[must_use]
     pub fn confirmed_by(self, run: u64) -> Self {
@@ -104,8 +108,7 @@ impl AuditReplica {
             |entry: &AuditEntry| Some((entry.origin.filter(|it| it.member == member)?.number, entry.first_ms));
         // Its own changes come back after each start. It lacks them only if its folder was wiped.
         if entries.iter().any(|(_, entry)| own_key(entry).is_some()) {
-            let own = self.own.changes_from(0, usize::MAX);
-            let own: HashSet<_> = own.iter().map(|(_, entry)| (entry.number, entry.first_ms)).collect();
+            let own = self.own.keys();
             entries.retain(|(_, entry)| own_key(entry).is_none_or(|key| !own.contains(&key)));
         }
         self.copies.add_copies(entries);
@@ -201,6 +204,17 @@ mod tests {
                 prop_assert_eq!(cluster.times_at(at), Vec::from_iter(made.clone()));
             }
         }
+    }
+
+    #[test]
+    fn a_change_that_has_reached_one_member_reaches_the_other_after_its_own_member_is_lost() {
+        let mut cluster = cluster();
+        cluster.settle();
+        cluster.record(0, 1, Outcome::Done);
+        cluster.send(0, 1, true);
+        cluster.cursors.values_mut().for_each(AuditCursor::repeat_copies);
+        cluster.send(1, 2, true);
+        assert_eq!(cluster.times_at(2), [1]);
     }
 
     #[test]

@@ -250,7 +250,7 @@ async fn a_client_that_goes_back_to_an_eureka_server_is_not_cancelled_there() {
 
 #[tokio::test]
 async fn an_eureka_server_sends_what_its_clients_do() {
-    let rig = Rig::open().await;
+    let rig = Rig::with(|config| config.request_bytes_max = 64 << 20).await;
     let send = async |items: Value| {
         let batch = json!({ "replicationList": items }).to_string();
         ask(&rig, "POST", "/peerreplication/batch/", JSON, &batch).await
@@ -334,7 +334,7 @@ async fn changes_are_applied_in_order_and_a_wrong_one_fails_alone() {
 
 #[tokio::test]
 async fn a_batch_with_very_many_values_is_refused() {
-    let rig = Rig::open().await;
+    let rig = Rig::with(|config| config.request_bytes_max = 64 << 20).await;
     OldServer::default().followed_by(&rig).await;
     for (zeros, status) in [(99_000, 200), (100_000, 400)] {
         let instance = json!({ "zeros": vec![0; zeros] });
@@ -343,6 +343,14 @@ async fn a_batch_with_very_many_values_is_refused() {
         let answer = ask(&rig, "POST", "/peerreplication/batch/", JSON, &batch).await;
         assert_eq!(answer.status, status, "{zeros}");
     }
+    // Short, but each object takes much memory.
+    let nested = (0..40).fold(json!(0), |inner, _| json!({ "": inner }));
+    let register = json!({ "appName": "A", "id": "a", "instanceInfo": vec![nested; 2_400], "action": "Register" });
+    let batch = json!({ "replicationList": [register] }).to_string();
+    assert_eq!(
+        ask(&rig, "POST", "/peerreplication/batch/", JSON, &batch).await.status,
+        503
+    );
 }
 
 #[tokio::test]

@@ -1118,6 +1118,7 @@ async fn administrators_manage_users_roles_and_clients_and_nobody_else_does() {
         303
     );
     let events = get(&rig, "/nacos/ui/access?tab=events&is=done", &admin).await.body;
+    let (_, events) = events.split_once("<tbody>").unwrap();
     assert!(events.contains("delete user") && !events.contains("secret"), "{events}");
     let last = post(&rig, "delete-account", &admin, "kind=user&name=nacos").await;
     assert!(

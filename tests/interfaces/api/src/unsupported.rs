@@ -33,9 +33,9 @@ async fn a_request_that_selects_another_operation_leaves_the_main_content() {
             let published = rig.form("POST", path, &format!("content=other&{selector}")).await;
             assert_eq!(published.status, 200, "{path}&{selector}: {}", published.body);
         }
-        for header in ["betaips: größe", "betaIps:\r\nbetaIps: 192.0.2.1"] {
+        for (header, status) in [("betaips: größe", 400), ("betaIps:\r\nbetaIps: 192.0.2.1", 200)] {
             let published = call_with_header(&rig, "POST", &format!("{path}&content=other"), header).await;
-            assert_eq!(published.status, 200, "{path} with {header}");
+            assert_eq!(published.status, status, "{path} with {header}");
         }
         for selector in ["beta=TRUE", "tag=&tag=x", "grayName=x", "delType=ids&ids=1,2"] {
             let removed = rig.call("DELETE", &format!("{path}&{selector}")).await;

@@ -134,6 +134,7 @@ impl EventList {
         html! {
             (self.search.render(texts))
             (missing_parts(texts, &self.absences, texts.their_events()))
+            @for member in self.page.iter().flat_map(|page| &page.unsearched) { p.note.warn { (texts.events_unsearched(*member)) } }
             @match &self.page {
                 None => p.note.ill role="alert" { (texts.bad_event_time()) },
                 Some(page) => div.card { (self.table(texts, page, now_ms)) },

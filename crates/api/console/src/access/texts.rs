@@ -73,6 +73,7 @@ texts! {
 }
 
 sentences! {
+    events_unsearched(member: u64) "Only the newest events of node {member} were searched. Upgrade it." "仅查询了节点 {member} 的最新事件，请升级该节点。"
     running_clients(count: &str) "Running clients: {count}" "运行中的客户端：{count}"
     clients_of_node_unknown(id: u64) "The clients of node {id} are unknown." "节点 {id} 的客户端未知。"
     end_old_logins_title(user: &str) "End the old logins of {user}?" "终止 {user} 的旧登录？"

@@ -48,14 +48,16 @@ impl ServiceEdit {
     /// Returns the newest edits at any member, of the services that are `wanted` and that the visitor may read.
     pub(crate) fn latest(call: &Visit, count: usize, wanted: impl Fn(&ServiceKey) -> bool) -> Vec<Self> {
         let is_edit = |entry: &AuditEntry| Self::of(entry).is_some_and(|edit| wanted(&edit.service));
-        let mut entries = call.auth.audit(count, is_edit);
-        entries.extend(call.auth.audit_replica().copies(count, is_edit));
+        let mut entries = call.auth.audit(usize::MAX, is_edit);
+        entries.extend(call.auth.audit_replica().copies(usize::MAX, is_edit));
+        entries.sort_by_key(|entry| std::cmp::Reverse(entry.last_ms));
         // Not while the audit is locked, because a check of a permission can record a refusal.
         let visible = call.naming.visible(&call.context);
         entries
             .iter()
             .filter_map(Self::of)
             .filter(|edit| visible.contains(&edit.service))
+            .take(count)
             .collect()
     }
 

@@ -23,6 +23,7 @@ pub(crate) async fn list(call: &Visit, query: Query, count: usize) -> Result<Cha
     let silent = found.members.iter().filter(|(_, report)| report.is_err());
     Ok(ChangeList {
         edits: Vec::new(),
+        is_cut: found.changes.len() >= count,
         silent: silent.map(|(id, _)| id.0).collect(),
         // Otherwise there may be more.
         known_since_ms: found.known_since_ms().filter(|_| found.changes.len() < count),

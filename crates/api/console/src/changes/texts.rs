@@ -9,7 +9,7 @@ texts! {
     search_changes "Search changes" "查询变更"
     search_changes_hint "Name, address or user" "名称、地址或用户"
     earlier_changes "Show earlier changes" "显示更早的变更"
-    only_newest_changes "Only the newest changes are shown. The audit has earlier ones." "仅显示最新的变更，更早的变更见审计事件。"
+    only_newest_changes "Only the newest changes are shown." "仅显示最新的变更。"
     sent "Sent" "发送耗时"
     confirmed "Confirmed" "已确认"
     only_polls "Only polls: check UDP" "仅靠轮询，请检查 UDP"

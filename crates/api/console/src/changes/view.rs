@@ -22,6 +22,8 @@ pub(crate) struct ChangeRow {
 pub(crate) struct ChangeList {
     pub rows: Vec<ChangeRow>,
     pub edits: Vec<ServiceEdit>,
+    /// Whether there can be earlier changes than `rows`.
+    pub is_cut: bool,
     /// Members that did not answer.
     pub silent: Vec<u64>,
     /// The time since which none is missing.
@@ -71,6 +73,7 @@ impl ChangeList {
         Self {
             rows: Vec::new(),
             edits: Vec::new(),
+            is_cut: false,
             silent: Vec::new(),
             known_since_ms: None,
             now_ms,
@@ -109,7 +112,8 @@ impl ChangeList {
                         tbody #rows { @for (_, row) in &rows { (row) } }
                     }
                 }
-                @if let Some(since_ms) = self.known_since_ms {
+                @if self.is_cut { div.foot { span { (texts.only_newest_changes()) } } }
+                @else if let Some(since_ms) = self.known_since_ms {
                     div.foot { span { (with_time(texts.known_since(), since_ms)) } }
                 }
             }

@@ -282,19 +282,13 @@ impl Texts {
                 "Applications subscribe to it, but it has no instances.",
                 "有订阅者，但没有任何实例。",
             ),
-            ServiceState::Down => (
-                "No instance gets calls: each is unhealthy, disabled or has the weight 0.",
-                "没有实例接收调用：每个实例都不健康、已下线或权重为 0。",
-            ),
+            ServiceState::Down => ("No instance gets calls.", "没有实例接收调用。"),
             ServiceState::Protected => (
                 "So few instances are healthy that clients see all of them as healthy.",
                 "健康实例过少，客户端会把全部实例视为健康。",
             ),
             ServiceState::Degraded => ("Some instances are unhealthy.", "部分实例不健康。"),
-            ServiceState::Draining => (
-                "Some instances are disabled or have the weight 0.",
-                "部分实例已下线或权重为 0。",
-            ),
+            ServiceState::Draining => ("Some healthy instances get no calls.", "部分健康实例不接收调用。"),
             ServiceState::Healthy => ("All instances serve.", "所有实例均可用。"),
             ServiceState::Empty => ("It has no instances.", "没有实例。"),
         };

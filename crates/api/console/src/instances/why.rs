@@ -60,6 +60,7 @@ pub(super) async fn show(call: Visit) -> Result<Reply, Failure> {
         .retain(|row| asked.as_ref().is_some_and(|key| key.is_at(&row.change.record.address)));
     if changes.rows.len() > OF_INSTANCE {
         changes.rows.truncate(OF_INSTANCE);
+        changes.is_cut = true;
         // The page does not show all since then.
         changes.known_since_ms = None;
     }

@@ -43,7 +43,7 @@ fn content(asset: &'static Asset, headers: &HeaderMap) -> Reply {
         Reply::of_type(asset.content_type, Bytes::from_static(&asset.gzip))
             .with_header(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"))
     } else {
-        Reply::of_type(asset.content_type, Bytes::from_static(asset.plain))
+        Reply::of_type(asset.content_type, Bytes::from_static(*asset.plain))
     };
     reply.with_header(header::VARY, HeaderValue::from_static("Accept-Encoding"))
 }

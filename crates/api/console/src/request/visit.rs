@@ -167,9 +167,9 @@ pub(crate) fn may(call: &Visit, access: Access, resource: Resource<'_>) -> bool 
     call.server.config.access != Mode::Enforced || call.context.caller.allows(access, resource)
 }
 
-/// Whether the visitor may write anywhere, as a clone into another namespace needs.
+/// Whether the visitor may write or propose anywhere, as a clone into another namespace needs.
 pub(crate) fn may_clone(call: &Visit) -> bool {
-    may(call, muster_http::endpoint::WRITE, Resource::Anything)
+    call.configs.has_protections() || may(call, muster_http::endpoint::WRITE, Resource::Anything)
 }
 
 /// The response with a page.

@@ -113,7 +113,7 @@ fn read(form: &RawParams) -> Result<TracesQuery, Refusal> {
         service: form.service.to_lowercase(),
         operation: form.operation.to_lowercase(),
         search: form.q,
-        shortest_ms: choice(form.ms, TracesQuery::SHORTEST_MS, 0),
+        shortest_ms: form.ms.min(u32::MAX.into()),
         minutes: choice(form.minutes, TracesQuery::MINUTES, TracesQuery::MINUTES_USUAL),
     })
 }

@@ -370,7 +370,7 @@ async fn operators_can_see_who_has_changed_a_service_or_an_instance() {
         [
             "user:ann: create service public:DEFAULT_GROUP:naming/s: done",
             "user:ann: change service public:DEFAULT_GROUP:naming/s: done",
-            "user:ann: change health check DEFAULT of public:DEFAULT_GROUP:naming/s: done",
+            "user:ann: change health check DEFAULT of public:DEFAULT_GROUP:naming/s to TCP: done",
             "user:ann: delete service public:DEFAULT_GROUP:naming/s: failed",
             "user:ann: change instance h:1 of public:DEFAULT_GROUP:naming/s: done",
             "user:ann: delete service public:DEFAULT_GROUP:naming/s: done",

@@ -95,7 +95,13 @@ pub(crate) async fn audit(
         copies: true,
     };
     let (answers, complete) = of_all_members(connection, client, &filter.for_members()).await?;
-    let Page { mut events, next } = filter.page(answers);
+    let Page {
+        mut events,
+        next,
+        unsearched,
+    } = filter.page(answers);
+    let too_old = |id| (id, anyhow::anyhow!("a member of 0.7.0 cannot search; upgrade it"));
+    let complete = complete.and(completeness(unsearched.into_iter().map(too_old).collect()));
     events.reverse();
     if let Some(next) = next {
         crate::output::note(format_args!(
