@@ -127,14 +127,14 @@ test('Safe to stop ends when the instance is enabled again, by a colleague or be
 })
 
 test('after Back, a page that is not live shows what is true now, and after a minute it says how old it is', async t => {
-  const tab = await open(t, 'namespaces')
-  await tab.clock.install()
-  await tab.goto(`${PROXY}/ui/address?host=10.9.0.7`)
+  const tab = await open(t, 'address?host=10.9.0.7')
   await tab.goto(`${PROXY}/ui/namespaces`)
   await instance('POST', 'latecomer', { ip: '10.9.0.7' })
   await until('all nodes list it', async () => (await Promise.all(NODES.map(server => call('GET', '/v1/ns/instance/list', { serviceName: 'latecomer' }, { server })))).every(list => list.includes('10.9.0.7')))
   await tab.goBack()
   await sees(tab, 'latecomer')
+  await tab.clock.install()
+  await tab.reload()
   await until('it names its age', async () => {
     await tab.clock.fastForward(61_000)
     return tab.getByText('Not live since').isVisible()
@@ -165,6 +165,7 @@ test('an open page Nodes explains a hung node, also one that nginx has sent the 
 test('a service whose weights are all 0 is down', async t => {
   await instance('POST', 'weightless', { weight: 0 })
   await sees(await open(t, 'service?name=weightless'), 'No instance gets calls')
+  await sees(await open(t, 'services?q=weightless'), 'weight 0')
 })
 
 test('a client that polls through nginx counts once', async t => {

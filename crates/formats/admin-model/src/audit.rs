@@ -126,16 +126,19 @@ impl Filter {
             let mut parts = text.as_bytes().windows(wanted.len().max(1));
             wanted.is_empty() || parts.any(|part| part.eq_ignore_ascii_case(wanted.as_bytes()))
         };
+        // The commands say delete where the audit says remove, and join the parts of a name in other ways.
+        let has_action = |wanted: &str| {
+            let removed = event.action.strip_prefix("remove");
+            has(event.action, wanted) || removed.is_some_and(|rest| has(&format!("delete{rest}"), wanted))
+        };
+        let has_resource = |wanted: &str| wanted.split(['/', '@']).all(|part| has(event.resource, part));
         let time_ms = event.position.time_ms;
         self.before.is_none_or(|before| event.position < before)
             && self.since.is_none_or(|since| time_ms >= since)
             && self.until.is_none_or(|until| time_ms < until)
             && self.outcome.as_ref().is_none_or(|outcome| event.outcome == outcome)
-            && self.action.as_ref().is_none_or(|action| has(event.action, action))
-            && self
-                .resource
-                .as_ref()
-                .is_none_or(|resource| has(event.resource, resource))
+            && self.action.as_deref().is_none_or(has_action)
+            && self.resource.as_deref().is_none_or(has_resource)
             && self.user.as_ref().is_none_or(|user| has(&(event.principal)(), user))
     }
 
@@ -261,6 +264,32 @@ mod tests {
             filter.before = page.next.map(|next| next.to_string().parse().unwrap());
         }
         assert_eq!(numbers, [5, 3, 1, 6, 4, 2, 0]);
+    }
+
+    #[test]
+    fn an_event_is_found_by_the_words_and_names_of_the_commands() {
+        let removal = AccessEvent {
+            action: "remove configuration".to_owned(),
+            resource: "public:PAY:config/a.yml".to_owned(),
+            ..event(1, 1, "bob")
+        };
+        for (action, resource, count) in [
+            ("delete", "public/PAY/a.yml", 1),
+            ("remove", "PAY@@a", 1),
+            ("create", "", 0),
+            ("", "SHOP/a.yml", 0),
+        ] {
+            let filter = Filter {
+                action: Some(action.to_owned()),
+                resource: Some(resource.to_owned()),
+                ..Filter::default()
+            };
+            assert_eq!(
+                filter.page([(1, vec![removal.clone()])]).events.len(),
+                count,
+                "{action} {resource}"
+            );
+        }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 6e1525adba358777
+// Generated from proto/peer/operations.proto by `cargo xtask proto`. Hash: 39f0c7103ca9d3f4
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -344,10 +344,6 @@ pub struct ConfigListenersResponse {
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct ConfigListener {
-    #[prost(uint64, tag = "8")]
-    pub age_ms: u64,
-    #[prost(uint64, optional, tag = "9")]
-    pub away_ms: ::core::option::Option<u64>,
     #[prost(string, tag = "1")]
     pub key: ::prost::alloc::string::String,
     #[prost(string, tag = "2")]
@@ -362,6 +358,12 @@ pub struct ConfigListener {
     pub tag: ::prost::alloc::string::String,
     #[prost(btree_map = "string, string", tag = "7")]
     pub labels: ::prost::alloc::collections::BTreeMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    /// The time since its request to listen.
+    #[prost(uint64, tag = "8")]
+    pub age_ms: u64,
+    /// The time since its long poll has ended, if it is between two polls.
+    #[prost(uint64, optional, tag = "9")]
+    pub away_ms: ::core::option::Option<u64>,
 }
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]

@@ -92,7 +92,7 @@ impl KeyPage {
                     option value="" { (texts.dialect_of_file()) }
                     @for name in Dialect::NAMES { (option("dialect", name)) }
                 } } }
-                (super::transfer::encoding_field(texts, call.form.optional("encoding").unwrap_or_default()))
+                (super::upload::encoding_field(texts, call.form.optional("encoding").unwrap_or_default()))
                 @if !self.found.namespaces.is_empty() { label #dumped { b { (texts.dumped_namespace()) } select name="dumped" {
                     @for id in &self.found.namespaces { (option("dumped", id.as_str())) }
                 } } }

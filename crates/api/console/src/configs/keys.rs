@@ -132,7 +132,7 @@ impl KeyPage {
     fn uploaded(&mut self, call: &Visit, texts: Texts, file: &[u8]) -> Originals {
         let notes = &mut self.found.notes;
         let field = |name: &str| call.form.optional(name).unwrap_or_default();
-        let mut bundle = match super::transfer::read_upload(file, field("dialect"), field("encoding")) {
+        let mut bundle = match super::upload::read_upload(file, field("dialect"), field("encoding")) {
             Ok(bundle) => bundle,
             Err(error) => {
                 notes.push(texts.reason_of(&error));

@@ -39,3 +39,4 @@ mod texts;
 mod transfer;
 mod transfer_preview;
 mod undo_proposal;
+mod upload;

@@ -7,6 +7,7 @@ use super::parts::{frame, link_in, namespaces, page, path};
 use super::proposing::{ConfirmButton, Outcome, check_may_change};
 use super::selection::{selected, selected_keys, selector};
 use super::transfer_preview::{Batch, Preview};
+use super::upload::{encoding_field, read_upload};
 use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
 use crate::html::notice::FormError;
@@ -19,7 +20,7 @@ use bytes::Bytes;
 use hyper::StatusCode;
 use maud::{Html, html};
 use muster_config::{Error, Import, Intent, Plan, Policy, Store};
-use muster_config_files::{Bundle, Dialect, Hints, Item, Limits, Namespace, read_as};
+use muster_config_files::{Bundle, Dialect, Item, Limits, Namespace};
 use muster_http::budget::Work;
 use muster_http::endpoint::ADMIN_WRITE;
 use muster_http::extract::Params;
@@ -58,25 +59,6 @@ enum Source<'a> {
     Namespace,
     /// The ticked keys.
     Keys(&'a KeyPage),
-}
-
-/// Reads a zip or a dump, with the texts of the form's fields `dialect` and `encoding`.
-pub(super) fn read_upload(file: &[u8], dialect: &str, encoding: &str) -> Result<Bundle, muster_model::ErrorMessage> {
-    let encoding = Some(encoding.trim()).filter(|label| !label.is_empty()).map(str::parse);
-    let hints = Hints {
-        dialect: Dialect::named(dialect),
-        encoding: encoding
-            .transpose()
-            .map_err(|error| muster_model::ErrorKind::UnknownEncoding.with(format!("{error}")))?,
-    };
-    read_as(file, Limits::UPLOAD, hints).map_err(|error| error.to_message())
-}
-
-pub(super) fn encoding_field(texts: Texts, value: &str) -> Html {
-    html! { label { b { (texts.encoding()) }
-        input name="encoding" value=(value) placeholder="UTF-8" autocomplete="off" spellcheck="false";
-        small { (texts.encoding_is()) }
-    } }
 }
 
 fn refusal(error: impl HasKind) -> Refusal {

@@ -27,7 +27,7 @@ texts! {
     subscribers_to_notify "Subscribers to be told" "将通知的订阅者"
     weight_is "Its share of the calls relative to the others. 0 means none." "相对其他实例分到的请求比例，0 表示不分配。"
     have_confirmed "Subscribers that have confirmed the new list:" "已确认新列表的订阅者："
-    still_enabled "An instance is enabled, so clients use it. If it was disabled before, it has registered again, for example after a restart." "有实例处于上线状态，客户端仍会使用它。如果此前已将其下线，说明它已重新注册（例如重启）。"
+    still_enabled "An instance is enabled, so clients use it. If it was disabled before, somebody has enabled it, or it has registered again." "有实例处于上线状态，客户端仍会使用它。如果此前已将其下线，说明有人将其重新上线，或它已重新注册。"
     drain_waits_for "Still waiting for" "仍在等待"
     drain_gave_up_on "Not confirmed, and no longer waited for" "未确认，且不再等待"
     time_left "Time left" "剩余时间"

@@ -85,6 +85,8 @@ pub(crate) enum Cause {
     SomeUnhealthy(usize),
     Disabled(String),
     SomeDisabled(usize),
+    /// Instances have the weight 0.
+    Weightless,
     /// An address, and the state of its pod.
     Withheld(String, String),
     Kept(String, String),

@@ -218,6 +218,7 @@ fn cause(service: &ServiceOverview) -> Cause {
     }
     let counts = service.instances;
     match (counts.total - counts.healthy, counts.total - counts.enabled) {
+        (0, 0) if counts.serving < counts.total => Cause::Weightless,
         (0, 0) => service
             .snapshot
             .instances

@@ -4,6 +4,7 @@ use crate::html::Texts;
 use crate::html::texts::{sentences, texts};
 
 texts! {
+    weightless "weight 0" "权重为 0"
     search_hint "Name, group or 10.0.0.7:8080" "服务名、分组或 10.0.0.7:8080"
     filter_by_state "Filter by state" "按状态筛选"
     serving "Serving" "可用实例"

@@ -177,7 +177,7 @@ impl ServiceRow {
             | Cause::Disabled(address)
             | Cause::Withheld(address, _)
             | Cause::Kept(address, _) => link_about("why", service, &[("address", address)]),
-            Cause::UsesSite(_) | Cause::UsesSilentSite(_) => link_about("service", service, &[]),
+            Cause::UsesSite(_) | Cause::UsesSilentSite(_) | Cause::Weightless => link_about("service", service, &[]),
             Cause::SomeUnhealthy(_) => link_about("service", service, &[("q", "is:unhealthy")]),
             Cause::SomeDisabled(_) => link_about("service", service, &[("q", "is:disabled")]),
         })
@@ -222,6 +222,7 @@ impl Cause {
             Cause::UsesSite(site) => texts.uses_site(site),
             Cause::UsesSilentSite(site) => texts.uses_silent_site(site),
             Cause::Nothing => String::new(),
+            Cause::Weightless => texts.weightless().to_owned(),
             Cause::InGroup(group) => texts.other_group(group),
             Cause::InNamespace(namespace) => texts.other_namespace(namespace),
             Cause::Unhealthy(address) => texts.is_unhealthy(address),
