@@ -27,7 +27,7 @@ export async function press(tab, name) {
   tab.on('request', count)
   await button.dblclick({ delay: 40 })
   tab.off('request', count)
-  assert.ok(sent.filter(url => !url.includes('syntax')).length <= 1, `${name}: ${sent}`)
+  assert.ok(sent.filter(url => !url.endsWith('check-config')).length <= 1, `${name}: ${sent}`)
 }
 
 // `kill/ID`, `pause/ID` or `restore`.
