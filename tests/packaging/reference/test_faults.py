@@ -57,6 +57,8 @@ class Faults(ReferenceCase):
         running = node.machine.folder / "data/running"
         for end, is_in_order in [(node.stop, True), (node.kill, False)]:
             self.until(True, running.exists)
+            # It does so only if it sees a majority without itself, and an earlier fault may still hide a member from it.
+            self.until(3, lambda: self.deployment.request(node.machine, "GET", "/nacos/v1/core/cluster/nodes", "").text.count('"state":"UP"'))
             end()
             self.assertFalse(answers(node.machine, "/health/live"))
             self.assertEqual(running.exists(), not is_in_order)

@@ -269,10 +269,16 @@ fn from_json(body: &[u8]) -> Option<Value> {
     // Eureka skips the byte order mark that tools on Windows write, and does not read beyond the first value.
     let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
     let mut sent: Value = first_value(body)?;
+    restore_spelling(&mut sent, body)?;
+    Some(sent)
+}
+
+/// Replaces the numbers in the metadata of `sent` by their texts in `body`.
+fn restore_spelling(sent: &mut Value, body: &[u8]) -> Option<()> {
     let instance = if sent.get("instance").is_some() {
         &mut sent["instance"]
     } else {
-        &mut sent
+        sent
     };
     if let Some(Value::Object(metadata)) = instance.get_mut("metadata")
         && metadata.values().any(Value::is_number)
@@ -284,7 +290,7 @@ fn from_json(body: &[u8]) -> Option<Value> {
             }
         }
     }
-    Some(sent)
+    Some(())
 }
 
 fn first_value<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Option<T> {

@@ -494,11 +494,7 @@ async fn call_axum(next: Next, route: &Route, head: &Parts, mut checked: Checked
 fn form<'r>(route: &Route, request: &'r CompleteRequest<'_>) -> Form<'r> {
     let endpoint = route.endpoint();
     let query = request.head.uri.query().filter(|_| !endpoint.only_body);
-    let body: &[u8] = match endpoint.body {
-        BodyKind::FormOrFile if request.fields.is_none() && request.body.starts_with(b"PK\x03\x04") => &[],
-        BodyKind::Form | BodyKind::FormOrFile => request.fields.as_ref().unwrap_or(&request.body),
-        BodyKind::Bytes | BodyKind::LongBytes | BodyKind::Snapshot => &[],
-    };
+    let body = form_body(endpoint, request);
     let mut form = Form::parse(query.unwrap_or("").as_bytes(), body);
     if route.has_parameters {
         for (segment, value) in route.path.rsplit('/').zip(request.head.uri.path().rsplit('/')) {
@@ -508,6 +504,15 @@ fn form<'r>(route: &Route, request: &'r CompleteRequest<'_>) -> Form<'r> {
         }
     }
     form
+}
+
+/// Returns the part of the body that has parameters. A zip that is sent as the whole body has none.
+fn form_body<'r>(endpoint: &Endpoint, request: &'r CompleteRequest<'_>) -> &'r [u8] {
+    match endpoint.body {
+        BodyKind::FormOrFile if request.fields.is_none() && request.body.starts_with(b"PK\x03\x04") => &[],
+        BodyKind::Form | BodyKind::FormOrFile => request.fields.as_ref().unwrap_or(&request.body),
+        BodyKind::Bytes | BodyKind::LongBytes | BodyKind::Snapshot => &[],
+    }
 }
 
 /// The span of a request. The macro reads the headers and the form only if the span is enabled.

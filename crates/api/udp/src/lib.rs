@@ -7,7 +7,7 @@ mod source;
 
 use muster_model::{Networks, ServiceSnapshot};
 use muster_push::{Delivery, Push, SendOutcome, Sink, SubscriberId, SubscriptionInfo, SubscriptionKey};
-use muster_runtime::system::{DatagramReader, MESSAGE_TOO_LONG, NO_BUFFER_SPACE};
+use muster_runtime::system::{DatagramReader, MESSAGE_TOO_LONG, NO_BUFFER_SPACE, datagrams};
 use muster_runtime::{TaskKind, Tasks};
 use muster_wire::{ACK_BYTES_MAX, parse_ack, parse_hello};
 use packet::Packet;
@@ -64,7 +64,7 @@ impl UdpPush {
         let socket = UdpSocket::from(socket);
         let local = socket.local_addr()?;
         if local.ip().is_unspecified() {
-            source::report_destinations(&socket)?;
+            datagrams::report_destinations(&socket)?;
         }
         let sources = Sources::default();
         Ok(Self(Arc::new(Inner {
@@ -97,7 +97,7 @@ async fn receive(reader: &DatagramReader, inner: &Inner, push: &Push) {
     let mut errors_in_a_row = 0;
     loop {
         tokio::task::coop::consume_budget().await;
-        match reader.read(|| source::receive(&inner.socket, &mut buffer)).await {
+        match reader.read(|| datagrams::receive(&inner.socket, &mut buffer)).await {
             Ok((length, from, local)) => {
                 errors_in_a_row = 0;
                 if let Some(secret) = parse_hello(&buffer[..length]) {
@@ -125,7 +125,7 @@ async fn receive(reader: &DatagramReader, inner: &Inner, push: &Push) {
 impl Inner {
     fn send(&self, datagram: &[u8], target: SocketAddr) -> io::Result<usize> {
         let send = || match self.sources.of(target) {
-            Some(source) => source::send(&self.socket, datagram, source, target),
+            Some(source) => datagrams::send(&self.socket, datagram, source, target),
             None => self.socket.send_to(datagram, target),
         };
         match send() {

@@ -122,24 +122,19 @@ pub struct Page {
 impl Filter {
     /// Whether the event meets all conditions.
     pub fn accepts(&self, event: Facts<'_, impl FnOnce() -> String>) -> bool {
-        let has = |text: &str, wanted: &str| {
-            let mut parts = text.as_bytes().windows(wanted.len().max(1));
-            wanted.is_empty() || parts.any(|part| part.eq_ignore_ascii_case(wanted.as_bytes()))
-        };
-        // The commands say delete where the audit says remove, and join the parts of a name in other ways.
-        let has_action = |wanted: &str| {
-            let removed = event.action.strip_prefix("remove");
-            has(event.action, wanted) || removed.is_some_and(|rest| has(&format!("delete{rest}"), wanted))
-        };
-        let has_resource = |wanted: &str| wanted.split(['/', '@']).all(|part| has(event.resource, part));
-        let time_ms = event.position.time_ms;
-        self.before.is_none_or(|before| event.position < before)
-            && self.since.is_none_or(|since| time_ms >= since)
-            && self.until.is_none_or(|until| time_ms < until)
+        self.covers(event.position)
             && self.outcome.as_ref().is_none_or(|outcome| event.outcome == outcome)
-            && self.action.as_deref().is_none_or(has_action)
-            && self.resource.as_deref().is_none_or(has_resource)
+            && self
+                .action
+                .as_ref()
+                .is_none_or(|action| has_action(event.action, action))
+            && self.resource.as_ref().is_none_or(|name| has_name(event.resource, name))
             && self.user.as_ref().is_none_or(|user| has(&(event.principal)(), user))
+    }
+
+    fn covers(&self, position: Position) -> bool {
+        let times = self.since.unwrap_or(0)..self.until.unwrap_or(u64::MAX);
+        times.contains(&position.time_ms) && self.before.is_none_or(|before| position < before)
     }
 
     /// What each member is asked for a [page](Self::page). One more event shows that there is a next page.
@@ -197,6 +192,22 @@ impl Filter {
             unsearched,
         }
     }
+}
+
+fn has(text: &str, wanted: &str) -> bool {
+    let mut parts = text.as_bytes().windows(wanted.len().max(1));
+    wanted.is_empty() || parts.any(|part| part.eq_ignore_ascii_case(wanted.as_bytes()))
+}
+
+/// The commands say delete where the audit says remove.
+fn has_action(action: &str, wanted: &str) -> bool {
+    let removed = action.strip_prefix("remove");
+    has(action, wanted) || removed.is_some_and(|rest| has(&format!("delete{rest}"), wanted))
+}
+
+/// The commands join the parts of a name in other ways than the audit.
+fn has_name(resource: &str, wanted: &str) -> bool {
+    wanted.split(['/', '@']).all(|part| has(resource, part))
 }
 
 impl AccessEvent {

@@ -251,6 +251,7 @@ async fn a_client_that_goes_back_to_an_eureka_server_is_not_cancelled_there() {
 #[tokio::test]
 async fn an_eureka_server_sends_what_its_clients_do() {
     let rig = Rig::with(|config| config.request_bytes_max = 64 << 20).await;
+    rig.serve();
     let send = async |items: Value| {
         let batch = json!({ "replicationList": items }).to_string();
         ask(&rig, "POST", "/peerreplication/batch/", JSON, &batch).await
@@ -335,6 +336,7 @@ async fn changes_are_applied_in_order_and_a_wrong_one_fails_alone() {
 #[tokio::test]
 async fn a_batch_with_very_many_values_is_refused() {
     let rig = Rig::with(|config| config.request_bytes_max = 64 << 20).await;
+    rig.serve();
     OldServer::default().followed_by(&rig).await;
     for (zeros, status) in [(99_000, 200), (100_000, 400)] {
         let instance = json!({ "zeros": vec![0; zeros] });

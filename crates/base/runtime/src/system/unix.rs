@@ -306,6 +306,81 @@ impl ReloadSignals {
     }
 }
 
+/// The local address of a datagram, at a socket that listens at all addresses.
+#[cfg(target_os = "linux")]
+pub mod datagrams {
+    use nix::libc::{in_addr, in_pktinfo, in6_addr, in6_pktinfo};
+    use nix::sys::socket::{
+        ControlMessage, ControlMessageOwned, MsgFlags, SockaddrStorage, recvmsg, sendmsg, setsockopt, sockopt,
+    };
+    use std::io::{self, IoSlice, IoSliceMut};
+    use std::net::{IpAddr, SocketAddr, UdpSocket};
+    use std::os::fd::AsRawFd;
+
+    /// Makes [`receive`] return the local address.
+    ///
+    /// # Errors
+    /// Those of the socket.
+    pub fn report_destinations(socket: &UdpSocket) -> io::Result<()> {
+        match socket.local_addr()? {
+            SocketAddr::V4(_) => Ok(setsockopt(socket, sockopt::Ipv4PacketInfo, &true)?),
+            SocketAddr::V6(_) => Ok(setsockopt(socket, sockopt::Ipv6RecvPacketInfo, &true)?),
+        }
+    }
+
+    /// Returns the length, the sender, and the local address if it is known.
+    ///
+    /// # Errors
+    /// Those of the socket.
+    pub fn receive(socket: &UdpSocket, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr, Option<IpAddr>)> {
+        let (mut parts, mut control) = ([IoSliceMut::new(buffer)], nix::cmsg_space!(in6_pktinfo));
+        let message =
+            recvmsg::<SockaddrStorage>(socket.as_raw_fd(), &mut parts, Some(&mut control), MsgFlags::empty())?;
+        let sender = message.address.and_then(|address| {
+            let v4 = address.as_sockaddr_in().map(|it| SocketAddr::from(*it));
+            v4.or_else(|| address.as_sockaddr_in6().map(|it| SocketAddr::from(*it)))
+        });
+        let local = message.cmsgs()?.find_map(|control| match control {
+            ControlMessageOwned::Ipv4PacketInfo(info) => Some(info.ipi_spec_dst.s_addr.to_ne_bytes().into()),
+            ControlMessageOwned::Ipv6PacketInfo(info) => Some(info.ipi6_addr.s6_addr.into()),
+            _ => None,
+        });
+        Ok((message.bytes, sender.ok_or(io::ErrorKind::InvalidData)?, local))
+    }
+
+    /// Sends from the local address `source`.
+    ///
+    /// # Errors
+    /// Those of the socket.
+    pub fn send(socket: &UdpSocket, datagram: &[u8], source: IpAddr, target: SocketAddr) -> io::Result<usize> {
+        let (parts, target) = ([IoSlice::new(datagram)], SockaddrStorage::from(target));
+        let send = |control: ControlMessage<'_>| {
+            Ok(sendmsg(
+                socket.as_raw_fd(),
+                &parts,
+                &[control],
+                MsgFlags::empty(),
+                Some(&target),
+            )?)
+        };
+        match source {
+            IpAddr::V4(source) => send(ControlMessage::Ipv4PacketInfo(&in_pktinfo {
+                ipi_ifindex: 0,
+                ipi_spec_dst: in_addr {
+                    s_addr: u32::from_ne_bytes(source.octets()),
+                },
+                ipi_addr: in_addr { s_addr: 0 },
+            })),
+            IpAddr::V6(source) => send(ControlMessage::Ipv6PacketInfo(&in6_pktinfo {
+                ipi6_ifindex: 0,
+                ipi6_addr: in6_addr {
+                    s6_addr: source.octets(),
+                },
+            })),
+        }
+    }
+}
+
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use super::*;
