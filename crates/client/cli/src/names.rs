@@ -6,6 +6,7 @@
 use crate::connection::Connection;
 use crate::namespace_ids::{self, Intent};
 use crate::output::note;
+use anyhow::bail;
 use muster_model::{GroupName, ServiceKey};
 use muster_sdk::{Client, Error};
 
@@ -64,30 +65,10 @@ pub(crate) async fn service(
     }
     let mut readings = Parts::readings(text);
     let whole = service_key(readings.pop().unwrap_or(Parts::of(text)), connection)?;
-    let mut split = Vec::new();
-    for parts in readings {
-        let Ok(key) = service_key(parts, connection) else {
-            continue;
-        };
-        if is_plausible(&key, &whole, client).await {
-            split.push((parts, key));
-        }
-    }
-    let default_group = GroupName::default_group();
-    let service = match &split[..] {
-        [] => whole,
-        // Releases have created the service `a/b`, whatever else exists.
-        [(Parts { namespace: None, .. }, other)]
-            if matches!(intent, Intent::Create(_)) && *other.group() != default_group =>
-        {
-            note(format!(
-                "the slash counts as a part of the service's name; to name a group, write {}",
-                unambiguous(other)
-            ));
-            whole
-        }
-        _ => choose(whole, &split, intent, client).await?,
-    };
+    let split = readings
+        .into_iter()
+        .filter_map(|parts| Some((parts, service_key(parts, connection).ok()?)));
+    let service = choose(text, whole, split.collect(), intent, client).await?;
     namespace_ids::check(service.namespace(), intent, connection, client).await?;
     Ok(service)
 }
@@ -108,13 +89,6 @@ async fn in_group_with_slash(text: &str, connection: &Connection, client: &Clien
     let printed = ServiceKey::parse(connection.namespace.as_str(), group, name).ok()?;
     let with_namespace = service_key(Parts::of(text), connection).ok();
     means_group(&printed, with_namespace, client).await.then_some(printed)
-}
-
-/// Whether a text can mean `split`, although it also names the service `whole`.
-async fn is_plausible(split: &ServiceKey, whole: &ServiceKey, client: &Client) -> bool {
-    // The plain service `acme.com/api/orders` is not in the namespace `acme.com`, unless the cluster has that group.
-    let is_unlikely = whole.check_plain().is_ok() && split.check_plain().is_err();
-    !is_unlikely || has_group(split, client).await.unwrap_or(false)
 }
 
 /// Whether the group of `printed` exists, and that of the reading with a namespace does not.
@@ -142,58 +116,46 @@ fn unambiguous(key: &ServiceKey) -> String {
     format!("{}/{}@@{}", key.namespace(), key.group(), key.name())
 }
 
-/// Decides whether the slashes belong to the name of the service, by what the cluster has. They do if nothing speaks for a group.
+/// Decides whether the slashes belong to the name of the service, by what the cluster has. A write goes on only if one reading fits.
 async fn choose(
+    text: &str,
     whole: ServiceKey,
-    split: &[(Parts<'_>, ServiceKey)],
+    split: Vec<(Parts<'_>, ServiceKey)>,
     intent: Intent,
     client: &Client,
 ) -> anyhow::Result<ServiceKey> {
+    let Some((_, most_parts)) = split.first() else {
+        return Ok(whole);
+    };
     let or_absent = |found: Result<bool, Error>| match found {
         Err(Error::Refused { status: 400..=499, .. }) => Ok(false),
         // A watch begins also while no server answers.
         Err(_) if intent == Intent::Read => Ok(false),
         found => found,
     };
-    let exists = async |key: &ServiceKey| or_absent(client.service(key).await.map(|_| true));
-    let mut found = None;
-    for (_, key) in split {
-        if found.is_none() && exists(key).await? {
-            found = Some(key);
+    let mut fitting = Vec::new();
+    for key in std::iter::once(&whole).chain(split.iter().map(|(_, key)| key)) {
+        if or_absent(client.service(key).await.map(|_| true))? {
+            fitting.push(key);
         }
     }
-    match (exists(&whole).await?, found) {
-        (true, None) => return Ok(whole),
-        (true, Some(other)) => {
-            note(format!(
-                "this is {}; for the other service, write {}",
-                unambiguous(&whole),
-                unambiguous(other)
-            ));
-            return Ok(whole);
-        }
-        (false, Some(key)) => return Ok(key.clone()),
-        (false, None) => {}
-    }
-    for (parts, key) in split {
+    for (parts, key) in &split {
         let has_default_part = parts.namespace == Some("public") || *key.group() == GroupName::default_group();
-        let is_plausible = has_default_part || or_absent(has_group(key, client).await)?;
-        if is_plausible {
-            if matches!(intent, Intent::Create(_)) {
-                note(format!(
-                    "this is the new service {}; if the slashes belong to its name, write {}",
-                    unambiguous(key),
-                    unambiguous(&whole)
-                ));
-            }
-            return Ok(key.clone());
+        if fitting.is_empty() && (has_default_part || or_absent(has_group(key, client).await)?) {
+            fitting.push(key);
         }
     }
-    note(format!(
-        "the slash counts as a part of the service's name, because no such group exists; to name a group, write {}",
-        unambiguous(&split[0].1)
-    ));
-    Ok(whole)
+    let doubt = |one, other| format!("{text} can mean {} or {}", unambiguous(one), unambiguous(other));
+    match (&fitting[..], intent) {
+        ([], Intent::Create(_)) => bail!("nothing is changed: {}; write one of these", doubt(most_parts, &whole)),
+        ([], _) => Ok(whole.clone()),
+        ([only], _) => Ok((*only).clone()),
+        ([one, other, ..], Intent::Read) => {
+            note(format!("{}; this is the first", doubt(one, other)));
+            Ok((*one).clone())
+        }
+        ([one, other, ..], _) => bail!("nothing is changed: {}; write one of these", doubt(one, other)),
+    }
 }
 
 #[cfg(test)]

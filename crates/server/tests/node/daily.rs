@@ -457,19 +457,19 @@ fn every_form_of_a_name_leads_to_the_same_service_or_configuration() {
             "instance register public/web/v1 127.0.0.1:2 --persistent",
             true,
             "in public/web/v1",
-            "write public/DEFAULT_GROUP@@public/web/v1",
+            "",
         ),
         (
             "instance register DEFAULT_GROUP/new 127.0.0.1:2 --persistent",
             true,
             "in public/DEFAULT_GROUP/new",
-            "new service public/DEFAULT_GROUP@@new",
+            "",
         ),
         (
             "instance register dev/PAY/new 127.0.0.1:2 --persistent",
             true,
             "in dev/PAY/new",
-            "new service dev/PAY@@new",
+            "",
         ),
         (
             "instance register dev/PAY/payments 127.0.0.1:2 --persistent",
@@ -489,18 +489,23 @@ fn every_form_of_a_name_leads_to_the_same_service_or_configuration() {
             "GROUP/public/a/b",
             "",
         ),
-        // Releases have taken the slash as a part of the name.
         (
             "instance register api/v1 127.0.0.1:2 --persistent",
+            false,
+            "",
+            "api/v1 can mean public/api@@v1 or public/DEFAULT_GROUP@@api/v1",
+        ),
+        (
+            "instance register DEFAULT_GROUP@@api/v1 127.0.0.1:2 --persistent",
             true,
             "public/DEFAULT_GROUP/api/v1",
-            "write public/api@@v1",
+            "",
         ),
         (
             "instance register PAY/payments 127.0.0.1:4 --persistent -n dev",
             true,
-            "dev/DEFAULT_GROUP/PAY/payments",
-            "write dev/PAY@@payments",
+            "in dev/PAY/payments",
+            "",
         ),
         ("instance list public/DEFAULT_GROUP/api/v1", true, "127.0.0.1:2", ""),
         (
@@ -513,7 +518,13 @@ fn every_form_of_a_name_leads_to_the_same_service_or_configuration() {
             "instance list api/v1",
             true,
             "127.0.0.1:2",
-            "for the other service, write public/api@@v1",
+            "or public/api@@v1; this is the first",
+        ),
+        (
+            "instance deregister api/v1 127.0.0.1:2 --persistent",
+            false,
+            "",
+            "write one of these",
         ),
     ]);
 }
@@ -634,5 +645,10 @@ async fn doctor_and_audit_reach_all_members_through_a_proxy() {
     );
 
     cluster.kill(3).await.unwrap();
-    admin.expect(&[("audit", false, "config/at-2", "the events of member 3 are missing")]);
+    admin.expect(&[(
+        "audit",
+        false,
+        "config/at-2",
+        "uncopied changes of member 3 are missing",
+    )]);
 }
