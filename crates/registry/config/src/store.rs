@@ -67,6 +67,8 @@ pub(crate) struct PendingProposal {
     pub(crate) replaced_bytes: usize,
     /// Whether a protection would refuse one of the changes to an ordinary writer.
     pub(crate) needs_reviewer: bool,
+    /// What speaks against the changes, although the options accept it.
+    pub(crate) cautions: Vec<(Option<ConfigKey>, crate::Caution)>,
 }
 
 struct Inner {

@@ -10,9 +10,7 @@ use crate::html::bars::short_id;
 use crate::html::format::hidden_fields;
 use crate::html::notice::FormError;
 use crate::html::question::question;
-use crate::request::failure::form_error;
 use crate::request::visit::Visit;
-use hyper::StatusCode;
 use maud::{Html, html};
 use muster_config::{Entry, Error, Intent, Plan, Promotion, Rollback, RollbackTarget, Rule, Store};
 use muster_http::extract::Params;
@@ -42,10 +40,6 @@ pub(crate) struct ActionParams {
     #[serde(default)]
     gray: String,
     rule: Option<String>,
-    /// The digest of what the visitor has confirmed.
-    seen: Option<String>,
-    #[serde(default)]
-    secrets: bool,
 }
 
 impl ActionParams {
@@ -113,7 +107,8 @@ impl Question {
 
     async fn outcome(&self, call: &Visit) -> Result<Outcome, Failure> {
         let store = WriteParams::dry_run_store(call)?;
-        Ok(Outcome::of_way_back(call, &[&self.key], &store, self.write(call, &store)).await)
+        let dry_run = self.write(call, &store).await;
+        Ok(Outcome::of_way_back(call, &[&self.key], &store, &dry_run))
     }
 
     /// The outcome that the question announces.
@@ -134,9 +129,9 @@ impl Question {
             .await
     }
 
-    async fn show(&self, call: &Visit, refused: Option<&FormError>) -> Result<Reply, Failure> {
+    async fn show(&self, call: &Visit, refused: Option<FormError>) -> Result<Reply, Failure> {
         let outcome = self.expected_outcome(call).await?;
-        Ok(self.render(call, &outcome, refused))
+        Ok(self.render(call, &outcome, refused.as_ref()))
     }
 
     async fn write(&self, call: &Visit, store: &Store) -> Result<(), Failure> {
@@ -215,7 +210,7 @@ impl Question {
             Action::End => ("end", of_gray(texts.gray()), texts.end_gray(), texts.end_gray_is()),
             Action::Rule => ("rule", of_gray(texts.gray()), texts.save(), ""),
         };
-        let reveal = reveal_button(texts, params.secrets);
+        let reveal = reveal_button(texts, self.options.secrets);
         let other = self
             .plan
             .promotion
@@ -284,13 +279,6 @@ pub(crate) async fn answer(
     Params(options): Params<WriteParams>,
 ) -> Result<Reply, Failure> {
     let question = Question::read(&call, names.key()?, params, options).await?;
-    let (status, refused) = match question.options.confirmed(question.params.seen.as_deref()) {
-        None => return question.show(&call, None).await,
-        Some(seen) if seen != question.digest() => (StatusCode::CONFLICT, FormError::Outdated),
-        Some(_) => match question.carry_out(&call).await {
-            Ok(reply) => return Ok(reply),
-            Err(failure) => form_error(failure)?,
-        },
-    };
-    Ok(question.show(&call, Some(&refused)).await?.with_status(status))
+    let (write, form) = (question.carry_out(&call), |refused| question.show(&call, refused));
+    question.options.write_or_ask(&question.digest(), write, form).await
 }

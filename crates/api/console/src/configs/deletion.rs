@@ -74,8 +74,7 @@ pub(crate) async fn answer(call: Visit, Params(options): Params<WriteParams>) ->
     let removal = async {
         let store = options.store(&call, &Outcome::of(&call, &keys))?;
         let plan = store.plan(&call.context, &Intent::Delete(&keys)).await?;
-        let seen = options.confirmed(call.form.optional("seen"));
-        if seen.is_some_and(|seen| seen != digest(&keys, &plan)) {
+        if options.confirmed().is_some_and(|seen| seen != digest(&keys, &plan)) {
             return Err(Error::Changed.into());
         }
         store

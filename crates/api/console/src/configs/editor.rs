@@ -52,9 +52,6 @@ pub(crate) struct EditorForm {
     /// The revision and the number of the version with which the visitor has begun. `None` for a new configuration.
     basis: Option<u64>,
     version: u64,
-    /// The digest of the review that the visitor confirms.
-    seen: Option<String>,
-    secrets: bool,
     /// The revision of a colleague's version that the visitor agrees to replace. 0 stands for a deletion.
     overtaken: Option<u64>,
     #[serde(skip)]
@@ -364,7 +361,10 @@ impl Review {
     }
 
     fn render(&self, call: &Visit, texts: Texts, typed: &EditorForm) -> Html {
-        let (reveal, base) = (reveal_button(texts, typed.secrets), draft_of(self.base.as_ref()));
+        let (reveal, base) = (
+            reveal_button(texts, typed.options.secrets),
+            draft_of(self.base.as_ref()),
+        );
         let is_overtaken = self.revision() != typed.basis;
         let is_risky = is_overtaken || !self.plan.cautions.is_empty();
         let heading = if self.outcome.is_proposal() {
@@ -470,7 +470,7 @@ pub(crate) async fn send(
         let (status, reason) = sentence(failure);
         (status, FormError::Failed(reason).note(texts))
     };
-    let seen = typed.options.confirmed(typed.seen.as_deref());
+    let seen = typed.options.confirmed();
     let (review, (status, note)) = match (typed.review(&call, &names).await, seen) {
         (Err(failure), _) => (None, failed(&failure)),
         (Ok(review), None) => (Some(review), (StatusCode::OK, html! {})),

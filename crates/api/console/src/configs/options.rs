@@ -3,7 +3,10 @@
 use super::parts::{audience, link_to_proposal};
 use super::proposing::{Outcome, may_withdraw};
 use crate::html::Texts;
+use crate::html::notice::FormError;
+use crate::request::failure::form_error;
 use crate::request::visit::{Visit, see_other};
+use hyper::StatusCode;
 use maud::{Html, html};
 use muster_config::{Caution, NOTE_CHARS_MAX, Plan, Proposal, Store, WriteMode, WriteOptions};
 use muster_http::failure::Failure;
@@ -30,6 +33,10 @@ pub(crate) struct WriteParams {
     force: bool,
     /// The button has said that it proposes. So nothing is published, even if the protection was removed since.
     propose: bool,
+    /// The digest of what the visitor confirms.
+    seen: Option<String>,
+    /// Whether differences show secrets.
+    pub(super) secrets: bool,
     /// The digest that an administrator confirms as an emergency. It takes the place of `seen`.
     emergency: Option<String>,
     /// The same for a change that is saved as a draft.
@@ -49,8 +56,30 @@ impl WriteParams {
     }
 
     /// Returns the digest that the visitor has confirmed, with any button.
-    pub(super) fn confirmed<'a>(&'a self, seen: Option<&'a str>) -> Option<&'a str> {
-        self.emergency.as_deref().or(self.draft.as_deref()).or(seen)
+    pub(super) fn confirmed(&self) -> Option<&str> {
+        self.emergency
+            .as_ref()
+            .or(self.draft.as_ref())
+            .or(self.seen.as_ref())
+            .map(String::as_str)
+    }
+
+    /// Awaits `write` if the visitor has confirmed `digest`. Otherwise, and if it fails, `form` shows the question again.
+    pub(super) async fn write_or_ask<F: Future<Output = Result<Reply, Failure>>>(
+        &self,
+        digest: &str,
+        write: impl Future<Output = Result<Reply, Failure>>,
+        form: impl FnOnce(Option<FormError>) -> F,
+    ) -> Result<Reply, Failure> {
+        let (status, refused) = match self.confirmed() {
+            None => return form(None).await,
+            Some(seen) if seen != digest => (StatusCode::CONFLICT, FormError::Outdated),
+            Some(_) => match write.await {
+                Ok(reply) => return Ok(reply),
+                Err(failure) => form_error(failure)?,
+            },
+        };
+        Ok(form(Some(refused)).await?.with_status(status))
     }
 
     fn mode(&self, outcome: &Outcome) -> WriteMode {
@@ -119,16 +148,6 @@ impl WriteParams {
         }
     }
 
-    /// For a page that writes the contents of a proposal. Its author has accepted them, and its page shows their cautions.
-    pub(super) fn of_reviewed_contents(self) -> Self {
-        Self {
-            no_check: true,
-            allow_mask: true,
-            keep_gray: true,
-            ..self
-        }
-    }
-
     /// Returns a store that only collects, as if the visitor had given each consent that the form asks for.
     pub(super) fn dry_run_store(call: &Visit) -> Result<Store, Failure> {
         Ok(call.configs.with_options(WriteOptions {
@@ -176,13 +195,6 @@ impl WriteParams {
                 @if grays.len() > NAMED_MAX { li { (texts.left_out(&(grays.len() - NAMED_MAX).to_string())) } }
             }
             (checkbox("end_gray", self.end_gray, texts.end_grays_too()))
-        } }
-    }
-
-    pub(super) fn cipher_warning(&self, texts: Texts, replaces_cipher_text: bool) -> Html {
-        html! { @if replaces_cipher_text {
-            p.note.warn { (texts.is_encrypted()) }
-            (checkbox("plain_text", self.plain_text, texts.allow_plain_text()))
         } }
     }
 

@@ -14,7 +14,7 @@ use crate::request::failure::form_error;
 use crate::request::visit::Visit;
 use hyper::StatusCode;
 use maud::{Html, html};
-use muster_config::{Proposal, RebasedFile};
+use muster_config::{Plan, Proposal, RebasedFile};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
@@ -25,10 +25,6 @@ use serde::Deserialize;
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct AgainForm {
     id: String,
-    /// The digest of what the visitor has confirmed.
-    seen: Option<String>,
-    #[serde(default)]
-    secrets: bool,
 }
 
 struct AgainPage {
@@ -37,6 +33,7 @@ struct AgainPage {
     proposal: Proposal,
     /// Those with a conflict come first.
     files: Vec<RebasedFile>,
+    plan: Plan,
 }
 
 /// The field with the choice for a conflict. A choice does not hold for a newer version.
@@ -53,11 +50,15 @@ fn is_included(call: &Visit, file: &RebasedFile) -> Option<bool> {
 }
 
 impl AgainPage {
-    fn read(call: &Visit, form: AgainForm, options: Option<WriteParams>) -> Result<Self, Failure> {
+    async fn read(call: &Visit, form: AgainForm, options: Option<WriteParams>) -> Result<Self, Failure> {
         let (proposal, _) = call.configs.proposal(&call.context, &form.id)?;
         let mut files = call.configs.rebase(&call.context, &form.id)?;
         files.sort_by_key(|file| (file.conflict.is_none(), file.changes.is_empty()));
+        let store = WriteParams::dry_run_store(call)?;
+        // The real write reports an error.
+        let _ = store.write_rebased(&call.context, &Vec::from_iter(&files)).await;
         Ok(Self {
+            plan: store.collected_plan(),
             options: options.unwrap_or_else(|| WriteParams::replacing(&proposal)),
             form,
             proposal,
@@ -84,21 +85,8 @@ impl AgainPage {
             .await
     }
 
-    fn replaces_cipher_text(&self, call: &Visit) -> Result<bool, Failure> {
-        for change in self.files.iter().flat_map(|file| &file.changes) {
-            if let Some(after) = &change.after
-                && call
-                    .configs
-                    .replaces_cipher_text(&call.context, &change.key, change.gray.as_ref(), after)?
-            {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     fn file(&self, call: &Visit, texts: Texts, file: &RebasedFile) -> Html {
-        let reveal = reveal_button(texts, self.form.secrets);
+        let reveal = reveal_button(texts, self.options.secrets);
         let choices = [(true, texts.propose_as_shown()), (false, texts.leave_file_out())];
         html! { section {
             (file_heading(&file.key))
@@ -118,7 +106,7 @@ impl AgainPage {
         } }
     }
 
-    fn render(&self, call: &Visit, refusal: &Html) -> Result<Reply, Failure> {
+    fn render(&self, call: &Visit, refusal: &Html) -> Reply {
         let (frame, outcome) = (frame_of(call, &self.proposal), self.outcome());
         let texts = frame.texts();
         let title = format!("{} · {}", texts.propose_again(), subject(texts, &self.proposal));
@@ -137,7 +125,7 @@ impl AgainPage {
                 @for file in &self.files { (self.file(call, texts, file)) }
                 div #review tabindex="-1" {
                     (refusal)
-                    (self.options.cipher_warning(texts, self.replaces_cipher_text(call)?))
+                    (self.options.cautions(texts, &self.plan))
                     (outcome.notice(texts))
                     div.fields.first {
                         (self.options.note_field(texts))
@@ -151,12 +139,12 @@ impl AgainPage {
                 }
             }
         };
-        Ok(page(frame.around(&title, &content)))
+        page(frame.around(&title, &content))
     }
 }
 
 pub(crate) async fn ask(call: Visit, Params(form): Params<AgainForm>) -> Result<Reply, Failure> {
-    AgainPage::read(&call, form, None)?.render(&call, &html! {})
+    Ok(AgainPage::read(&call, form, None).await?.render(&call, &html! {}))
 }
 
 pub(crate) async fn answer(
@@ -164,13 +152,13 @@ pub(crate) async fn answer(
     Params(form): Params<AgainForm>,
     Params(options): Params<WriteParams>,
 ) -> Result<Reply, Failure> {
-    let again = AgainPage::read(&call, form, Some(options.of_reviewed_contents()))?;
+    let again = AgainPage::read(&call, form, Some(options)).await?;
     let texts = frame_of(&call, &again.proposal).texts();
     let is_undecided = again.files.iter().any(|file| is_included(&call, file).is_none());
     let included = again.files.iter().filter(|file| is_included(&call, file) == Some(true));
     let included: Vec<_> = included.collect();
     let refused = |text: &str| (StatusCode::BAD_REQUEST, html! { p.note.ill role="alert" { (text) } });
-    let (status, refusal) = match again.options.confirmed(again.form.seen.as_deref()) {
+    let (status, refusal) = match again.options.confirmed() {
         None => (StatusCode::OK, html! {}),
         Some(seen) if seen != again.digest() => (StatusCode::CONFLICT, FormError::Outdated.note(texts)),
         Some(_) if is_undecided => refused(texts.decide_conflicts()),
@@ -180,5 +168,5 @@ pub(crate) async fn answer(
             Err(failure) => form_error(failure).map(|(status, error)| (status, error.note(texts)))?,
         },
     };
-    Ok(again.render(&call, &refusal)?.with_status(status))
+    Ok(again.render(&call, &refusal).with_status(status))
 }

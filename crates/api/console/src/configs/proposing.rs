@@ -47,19 +47,14 @@ impl Outcome {
         Self::Proposal { reviewers }
     }
 
-    /// A protection lets a writer take a way back alone. Only the store can tell which write is one, so `dry_run` writes to `store`,
+    /// A protection lets a writer take a way back alone. Only the store can tell which write is one, so `dry_run` has written to `store`,
     /// which only collects.
-    pub(super) async fn of_way_back<E>(
-        call: &Visit,
-        keys: &[&ConfigKey],
-        store: &Store,
-        dry_run: impl Future<Output = Result<(), E>>,
-    ) -> Self {
+    pub(super) fn of_way_back<E>(call: &Visit, keys: &[&ConfigKey], store: &Store, dry_run: &Result<(), E>) -> Self {
         let of_edit = Self::of(call, keys.iter().copied());
         if !matches!(of_edit, Self::Proposal { .. }) || !keys.iter().all(|key| may_write(call, key)) {
             return of_edit;
         }
-        match dry_run.await {
+        match dry_run {
             Ok(()) if store.collected_needs_reviewer() => of_edit,
             Ok(()) => Self::WithoutReviewer,
             // A passing error must not turn an urgent undo into a proposal. The real write reports a lasting one.

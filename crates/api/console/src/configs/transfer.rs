@@ -46,9 +46,6 @@ pub(crate) struct TransferParams {
     dialect: String,
     /// The encoding of what is not UTF-8, such as GBK.
     encoding: String,
-    /// The digest of the plan that the visitor confirms.
-    seen: Option<String>,
-    secrets: bool,
     #[serde(skip)]
     options: WriteParams,
 }
@@ -128,10 +125,6 @@ pub(crate) async fn bring_keys(
 }
 
 impl TransferParams {
-    fn confirmed(&self) -> Option<&str> {
-        self.options.confirmed(self.seen.as_deref())
-    }
-
     fn namespace(&self, call: &Visit) -> Result<NamespaceId, Refusal> {
         match &*self.into {
             "" => namespace(&call.form),
@@ -201,10 +194,10 @@ impl TransferParams {
         }
 
         let digest = long_work(|| digest(&batch, &plan, self.overwrite));
-        if self.confirmed() != Some(&*digest) || plan.is_refused() {
+        if self.options.confirmed() != Some(&*digest) || plan.is_refused() {
             let texts = frame(call).texts();
             let shown = html! {
-                @if self.confirmed().is_some() { p.note.warn role="alert" { (texts.review_again()) } }
+                @if self.options.confirmed().is_some() { p.note.warn role="alert" { (texts.review_again()) } }
                 (long_work(|| self.partner_warnings(call, texts, source, &batch))?)
                 (long_work(|| self.preview(call, source, &batch, &plan, &digest)))
             };
@@ -235,7 +228,7 @@ impl TransferParams {
 
     /// A plan in the place of a confirmed write is a conflict.
     fn status_of_plan(&self) -> StatusCode {
-        if self.confirmed().is_some() {
+        if self.options.confirmed().is_some() {
             StatusCode::CONFLICT
         } else {
             StatusCode::OK
@@ -383,7 +376,6 @@ impl TransferParams {
             options: &self.options,
             is_by_key: matches!(source, Source::Keys(..)),
             is_of_file: matches!(source, Source::File),
-            secrets: self.secrets,
         };
         preview.render(call, texts, &outcome_of(call, plan), &button)
     }

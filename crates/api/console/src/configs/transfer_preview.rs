@@ -46,14 +46,13 @@ pub(super) struct Preview<'a> {
     /// Whether the contents were made from ticked keys.
     pub(super) is_by_key: bool,
     pub(super) is_of_file: bool,
-    pub(super) secrets: bool,
 }
 
 impl Preview<'_> {
     /// `button` confirms the plan.
     pub(super) fn render(&self, call: &Visit, texts: Texts, outcome: &Outcome, button: &ConfirmButton<'_>) -> Html {
         let (batch, plan, is_by_key) = (self.batch, self.plan, self.is_by_key);
-        let reveal = reveal_button(texts, self.secrets);
+        let reveal = reveal_button(texts, self.options.secrets);
         let mut rows: Vec<_> = plan
             .steps
             .iter()

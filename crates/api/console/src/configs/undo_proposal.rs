@@ -10,17 +10,16 @@ use crate::html::Texts;
 use crate::html::bars::short_id;
 use crate::html::format::{hidden_fields, link};
 use crate::html::notice::FormError;
-use crate::request::failure::form_error;
 use crate::request::visit::Visit;
-use hyper::StatusCode;
 use maud::{Html, html};
-use muster_config::{Entry, FileUndo, Proposal, UndoEffect};
+use muster_config::{Entry, FileUndo, Plan, Proposal, UndoEffect};
 use muster_http::extract::Params;
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::ConfigKey;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use std::future::ready;
 
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct UndoForm {
@@ -28,10 +27,6 @@ pub(crate) struct UndoForm {
     /// Also deletes the configurations that the proposal has created.
     #[serde(default)]
     delete: bool,
-    /// The digest of what the visitor has confirmed.
-    seen: Option<String>,
-    #[serde(default)]
-    secrets: bool,
 }
 
 struct UndoPage {
@@ -39,6 +34,7 @@ struct UndoPage {
     options: WriteParams,
     proposal: Proposal,
     files: Vec<FileUndo>,
+    plan: Plan,
     outcome: Outcome,
 }
 
@@ -51,15 +47,15 @@ impl UndoPage {
     async fn read(call: &Visit, form: UndoForm, options: WriteParams) -> Result<Self, Failure> {
         let (proposal, _) = call.configs.proposal(&call.context, &form.id)?;
         let files = call.configs.undo_plan(&call.context, &form.id, form.delete)?;
-        let options = options.of_reviewed_contents();
         let store = WriteParams::dry_run_store(call)?;
-        let dry_run = store.undo(&call.context, &files);
-        let outcome = Outcome::of_way_back(call, &written_keys(&files), &store, dry_run).await;
+        let dry_run = store.undo(&call.context, &files).await;
+        let outcome = Outcome::of_way_back(call, &written_keys(&files), &store, &dry_run);
         Ok(Self {
             form,
             options,
             proposal,
             files,
+            plan: store.collected_plan(),
             outcome,
         })
     }
@@ -77,22 +73,8 @@ impl UndoPage {
             .await
     }
 
-    fn replaces_cipher_text(&self, call: &Visit) -> Result<bool, Failure> {
-        for file in &self.files {
-            for to in file.steps().iter().filter_map(|step| step.to.as_ref()) {
-                if call
-                    .configs
-                    .replaces_cipher_text(&call.context, &file.key, to.gray.as_ref(), &to.draft())?
-                {
-                    return Ok(true);
-                }
-            }
-        }
-        Ok(false)
-    }
-
     fn file(&self, call: &Visit, texts: Texts, file: &FileUndo) -> Result<Html, Failure> {
-        let reveal = reveal_button(texts, self.form.secrets);
+        let reveal = reveal_button(texts, self.options.secrets);
         let history = html! { a href=(link_to("config", &file.key, &[("tab", "history")])) { (texts.history()) } };
         let deleting = link("undo-proposal", &[("id", &self.form.id), ("delete", "true")]);
         let grays = call.configs.grays(&call.context, &file.key)?;
@@ -132,7 +114,7 @@ impl UndoPage {
                 @for file in &self.files { (self.file(call, texts, file)?) }
                 div #review tabindex="-1" {
                     @if let Some(refused) = refused { (refused.note(texts)) }
-                    (self.options.cipher_warning(texts, self.replaces_cipher_text(call)?))
+                    (self.options.cautions(texts, &self.plan))
                     (self.outcome.notice(texts))
                     div.fields.first {
                         (self.options.note_field(texts))
@@ -161,13 +143,8 @@ pub(crate) async fn answer(
     Params(options): Params<WriteParams>,
 ) -> Result<Reply, Failure> {
     let undo = UndoPage::read(&call, form, options).await?;
-    let (status, refused) = match undo.options.confirmed(undo.form.seen.as_deref()) {
-        None => return undo.render(&call, None),
-        Some(seen) if seen != undo.digest() => (StatusCode::CONFLICT, FormError::Outdated),
-        Some(_) => match undo.carry_out(&call).await {
-            Ok(reply) => return Ok(reply),
-            Err(failure) => form_error(failure)?,
-        },
-    };
-    Ok(undo.render(&call, Some(&refused))?.with_status(status))
+    let form = |refused: Option<FormError>| ready(undo.render(&call, refused.as_ref()));
+    undo.options
+        .write_or_ask(&undo.digest(), undo.carry_out(&call), form)
+        .await
 }

@@ -174,6 +174,14 @@ impl Store {
         self.pending().is_some_and(|pending| pending.lock().needs_reviewer)
     }
 
+    /// The plan of a dry run with this handle, for writes that have no [`Intent`](crate::Intent). It has only the cautions.
+    pub fn collected_plan(&self) -> crate::Plan {
+        crate::Plan {
+            cautions: self.pending().map(|it| it.lock().cautions.clone()).unwrap_or_default(),
+            ..crate::Plan::default()
+        }
+    }
+
     /// Stores what this handle was asked to write as one proposal, and returns its id. Returns `None` if that would change nothing, or if
     /// the handle does not propose. If the author has the same changes open already, with any note, it returns that proposal.
     ///

@@ -118,6 +118,12 @@ impl Rule {
         }
     }
 
+    fn addresses(expression: &str) -> Option<Self> {
+        let addresses = expression.split(',').map(str::trim).filter(|it| !it.is_empty());
+        let addresses: Vec<_> = addresses.map(str::to_owned).collect();
+        (!addresses.is_empty()).then_some(Self::Addresses(addresses))
+    }
+
     /// Parses what [`Rule::kind`] and [`Rule::expression`] return.
     ///
     /// # Errors
@@ -130,15 +136,10 @@ impl Rule {
         }
         let expression = expression.trim();
         let (rule, form) = match kind {
-            "beta" => {
-                let addresses = expression
-                    .split(',')
-                    .map(str::trim)
-                    .filter(|address| !address.is_empty());
-                let addresses: Vec<_> = addresses.map(str::to_owned).collect();
-                let rule = (!addresses.is_empty()).then_some(Self::Addresses(addresses));
-                (rule, "addresses, separated by commas")
-            }
+            "beta" => (
+                Self::addresses(expression).filter(|_| expression.is_ascii()),
+                "addresses, separated by commas, all in ASCII",
+            ),
             "tag" => (
                 is_word(expression).then(|| Self::Tag(expression.to_owned())),
                 "a tag of letters, digits and - _ : .",
@@ -202,10 +203,6 @@ impl Gray {
     /// # Errors
     /// [`Error::Invalid`].
     pub fn beta(addresses: &str) -> Result<Self, Error> {
-        if !addresses.is_ascii() {
-            let why = "the addresses of a beta release, and the commas between them, must be ASCII";
-            return Err(Error::Invalid(ErrorKind::Invalid.with(why)));
-        }
         Ok(Self {
             name: BETA.to_owned(),
             priority: i32::MAX,
@@ -274,9 +271,14 @@ pub(crate) fn named(name: &str) -> Result<GrayRecord, Error> {
 
 impl From<GrayRecord> for Gray {
     fn from(record: GrayRecord) -> Self {
+        let rule = match &*record.kind {
+            // Stored addresses need not be ASCII.
+            "beta" => Rule::addresses(&record.expression),
+            kind => Rule::parse(kind, &record.expression).ok(),
+        };
         Self {
             // Only a damaged snapshot has a rule that cannot be read. No client gets that version.
-            rule: Rule::parse(&record.kind, &record.expression).unwrap_or(Rule::Share(0)),
+            rule: rule.unwrap_or(Rule::Share(0)),
             name: record.name,
             priority: record.priority,
         }
@@ -319,6 +321,7 @@ mod tests {
         let labels = ["", "a", "a=", "=b", "a=b,", "a=b&&a=c", "a=b||", "a=b&c=d", "a b=c"];
         let others = [
             ("beta", " , "),
+            ("beta", "10.0.0.1\u{ff0c}10.0.0.2"),
             ("beta", &long),
             ("tag", "a/b"),
             ("share", "101"),

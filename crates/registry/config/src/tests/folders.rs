@@ -147,3 +147,27 @@ async fn a_pipeline_goes_on_after_an_import_with_a_longer_mark() {
     assert_eq!(import(&rig, &copy, "bob").await, Effect::Conflict);
     assert_eq!(import(&rig, &copy, "ann").await, Effect::Update);
 }
+
+#[tokio::test]
+async fn a_configuration_that_was_deleted_after_the_export_comes_back_only_with_a_policy() {
+    let (rig, a) = (Rig::team("first").await, key("a"));
+    let ann = rig.by("ann");
+    let files = [FolderFile {
+        exported: rig.store.query(&ann, &a).unwrap().map(|it| it.revision),
+        is_edited: false,
+    }];
+    rig.store.remove(&ann, &a).await.unwrap();
+    let items = [(a, draft("first"))];
+    for (policy, content) in [
+        (Policy::Abort, None),
+        (Policy::Overwrite, None),
+        (Policy::Skip, Some("first")),
+    ] {
+        let intent = Intent::Import(Import {
+            files: &files,
+            ..Import::of(&items, policy)
+        });
+        rig.store.apply(&ann, &intent, &[]).await.unwrap();
+        assert_eq!(rig.content("a").as_deref(), content, "{policy:?}");
+    }
+}

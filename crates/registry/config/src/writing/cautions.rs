@@ -4,10 +4,8 @@ use crate::content::caution::content_cautions;
 use crate::content::change::Change;
 use crate::content::cipher_text;
 use crate::protection::write_facts::result_of;
-use crate::store::resource;
-use crate::{Cause, Caution, Entry, Error, Expect, Gray, Rule, Store};
-use muster_access::Context;
-use muster_model::{AuditAction, ConfigDraft, ConfigKey};
+use crate::{Cause, Caution, Entry, Error, Rule, Store};
+use muster_model::{AuditAction, ConfigKey};
 use std::collections::BTreeSet;
 
 impl Store {
@@ -94,23 +92,5 @@ impl Store {
     pub fn accepts(&self, caution: &Caution) -> bool {
         let needed = self.options().zip(caution.consent());
         needed.is_none_or(|(options, consent)| options.consents.contains(&consent))
-    }
-
-    /// Whether publishing `draft` as the main content or as `gray` replaces a cipher text by plain text.
-    ///
-    /// # Errors
-    /// [`Error::Denied`], [`Error::Invalid`].
-    pub fn replaces_cipher_text(
-        &self,
-        context: &Context,
-        key: &ConfigKey,
-        gray: Option<&Gray>,
-        draft: &ConfigDraft,
-    ) -> Result<bool, Error> {
-        self.check_read(context, resource(key))?;
-        let mut change = Change::new(AuditAction::PublishConfiguration, key, Some(draft), Expect::Any);
-        change.stored.gray = gray.map(Gray::record).transpose()?;
-        let cautions = self.cautions_of_publication(&change, &[]);
-        Ok(cautions.contains(&Caution::DropsEncryption))
     }
 }

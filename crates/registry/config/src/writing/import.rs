@@ -147,6 +147,8 @@ impl Store {
                 };
                 importer.effect(*file, &new.md5, &history)
             }
+            // Somebody has deleted it after the export.
+            (Policy::Abort, Some(file), None) if file.exported.is_some() => Effect::Outdated,
             (_, _, None) => Effect::Create,
             (Policy::Overwrite, None, Some(_)) => Effect::Update,
             (Policy::Abort, _, Some(_)) => Effect::Conflict,

@@ -254,6 +254,10 @@ fn words_of(step: &PlanStep, policy: Policy) -> (&'static str, Option<&str>) {
         PlanEffect::Update | PlanEffect::Delete => ("update", None),
         PlanEffect::Unchanged => ("unchanged", None),
         PlanEffect::Skip => ("skip", None),
+        PlanEffect::Outdated if policy == Policy::Abort => (
+            "skip",
+            Some("it was deleted after the export; --policy skip creates it again"),
+        ),
         PlanEffect::Outdated => (
             "skip",
             Some("others have changed it in the cluster, and the file is not edited"),
