@@ -1,9 +1,10 @@
-//! A leader whose links lose packets gives up the leadership (G16). Needs root and `ip netns`.
+//! A leader whose links lose packets, or that can open no file, gives up the leadership (G16). Needs root and `ip netns`.
 //!
 //! `a_leader_that_loses_packets_hands_over_within_ten_seconds` in `muster-consensus` checks the time, on a paused clock.
 
-use anyhow::ensure;
-use muster_testkit::{BadLink, Hosts, LinkFault, PATIENCE, cluster_at, eventually};
+use anyhow::{Context, ensure};
+use muster_testkit::{BadLink, Hosts, LinkFault, PATIENCE, cluster, cluster_at, eventually};
+use std::process::Command;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
@@ -35,5 +36,21 @@ async fn a_leader_that_loses_packets_hands_over() -> anyhow::Result<()> {
             begun.elapsed()
         );
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_without_free_files_hands_over() -> anyhow::Result<()> {
+    let cluster = cluster(3).await?;
+    cluster.voters(PATIENCE).await?;
+    let old = cluster.leader(PATIENCE).await?;
+    let pid = cluster.node(old).pid().context("the leader runs")?;
+    let limited = Command::new("prlimit")
+        .args([&format!("--pid={pid}"), "--nofile=3:"])
+        .status()?;
+    ensure!(limited.success(), "prlimit: {limited}");
+    cluster
+        .leader_among(&[old % 3 + 1, (old + 1) % 3 + 1], PATIENCE)
+        .await?;
     Ok(())
 }
