@@ -35,11 +35,13 @@ pub(crate) fn check_charset(headers: &HeaderMap, form: &Form<'_>) -> Result<(), 
         return Ok(());
     };
     let charset = charset.split(';').next().unwrap_or_default().trim_matches(['"', ' ']);
-    // Many libraries declare Latin-1 by default, and old versions of Node's client declare GBK, whatever they send.
+    // Many libraries declare Latin-1 by default, and old clients for Node and Go declare GBK, whatever they send.
     let is_utf8 = ["utf-8", "utf8", "iso-8859-1"]
         .iter()
         .any(|it| charset.eq_ignore_ascii_case(it))
-        || header("client-version").starts_with("nodejs-");
+        || ["nodejs-", "Nacos-go-Client"]
+            .iter()
+            .any(|it| header("client-version").starts_with(it));
     match is_utf8 || form.iter().all(|(_, value)| value.is_ascii()) {
         true => Ok(()),
         false => Err(Refusal::Text(

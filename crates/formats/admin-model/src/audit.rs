@@ -120,6 +120,17 @@ pub struct Page {
 }
 
 impl Filter {
+    /// # Errors
+    /// No time lies between `since` and `until`.
+    pub fn checked(self) -> Result<Self, &'static str> {
+        match self.since.zip(self.until) {
+            Some((since, until)) if since >= until => {
+                Err("--since must be earlier than --until, as in --since 2h --until 1h")
+            }
+            _ => Ok(self),
+        }
+    }
+
     /// Whether the event meets all conditions.
     pub fn accepts(&self, event: Facts<'_, impl FnOnce() -> String>) -> bool {
         self.covers(event.position)

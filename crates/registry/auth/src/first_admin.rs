@@ -78,7 +78,11 @@ impl Auth {
             self.store_first_admin(hash, false, request).await
         };
         let action = AuditAction::CreateFirstAdministrator;
-        self.recorded(request, action, FIRST_ADMIN.to_owned(), created.await)
+        match created.await {
+            // All nodes try it, so this is no refusal of anybody.
+            Err(AccountError::AdminExists) => Err(AccountError::AdminExists),
+            created => self.recorded(request, action, FIRST_ADMIN.to_owned(), created),
+        }
     }
 
     /// Creates the administrator [`FIRST_ADMIN`], if there is no administrator. Returns its password, which is random if none is given.

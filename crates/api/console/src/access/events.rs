@@ -39,7 +39,7 @@ impl Search {
     fn filter(&self, now_ms: u64) -> Result<Filter, &'static str> {
         let given = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
         let time = |text| given(text).map(|text| parse_time(&text, now_ms)).transpose();
-        Ok(Filter {
+        Filter {
             count: SHOWN,
             outcome: given(&self.is),
             user: given(&self.by),
@@ -49,7 +49,8 @@ impl Search {
             until: time(&self.until)?,
             before: given(&self.before).map(|text| text.parse()).transpose()?,
             copies: true,
-        })
+        }
+        .checked()
     }
 
     /// The address of this search with another outcome or on another page.

@@ -29,7 +29,7 @@ texts! {
     event_resource "Resource" "资源"
     events_since "From (UTC)" "开始时间（UTC）"
     events_until "Until (UTC)" "结束时间（UTC）"
-    bad_event_time "A time is an age such as 30m, 2h or 7d, or a date such as 2026-01-31 08:00." "时间可以是 30m、2h、7d 这样的时长，也可以是 2026-01-31 08:00 这样的日期。"
+    bad_event_time "A time is an age such as 30m, 2h or 7d, or a date such as 2026-01-31 08:00. The start must be earlier than the end." "时间可以是 30m、2h、7d 这样的时长，也可以是 2026-01-31 08:00 这样的日期。开始时间必须早于结束时间。"
     newest_events "Newest events" "最新事件"
     older_events "Older events" "更早的事件"
     with_new_password "With a new password" "设置新密码时"

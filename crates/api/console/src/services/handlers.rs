@@ -21,9 +21,6 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::HashMap;
 
-/// The namespaces that are searched if nothing is found in the chosen one.
-const NAMESPACES_SEARCHED: usize = 20;
-
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
 struct ServicesForm {
@@ -154,7 +151,7 @@ fn elsewhere(
     }
     let mut found = Vec::new();
     let others = call.naming.namespaces(&call.context)?.into_iter().map(|(id, _)| id);
-    for other in others.filter(|other| other != here).take(NAMESPACES_SEARCHED) {
+    for other in others.filter(|other| other != here) {
         let overview_query = overview_query(query, &other);
         let there = call
             .naming

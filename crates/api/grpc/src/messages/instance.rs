@@ -42,9 +42,14 @@ pub(super) fn ephemeral(call: &Call<'_>) -> HandlerResult {
 /// `BatchInstanceRequest`. The list replaces the registration. Clients deregister by sending the remaining list, which may be
 /// empty.
 pub(super) fn batch(call: &Call<'_>) -> HandlerResult {
-    let request = BatchInstanceRequest::decode(call.json)?;
+    let mut request = BatchInstanceRequest::decode(call.json)?;
     call.record_service(&request.service);
     refuse_shared_addresses(&request.instances).map_err(RequestError::from)?;
+    // The last instance of an address is listed. Every consumer speaks `dubbo`, and otherwise the main protocol, which is sent first.
+    request.instances.reverse();
+    request
+        .instances
+        .sort_by_key(|it| it.metadata.get("protocol").is_some_and(|name| name == "dubbo"));
     require_naming(call)?;
     call.naming
         .publish(&call.context, call.connection.id, &request.service, request.instances)?;

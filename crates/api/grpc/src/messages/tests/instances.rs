@@ -106,6 +106,24 @@ async fn only_dubbo_may_send_one_address_with_two_sets_of_metadata() {
 }
 
 #[tokio::test]
+async fn of_the_protocols_at_one_port_dubbo_or_else_the_first_is_listed() {
+    let rig = Rig::start();
+    let (one, _asked) = rig.connect(1);
+    for (protocols, listed) in [
+        (["dubbo", "tri"], "dubbo"),
+        (["tri", "rest"], "tri"),
+        (["tri", "dubbo"], "dubbo"),
+    ] {
+        let instances =
+            protocols.map(|it| json!({"ip":"1.1.1.1","port":80,"metadata":{"dubbo":"2.0.2","protocol":it}}));
+        let batch = json!({"serviceName":"s","type":"batchRegisterInstance","instances":instances});
+        rig.ask(&one, "BatchInstanceRequest", &batch.to_string()).await;
+        let (_, answer) = rig.ask(&one, "ServiceQueryRequest", r#"{"serviceName":"s"}"#).await;
+        assert!(answer.contains(&format!(r#""protocol":"{listed}""#)), "{answer}");
+    }
+}
+
+#[tokio::test]
 async fn persistent_instances_belong_to_no_connection() {
     let rig = Rig::start();
     let (one, _asked) = rig.connect(1);

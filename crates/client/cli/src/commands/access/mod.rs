@@ -94,6 +94,7 @@ pub(crate) async fn audit(
         before: search.before,
         copies: true,
     };
+    let filter = filter.checked().map_err(anyhow::Error::msg)?;
     let (answers, complete) = of_all_members(connection, client, &filter.for_members()).await?;
     let Page {
         mut events,
@@ -101,7 +102,10 @@ pub(crate) async fn audit(
         unsearched,
     } = filter.page(answers);
     let too_old = |id| (id, anyhow::anyhow!("a member of 0.7.0 cannot search; upgrade it"));
-    let complete = complete.and(completeness(unsearched.into_iter().map(too_old).collect()));
+    let complete = complete.and(completeness(
+        "older events",
+        unsearched.into_iter().map(too_old).collect(),
+    ));
     events.reverse();
     if let Some(next) = next {
         crate::output::note(format_args!(
@@ -173,19 +177,23 @@ async fn of_all_members(
             Err(error) => missing.push((member.id, error)),
         }
     }
-    Ok((events, completeness(missing)))
+    let what = match events.is_empty() {
+        true => "events",
+        false => "refusals, logins and uncopied changes",
+    };
+    Ok((events, completeness(what, missing)))
 }
 
-fn completeness(missing: Vec<(u64, anyhow::Error)>) -> anyhow::Result<()> {
+fn completeness(what: &str, missing: Vec<(u64, anyhow::Error)>) -> anyhow::Result<()> {
     let ids: Vec<_> = missing.iter().map(|(id, _)| id.to_string()).collect();
     let members = if ids.len() == 1 { "member" } else { "members" };
     match missing.into_iter().next() {
         None => Ok(()),
         // Advice about the address of the command would not fit that of a member.
         Some((_, error)) if !error.downcast_ref().is_some_and(muster_sdk::Error::is_denied) => {
-            anyhow::bail!("the events of {members} {} are missing: {error:#}", ids.join(", "))
+            anyhow::bail!("the {what} of {members} {} are missing: {error:#}", ids.join(", "))
         }
-        Some((_, error)) => Err(error.context(format!("the events of {members} {} are missing", ids.join(", ")))),
+        Some((_, error)) => Err(error.context(format!("the {what} of {members} {} are missing", ids.join(", ")))),
     }
 }
 
