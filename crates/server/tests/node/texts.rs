@@ -62,7 +62,7 @@ fn a_form_that_is_not_utf8_is_refused_and_changes_nothing() {
         "/nacos/v1/cs/configs?dataId=a&group=G&content=1",
         "betaIps: 10.0.0.1\u{ff0c}10.0.0.2\r\n",
     );
-    assert_has(&beta, "must be ASCII");
+    assert_has(&beta, "all in ASCII");
     assert_has(&node.ask("GET", "/nacos/v1/cs/configs?dataId=a&group=G", ""), " 404 ");
     assert_has(&node.ask("GET", LIST, ""), r#""hosts":[]"#);
 }
