@@ -136,7 +136,6 @@ part_clients() {
   step examples .ci/isolate tests/interfaces/tutorial/clients.py "$muster"
   step moves tests/compat/moves/run.py "$muster"
   step tls tests/compat/tls/run.py "$muster"
-  step recovery tests/compat/tls/recovery.py "$muster"
 }
 
 # The release check runs the steps of the other clients with logins.

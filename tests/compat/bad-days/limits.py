@@ -17,11 +17,12 @@ UNTIL_NEXT_POLL = {
 class Limits:
     """For the clients of one way. What is not named must be 0."""
 
-    calls: float = 0
+    # None if no node serves for as long as the scene chooses. The same holds for `stale_s`.
+    calls: float | None = 0
     # None if these clients have no majority for some time.
     writes: float | None = 0
     short_s: float = 0
-    stale_s: float = 0
+    stale_s: float | None = 0
     stale_configs_s: float = 0
     steps_back: float = 0
     # For each limit above Nacos's figure: why muster cannot reach that figure.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Plays ordinary mishaps with real Java clients on the reference deployment, and fails where one costs more than its limit.
 
-docs/reference/bad-days.md describes the scenes and the method. It needs root, a JDK, Maven, nft, dnsmasq, and nginx with its module `stream`.
+docs/reference/bad-days.md describes the scenes and the method. It needs root, a JDK, Maven, Go, nft, dnsmasq, and nginx with its module `stream`.
 """
 
 import argparse
@@ -18,7 +18,8 @@ from http.client import HTTPException
 from multiprocessing.queues import SimpleQueue
 from pathlib import Path
 
-sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("testkit", "compat/migration")]
+sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("testkit", "compat/migration", "compat")]
+import recovery
 import report
 import scenes
 import surroundings
@@ -32,7 +33,7 @@ from sides import COMPAT
 from stage import Site, Stage
 
 # The first one mostly waits, but takes as long as all others together.
-SCENES = scenes_of(surroundings, scenes)
+SCENES = scenes_of(surroundings, recovery, scenes)
 PAGE = COMPAT.parents[1] / "docs/reference/bad-days.md"
 
 
@@ -82,6 +83,8 @@ def play_all(given: argparse.Namespace, chosen: list[Scene], folder: Path) -> No
     if given.nacos:
         subprocess.run([COMPAT / "install.sh", f"nacos-{NACOS_VERSION}"], check=True)
     build()
+    if recovery.recovery in chosen:
+        recovery.install()
     contain()
     folder.mkdir(parents=True, exist_ok=True)
     print(f"the logs are in {folder}", flush=True)
@@ -138,6 +141,8 @@ def main() -> None:
     if given.write_manual and (given.scenes or given.nacos):
         parser.error("the manual needs all scenes of muster")
     chosen = [scene for name, scene in SCENES.items() if name in given.scenes or not given.scenes]
+    if given.nacos:
+        chosen = [scene for scene in chosen if scene is not recovery.recovery]
     folder = given.results / ("nacos" if given.nacos else "muster")
     os.environ["PATH"] += ":/usr/sbin:/sbin"
     if not given.saved:
