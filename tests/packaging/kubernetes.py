@@ -376,7 +376,7 @@ def check_scaling_without_permission() -> None:
     print("ok: a node that could not leave", flush=True)
 
 
-def check_restore() -> None:
+def check_restore(chart: list[str | Path]) -> None:
     """Replaces a cluster of three nodes by the steps in docs/operations/helm-chart.md."""
     password = secret("muster-admin", "password")
     variables = [f"HOME={Path.cwd()}", "MUSTER_SERVER=https://127.0.0.1:8848", "MUSTER_CA=ca.crt"]
@@ -395,9 +395,9 @@ def check_restore() -> None:
     run(*operator, "snapshot", "save", "muster.backup")
     forward.terminate()
     run(*operator, "snapshot", "inspect", "muster.backup")
+    run("helm", "upgrade", *chart, "--set-string", "settings.MUSTER_BACKUP__AWAIT_RESTORE=true")
     run("kubectl", "scale", "statefulset/muster", "--replicas=0")
     run("kubectl", "delete", "pvc", "--selector", "app=muster")
-    run("kubectl", "set", "env", "statefulset/muster", "MUSTER_BACKUP__AWAIT_RESTORE=true")
     run("kubectl", "scale", "statefulset/muster", "--replicas=3")
     until("the cluster waits", lambda: "waits for the backup" in subprocess.run(["kubectl", "logs", "muster-0"], text=True, capture_output=True).stdout)
     forward = connect()
@@ -457,7 +457,7 @@ def check(folder):
     check_doctor()
     run("kubectl", "scale", "statefulset/muster", "--replicas=3")
     expect_members([1, 2, 3])
-    check_restore()
+    check_restore(chart)
     check_scaling_without_permission()
 
 
