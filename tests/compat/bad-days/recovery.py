@@ -29,7 +29,8 @@ CALLERS = {
 # Each library tries the waiting cluster several times in this time.
 WAIT_S = 20
 # No node serves until the restore, so requests to the registry fail, and lists cannot follow changes.
-OUTAGE = Limits(calls=None, writes=None, stale_s=None)
+# Java 2.x returns the answer to a repeated subscription to its caller, also if the provider has not registered again yet.
+OUTAGE = Limits(calls=None, writes=None, stale_s=None, short_s=1)
 
 
 def install() -> None:
