@@ -106,7 +106,9 @@ const here = url => new URL(url, location).pathname === location.pathname
 // Whether the node, or a proxy in front of it, cannot answer now. What the page shows then stays.
 const isBusy = answer => answer.status === 429 || answer.status > 499
 let isSending // A form is on its way, or the page after it. No other is sent meanwhile.
+let wasSent // Whether a form has led away from this page.
 function leave(url) {
+  wasSent = isSending
   setTimeout(() => { isSending = true; setTimeout(() => { isSending = false }, 3000) }) // The visitor can cancel, and a download leaves nothing.
   location.assign(url)
 }
@@ -156,9 +158,14 @@ function question(ask, sent) {
   ask.querySelector('[autofocus]')?.focus()
 }
 
+// Whether the last click was on a button or a link. One of these has led to this page.
+let wasControl = true
 addEventListener('click', e => {
-  // The second click of a double click would hit what the first one has put in its place, such as Confirm after Preview.
-  if (e.detail > 1 && e.target.closest('form button:not([type=button]), a[data-dialog], a[data-close]')) return e.preventDefault()
+  // The second click of a double click would hit what the first one has put in its place, such as Confirm or a checkbox after Preview.
+  // Only the pages of a list are turned that fast.
+  const control = e.target.closest('button, a:not(.turn a)')
+  if (e.detail > 1 && (wasControl || control)) return e.preventDefault()
+  wasControl = control
   if (!passes) say('')
   const a = e.target.closest('a[href]:not(svg a)'), copied = $(e.target.dataset.copy)
   if (copied) { getSelection().selectAllChildren(copied); document.execCommand('copy') } // The newer API needs HTTPS.
@@ -180,12 +187,17 @@ addEventListener('click', e => {
   }
 })
 let isLeaving // The browser sends a form, such as to sign out. A reload would cancel that.
+const isTyped = field => field.value !== (field.options ? preset(field) : field.defaultValue)
 addEventListener('pageshow', e => {
-  isLeaving = isSending = false
-  // After Back, the browser shows the page as it was. A form stays so: it knows the version that it is based on.
+  const isFinished = wasSent || isLeaving
+  wasSent = isLeaving = isSending = false
+  // After Back, the browser shows the page as it was, with a question that has been answered since.
   if (!e.persisted && performance.getEntriesByType('navigation')[0]?.type !== 'back_forward') return
-  if (isLive()) refresh()
-  else if (!document.querySelector('main form[method=post]')) location.reload()
+  $('dialog')?.close()
+  if (isLive()) return refresh(true)
+  // Work that was not sent stays: its form knows the version that it is based on.
+  const fields = [...document.querySelectorAll('main form[method=post] :is(input, select, textarea)')]
+  if (isFinished || !document.querySelector('[data-stay]') && !fields.some(isTyped)) location.reload()
 })
 addEventListener('submit', async e => {
   const form = e.target, button = e.submitter
@@ -246,7 +258,8 @@ function follow() {
     if (text.lost && !document.querySelector('#ask, [data-stay]')) next = setTimeout(sayAge, 60_000)
   } else if (!paused && !document.hidden) next = setTimeout(refresh, Math.min(Math.max(800, 5 * took), 3000)) // A slow node is asked less often.
 }
-async function refresh() {
+// After Back, the rows do not stay for the pointer or the focus, which are only left over.
+async function refresh(isBack) {
   // Like this, open pages share the work of the node: see `asks_again`.
   const headers = { 'Cache-Control': 'max-age=1', ...tag && { 'If-None-Match': tag } }
   // Behind a proxy, the next request goes to another node than the one that hangs.
@@ -261,7 +274,7 @@ async function refresh() {
     seen = new Date()
     state(text.live, 'well')
     if (passes) say('')
-    if (!isSame) exchange(found, true)
+    if (!isSame) exchange(found, !isBack)
   }
   follow()
 }
