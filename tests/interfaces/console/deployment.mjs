@@ -14,7 +14,7 @@ export const NODES = [1, 2, 3].map(id => `http://node-${id}.muster.test:8848/nac
 export const HERE = networkInterfaces().eth0.find(it => it.family === 'IPv4').address
 export const ADMIN_PASSWORD = readFileSync(`${HOME}/written/admin-password`, 'utf8').trim()
 
-export const launch = () => installed('playwright-core').chromium.launch({ executablePath: CHROMIUM, args: ['--no-proxy-server'], timeout: LONG })
+export const launch = options => installed('playwright-core').chromium.launch({ executablePath: CHROMIUM, args: ['--no-proxy-server'], timeout: LONG, ...options })
 
 // Presses a button with a double click, as some people always do. That must send one form at most.
 export async function press(tab, name) {
@@ -30,7 +30,7 @@ export async function press(tab, name) {
   assert.ok(sent.filter(url => !url.endsWith('check-config')).length <= 1, `${name}: ${sent}`)
 }
 
-// `kill/ID`, `pause/ID` or `restore`.
+// `kill/ID`, `pause/ID`, `restore`, or `start/ID` for a node that is no member yet.
 export const fault = async order => assert.equal((await fetch(`${FAULTS}/${order}`, { method: 'POST' })).status, 204)
 
 export async function logIn(username, password, server = PROXY) {

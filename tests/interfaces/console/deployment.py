@@ -3,6 +3,7 @@
 
 import argparse
 import os
+import shutil
 import subprocess
 import sys
 import threading
@@ -12,11 +13,19 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).resolve().parents[2] / "testkit"))
 from isolation import contain
 from network import ROUTER
-from reference import Reference, reference
+from reference import Node, Reference, reference
+
+
+def start_node(deployment: Reference, member: str) -> None:
+    """Writes the files of another node and starts it, which is all that comes before `muster cluster add`."""
+    node = Node(deployment.network, deployment.add(f"node-{member}"), deployment.program)
+    deployment.muster("cluster", "init", f"--out={deployment.written}", f"--add={node.name}")
+    shutil.copytree(deployment.written / node.machine.name, node.machine.folder, dirs_exist_ok=True)
+    node.start()
 
 
 def serve_faults(deployment: Reference) -> str:
-    """Answers `POST /kill/ID`, `POST /pause/ID` and `POST /restore` when that is done. Returns the address."""
+    """Answers `POST /kill/ID`, `POST /pause/ID`, `POST /start/ID` and `POST /restore` when that is done. Returns the address."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
@@ -25,6 +34,8 @@ def serve_faults(deployment: Reference) -> str:
                     deployment.nodes[int(member) - 1].kill()
                 case ["pause", member]:
                     deployment.nodes[int(member) - 1].pause()
+                case ["start", member]:
+                    start_node(deployment, member)
                 case ["restore"]:
                     deployment.restore()
                 case _:

@@ -32,6 +32,7 @@ status=0
 ./deployment.py "$MUSTER" "${tests[@]}" cluster.test.mjs || status=1
 ./deployment.py "$MUSTER" "${tests[@]}" truth.test.mjs || status=1
 ./deployment.py "$MUSTER" "${tests[@]}" keys.test.mjs || status=1
+./deployment.py "$MUSTER" "${tests[@]}" actions.test.mjs || status=1
 LOCALE=en-US ./deployment.py "$MUSTER" "${tests[@]}" week.test.mjs || status=1
 LOCALE=zh-CN NODE_DOWN=1 ./deployment.py "$MUSTER" "${tests[@]}" week.test.mjs || status=1
 exit "$status"
