@@ -222,7 +222,8 @@ fn in_service(
 fn in_all_services(admin: &Admin, caller: &Caller, addresses: &BTreeSet<InstanceKey>) -> Result<Services, Failure> {
     let (naming, unrestricted) = (&admin.naming, Context::unrestricted(caller.received, caller.deadline));
     let wanted = AddressSet::from_iter(addresses);
-    let found = naming.instances_at(&unrestricted, |key| wanted.contains(key), FOUND_MAX)?;
+    let hosts = addresses.iter().map(|address| address.host.as_str());
+    let found = naming.instances_at(&unrestricted, hosts, |key| wanted.contains(key), FOUND_MAX)?;
     if found.len() == FOUND_MAX {
         return Err(Refusal::Rule(
             ErrorKind::TooManyInstances.with("there are too many instances at these addresses: name a service"),

@@ -136,18 +136,20 @@ pub(crate) fn find(call: &Call<'_>, id: &str) -> Result<Client, Failure> {
 type ListedInstance = (Arc<ServiceSnapshot>, Arc<Instance>);
 
 fn published_at(call: &Call<'_>, address: &Address) -> Result<Vec<ListedInstance>, Error> {
-    let on_connections = on_connections(call);
-    let published = all_services(call)?.into_iter().filter_map(|snapshot| {
-        let named = on_connections.get(&snapshot.key);
-        let of_it = |instance: &&Arc<Instance>| {
-            instance.key.is_same_address(&address.key)
-                && instance.kind == address.kind
-                && named.is_none_or(|named| !named.contains_key(&instance.key))
-        };
-        let instance = snapshot.instances.iter().find(of_it)?.clone();
-        Some((snapshot, instance))
-    });
-    Ok(published.collect())
+    let (naming, context) = (call.naming, &call.context);
+    let (host, local) = (address.key.host.as_str(), naming.membership().view().local);
+    let mut published = Vec::new();
+    for (service, instance) in
+        naming.instances_at(context, [host], |key| key.is_same_address(&address.key), usize::MAX)?
+    {
+        let lease = naming.lease(context, &service, &instance.key)?;
+        let is_on_connection =
+            instance.kind == Kind::Ephemeral && lease.is_some_and(|it| it.connected_to == Some(local));
+        if instance.kind == address.kind && !is_on_connection {
+            published.push((naming.snapshot(context, &service)?, instance));
+        }
+    }
+    Ok(published)
 }
 
 /// The instances that a client publishes.

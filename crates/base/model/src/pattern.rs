@@ -25,6 +25,11 @@ impl Pattern {
         }
     }
 
+    /// The text with which all matching names begin.
+    pub(crate) fn prefix(&self) -> &str {
+        self.as_str().split('*').next().unwrap_or_default()
+    }
+
     /// The pattern for names that were changed to upper case.
     pub(crate) fn to_uppercase(&self) -> Self {
         Self::parse(&self.as_str().to_uppercase())

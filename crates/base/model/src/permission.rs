@@ -1,10 +1,11 @@
 //! Permissions: a pattern for resources, and what may be done with them.
 
 use crate::pattern::Pattern;
-use crate::{Action, NamespaceId, ServiceKey, TokenScope};
+use crate::prefix_map::PrefixMap;
+use crate::{Action, GroupName, NamespaceId, ServiceKey, TokenScope};
 use std::borrow::Cow;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// What a request acts on. Its text is the resource of the narrowest [`Permission`] that allows it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -262,11 +263,80 @@ impl fmt::Display for Scope {
     }
 }
 
+/// Up to this number, to try each permission is faster than a lookup.
+const TRIED_MAX: usize = 8;
+
+/// The positions of permissions, by the prefixes of their namespace, group and name.
+type Index = PrefixMap<PrefixMap<PrefixMap<Vec<usize>>>>;
+
+#[derive(Debug)]
+struct Granted {
+    all: Vec<Permission>,
+    index: OnceLock<Index>,
+}
+
+impl PartialEq for Granted {
+    fn eq(&self, other: &Self) -> bool {
+        self.all == other.all
+    }
+}
+
+impl Eq for Granted {}
+
+impl Granted {
+    fn index(&self) -> &Index {
+        self.index.get_or_init(|| {
+            let mut index = Index::default();
+            for (position, permission) in self.all.iter().enumerate() {
+                if let Scope::Data {
+                    namespace, group, name, ..
+                } = &permission.scope
+                {
+                    let names = index.entry(namespace.prefix()).entry(group.prefix());
+                    names.entry(name.prefix()).push(position);
+                }
+            }
+            index
+        })
+    }
+
+    /// Returns at least the permissions for anything in the namespace.
+    fn in_namespace(&self, namespace: &str) -> impl Iterator<Item = &Permission> {
+        let names = self.index().of(namespace).flat_map(PrefixMap::values);
+        names
+            .flat_map(PrefixMap::values)
+            .flatten()
+            .map(|position| &self.all[*position])
+    }
+
+    fn allow(&self, action: Action, resource: Resource<'_>) -> bool {
+        let allows = |permission: &Permission| permission.allows(action, resource);
+        let (namespace, group, name) = match resource {
+            _ if self.all.len() <= TRIED_MAX => return self.all.iter().any(allows),
+            Resource::Service(key) => (key.namespace(), key.group().as_str(), key.name().as_str()),
+            Resource::Config { namespace, group, id } => (namespace, group, id),
+            Resource::Namespace(namespace) => return self.in_namespace(namespace.as_str()).any(allows),
+            _ => return self.all.iter().any(allows),
+        };
+        let names = self.index().of(namespace.as_str()).flat_map(|groups| groups.of(group));
+        let mut positions = names.flat_map(|names| names.of(name)).flatten();
+        positions.any(|position| allows(&self.all[*position]))
+    }
+}
+
+/// Where a list has to look for the services that a caller may read.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum ReadableServices<'a> {
+    All,
+    /// Some of the services whose names begin with one of these texts. They are sorted, and none begins with another.
+    Among(Vec<&'a str>),
+}
+
 /// The permissions of a caller. Everything that none of them allows is denied.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Permissions {
     is_admin: bool,
-    granted: Arc<[Permission]>,
+    granted: Arc<Granted>,
     /// What the token of the caller allows at most.
     scope: TokenScope,
 }
@@ -276,7 +346,10 @@ impl Permissions {
     pub fn new(is_admin: bool, granted: Vec<Permission>) -> Self {
         Self {
             is_admin,
-            granted: granted.into(),
+            granted: Arc::new(Granted {
+                all: granted,
+                index: OnceLock::new(),
+            }),
             scope: TokenScope::ALL,
         }
     }
@@ -302,15 +375,22 @@ impl Permissions {
 
     /// The namespaces that a permission names exactly, without `*`.
     pub fn namespaces(&self) -> impl Iterator<Item = NamespaceId> {
-        self.granted.iter().filter_map(|permission| match &permission.scope {
-            Scope::Data { namespace, .. } => NamespaceId::parse(namespace.as_str()).ok(),
-            Scope::Cluster => None,
-        })
+        self.granted
+            .all
+            .iter()
+            .filter_map(|permission| match &permission.scope {
+                Scope::Data { namespace, .. } => NamespaceId::parse(namespace.as_str()).ok(),
+                Scope::Cluster => None,
+            })
     }
 
     /// The patterns of the services and configurations that may be read, as [`Permission::parse`] takes them.
     pub fn readable(&self) -> Vec<String> {
-        let granted = self.granted.iter().filter(|it| it.read && it.scope != Scope::Cluster);
+        let granted = self
+            .granted
+            .all
+            .iter()
+            .filter(|it| it.read && it.scope != Scope::Cluster);
         match (self.scope.read, self.is_admin) {
             (false, _) => Vec::new(),
             (true, true) => vec![Resource::Anything.to_string()],
@@ -324,12 +404,41 @@ impl Permissions {
             (_, Action::Read) => self.scope.read,
             (_, Action::Write) => self.scope.write,
         };
-        is_in_scope
-            && (self.is_admin
-                || self
-                    .granted
-                    .iter()
-                    .any(|permission| permission.allows(action, resource)))
+        is_in_scope && (self.is_admin || self.granted.allow(action, resource))
+    }
+
+    /// Narrows down the services that may be read in a namespace, or in one of its groups.
+    pub fn readable_services(&self, namespace: &NamespaceId, group: Option<&GroupName>) -> ReadableServices<'_> {
+        match (self.scope.read, self.is_admin) {
+            (false, _) => return ReadableServices::Among(Vec::new()),
+            (true, true) => return ReadableServices::All,
+            (true, false) => {}
+        }
+        let mut prefixes = Vec::new();
+        for permission in self.granted.in_namespace(namespace.as_str()) {
+            let Scope::Data {
+                group: groups,
+                kind,
+                name,
+                ..
+            } = &permission.scope
+            else {
+                continue;
+            };
+            if *kind == Some(DataKind::Config) || !permission.allows(Action::Read, Resource::Namespace(namespace)) {
+                continue;
+            }
+            let has_whole_group = group.map_or(*groups == Pattern::Any, |group| groups.matches(group.as_str()));
+            if has_whole_group && *name == Pattern::Any {
+                return ReadableServices::All;
+            }
+            if has_whole_group || group.is_none() {
+                prefixes.push(name.prefix());
+            }
+        }
+        prefixes.sort_unstable();
+        prefixes.dedup_by(|later, first| later.starts_with(*first));
+        ReadableServices::Among(prefixes)
     }
 }
 
@@ -554,5 +663,30 @@ mod tests {
             assert!(!reads(resource, &key("n", "team", "a/s")), "{resource}");
         }
         assert!(!reads("n:team:*", &key("n", "team/a", "s")));
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn the_index_and_the_prefixes_agree_with_trying_each_permission(
+            granted in proptest::collection::vec(("[ab*]{1,2}:[ab*]{1,2}:(naming|config|\\*)/[ab*]{1,3}", "r|w|rw"), 0..30),
+            (namespace, group, name) in ("[ab]{1,2}", "[ab]{1,2}", "[ab]{1,3}"),
+        ) {
+            let granted = Vec::from_iter(granted.iter().map(|(resource, action)| Permission::parse(resource, action).unwrap()));
+            let (permissions, key) = (Permissions::new(false, granted.clone()), ServiceKey::parse(&namespace, &group, &name).unwrap());
+            let is_allowed = |resource| granted.iter().any(|it| it.allows(Action::Read, resource));
+            let config = Resource::Config { namespace: key.namespace(), group: &group, id: &name };
+            for resource in [Resource::Service(&key), config, Resource::Namespace(key.namespace())] {
+                assert_eq!(permissions.allow(Action::Read, resource), is_allowed(resource));
+            }
+            for group in [None, Some(key.group())] {
+                match permissions.readable_services(key.namespace(), group) {
+                    ReadableServices::All => assert!(is_allowed(Resource::Service(&key))),
+                    ReadableServices::Among(prefixes) => {
+                        let fitting = prefixes.iter().filter(|it| name.starts_with(**it)).count();
+                        assert!(fitting == 1 || fitting == 0 && !is_allowed(Resource::Service(&key)));
+                    }
+                }
+            }
+        }
     }
 }

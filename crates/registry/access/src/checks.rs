@@ -1,7 +1,9 @@
 //! Checks the permissions of a caller, and records its changes in the audit.
 
 use crate::{Context, Denied, Rights};
-use muster_model::{Access, Action, AuditAction, Caller, NamespaceId, Resource, ServiceKey};
+use muster_model::{
+    Access, Action, AuditAction, Caller, GroupName, NamespaceId, ReadableServices, Resource, ServiceKey,
+};
 use std::cell::Cell;
 use std::fmt::Display;
 use std::sync::Arc;
@@ -121,9 +123,17 @@ pub struct ReadFilter<'a> {
 }
 
 impl ReadFilter<'_> {
-    /// The filter for a list. `None` if no service is hidden.
-    pub fn filter(&self) -> Option<impl Fn(&ServiceKey) -> bool> {
-        (!self.is_all).then_some(|service: &ServiceKey| self.contains(service))
+    /// Narrows down the services that [`ReadFilter::contains`] in a namespace, or in one of its groups.
+    pub fn services_in(&self, namespace: &NamespaceId, group: Option<&GroupName>) -> ReadableServices<'_> {
+        let any = || ReadableServices::Among(vec![""]);
+        match self.access {
+            _ if self.is_all => ReadableServices::All,
+            Access::Naming(Action::Read) => match self.context.caller.permissions.readable_services(namespace, group) {
+                ReadableServices::Among(_) if self.rights.only_observes() => any(),
+                readable => readable,
+            },
+            _ => any(),
+        }
     }
 
     /// Whether the caller may read all services, so that a common answer can be used.

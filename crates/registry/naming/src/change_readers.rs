@@ -21,6 +21,14 @@ impl DirtyServices {
         matches!(self, DirtyServices::Some(services) if services.is_empty())
     }
 
+    /// Returns the services that have changed since the last call. `None` if any may have.
+    pub(crate) fn take(&mut self) -> Option<HashSet<ServiceKey>> {
+        match std::mem::replace(self, DirtyServices::Some(HashSet::new())) {
+            DirtyServices::Some(services) => Some(services),
+            DirtyServices::All => None,
+        }
+    }
+
     fn note(&mut self, service: &ServiceKey) {
         let DirtyServices::Some(services) = self else { return };
         if services.len() < CHANGED_MAX {
@@ -43,10 +51,13 @@ impl ChangeReaders {
         }
     }
 
-    pub(crate) fn add(&self, changed: &Arc<Mutex<DirtyServices>>) {
+    /// Adds a reader, for which any service may have changed. It ends when the returned value is dropped.
+    pub(crate) fn follow(&self) -> Arc<Mutex<DirtyServices>> {
+        let changed = Arc::new(Mutex::new(DirtyServices::All));
         let mut readers = self.0.write();
         readers.retain(|reader| reader.strong_count() > 0);
-        readers.push(Arc::downgrade(changed));
+        readers.push(Arc::downgrade(&changed));
+        changed
     }
 }
 

@@ -25,18 +25,11 @@ impl ChangedServices {
     ///
     /// Checks no permission, because the view is for many callers. Show each caller only what [`Naming::visible`] contains.
     pub fn take(&self, known: impl FnOnce() -> HashSet<ServiceKey>) -> Vec<Arc<ServiceSnapshot>> {
-        let changed = std::mem::replace(&mut *self.changed.lock(), DirtyServices::Some(HashSet::new()));
+        let changed = self.changed.lock().take();
         let Some(model) = self.model.upgrade() else {
             return Vec::new();
         };
-        let services = match changed {
-            DirtyServices::Some(services) => services,
-            DirtyServices::All => {
-                let mut services = known();
-                services.extend(model.services_kept());
-                services
-            }
-        };
+        let services = changed.unwrap_or_else(|| known().into_iter().chain(model.services_kept()).collect());
         services.iter().map(|service| model.snapshot(service)).collect()
     }
 }
@@ -44,10 +37,8 @@ impl ChangedServices {
 impl Naming {
     /// Starts to collect the services that change.
     pub fn changed_services(&self) -> ChangedServices {
-        let changed = Arc::new(Mutex::new(DirtyServices::All));
-        self.model().feeds.change_readers.add(&changed);
         ChangedServices {
-            changed,
+            changed: self.model().feeds.change_readers.follow(),
             model: Arc::downgrade(self.model()),
         }
     }

@@ -1,7 +1,8 @@
 //! Registering, deregistering and editing instances.
 
+use crate::listing::by_name;
 use crate::metrics::REQUESTS;
-use crate::{Context, Error, LeaseStatus, Naming, ServiceFilter};
+use crate::{Context, Error, LeaseStatus, Naming};
 use muster_model::{
     AuditAction, ChangeCause, ChangeId, Editor, HealthChecker, Instance, InstanceEdit, InstanceKey, Kind, Principal,
     Resource, ServiceKey,
@@ -188,31 +189,40 @@ impl Naming {
         Ok(self.ephemeral().lease(service, key))
     }
 
-    /// Returns the instances of a host in all services that the caller may read, `limit` at most.
+    /// Returns the wanted instances at some hosts in all services that the caller may read, `limit` at most. The first call after a pause
+    /// reads all services.
     ///
     /// # Errors
     /// [`Error::Denied`] if the caller may read nothing at all.
-    pub fn instances_at(
+    pub fn instances_at<'h>(
         &self,
         context: &Context,
+        hosts: impl IntoIterator<Item = &'h str>,
         is_wanted: impl Fn(&InstanceKey) -> bool,
         limit: usize,
     ) -> Result<Vec<(ServiceKey, Arc<Instance>)>, Error> {
+        self.check_read(context, Resource::Anything)?;
+        let (model, visible) = (self.model(), self.visible(context));
+        let (readers, newest) = (&model.feeds.change_readers, |service: &ServiceKey| {
+            model.snapshot(service)
+        });
+        let services = model
+            .hosts
+            .services_at(hosts.into_iter(), readers, || model.services_kept(), newest);
+        let mut services = Vec::from_iter(services.into_iter().filter(|service| visible.contains(service)));
+        services.sort_by(|one, other| one.namespace().cmp(other.namespace()).then_with(|| by_name(one, other)));
         let mut found = Vec::new();
-        for (namespace, _) in self.namespaces(context)? {
-            let all = ServiceFilter { namespace, group: None };
-            for service in self.services(context, &all, 0, usize::MAX)?.services {
-                let snapshot = self.model().snapshot(&service);
-                let wanted = snapshot
-                    .instances
-                    .iter()
-                    .filter(|it| it.site().is_none() && is_wanted(&it.key));
-                found.extend(wanted.map(|instance| (service.clone(), instance.clone())));
-                if found.len() >= limit {
-                    found.truncate(limit);
-                    return Ok(found);
-                }
-            }
+        for service in services {
+            let list = newest(&service);
+            let wanted = list
+                .instances
+                .iter()
+                .filter(|it| it.site().is_none() && is_wanted(&it.key));
+            found.extend(
+                wanted
+                    .take(limit - found.len())
+                    .map(|instance| (service.clone(), instance.clone())),
+            );
         }
         Ok(found)
     }

@@ -3,8 +3,9 @@
 use crate::{Page, ServiceFilter};
 use muster_model::{GroupName, NamespaceId, ServiceKey, ServiceName};
 use parking_lot::RwLock;
+use std::borrow::Borrow;
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Bound;
 
 /// Number of services that are searched at a time. The index can change in between.
@@ -36,6 +37,57 @@ struct Names {
     all: BTreeSet<ByName>,
     groups: HashMap<GroupName, BTreeSet<ByName>>,
 }
+
+fn names_in<'n>(namespaces: &'n BTreeMap<NamespaceId, Names>, filter: &ServiceFilter) -> Option<&'n BTreeSet<ByName>> {
+    let names = namespaces.get(&filter.namespace)?;
+    match &filter.group {
+        Some(group) => names.groups.get(group),
+        None => Some(&names.all),
+    }
+}
+
+/// A place in the order of services, as name and group. It lets a search begin at a text that is no service.
+trait Place {
+    fn place(&self) -> (&str, &str);
+}
+
+impl Place for ServiceKey {
+    fn place(&self) -> (&str, &str) {
+        (self.name().as_str(), self.group().as_str())
+    }
+}
+
+impl Place for (&str, &str) {
+    fn place(&self) -> (&str, &str) {
+        *self
+    }
+}
+
+impl<'a> Borrow<dyn Place + 'a> for ByName {
+    fn borrow(&self) -> &(dyn Place + 'a) {
+        &self.0
+    }
+}
+
+impl Ord for dyn Place + '_ {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.place().cmp(&other.place())
+    }
+}
+
+impl PartialOrd for dyn Place + '_ {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for dyn Place + '_ {
+    fn eq(&self, other: &Self) -> bool {
+        self.place() == other.place()
+    }
+}
+
+impl Eq for dyn Place + '_ {}
 
 /// Where a page begins.
 #[derive(Clone, Copy)]
@@ -81,83 +133,92 @@ impl Listing {
         }
     }
 
-    /// Returns a page of the services that `is_visible` selects. `None` selects all.
-    pub(crate) fn page(
-        &self,
-        filter: &ServiceFilter,
-        is_visible: Option<impl Fn(&ServiceKey) -> bool>,
-        start: PageStart<'_>,
-        limit: usize,
-    ) -> Page {
-        let Some(is_visible) = is_visible else {
-            return match start {
-                PageStart::Offset(offset) => self.part(filter, None, offset, limit),
-                PageStart::After(service) => self.part(filter, Some(service), 0, limit),
-            };
-        };
-        let (mut page, mut last) = (Page::default(), None);
-        loop {
-            let mut part = self.part(filter, last.as_ref(), 0, PART).services;
-            for service in part.iter().filter(|service| is_visible(service)) {
-                let is_reached = match start {
-                    PageStart::Offset(offset) => page.total >= offset,
-                    PageStart::After(before) => by_name(service, before).is_gt(),
-                };
-                if is_reached && page.services.len() < limit {
-                    page.services.push(service.clone());
-                }
-                page.total += 1;
-            }
-            last = part.pop();
-            if last.is_none() {
-                return page;
-            }
+    /// Returns a page of all services.
+    pub(crate) fn page(&self, filter: &ServiceFilter, start: PageStart<'_>, limit: usize) -> Page {
+        match start {
+            PageStart::Offset(offset) => self.part(filter, Bound::Unbounded, offset, limit),
+            PageStart::After(service) => self.part(filter, Bound::Excluded(service), 0, limit),
         }
     }
 
-    /// Returns a page of all services, visible or not. Leaves out those up to `after`, and `offset` more.
-    fn part(&self, filter: &ServiceFilter, after: Option<&ServiceKey>, offset: usize, limit: usize) -> Page {
+    /// Returns a page of the services that `is_visible` selects. It looks only at those whose names begin with one of the sorted `prefixes`.
+    pub(crate) fn page_among(
+        &self,
+        filter: &ServiceFilter,
+        prefixes: &[&str],
+        is_visible: impl Fn(&ServiceKey) -> bool,
+        start: PageStart<'_>,
+        limit: usize,
+    ) -> Page {
+        let mut page = Page::default();
+        let candidates = prefixes.iter().flat_map(|prefix| self.starting_with(filter, prefix));
+        for service in candidates.filter(is_visible) {
+            let is_reached = match start {
+                PageStart::Offset(offset) => page.total >= offset,
+                PageStart::After(before) => by_name(&service, before).is_gt(),
+            };
+            if is_reached && page.services.len() < limit {
+                page.services.push(service);
+            }
+            page.total += 1;
+        }
+        page
+    }
+
+    /// Returns the services whose names begin with `prefix`, in their order.
+    fn starting_with(&self, filter: &ServiceFilter, prefix: &str) -> Vec<ServiceKey> {
+        let (mut found, mut is_complete) = (Vec::<ServiceKey>::new(), false);
+        while !is_complete {
+            let namespaces = self.0.read();
+            let Some(names) = names_in(&namespaces, filter) else {
+                break;
+            };
+            let first = match found.last() {
+                Some(last) => Bound::Excluded(last as &dyn Place),
+                None => Bound::Included(&(prefix, "") as &dyn Place),
+            };
+            let (services, before) = (names.range::<dyn Place, _>((first, Bound::Unbounded)), found.len());
+            let services = services.take_while(|it| it.0.name().as_str().starts_with(prefix));
+            found.extend(services.take(PART).map(|it| it.0.clone()));
+            is_complete = found.len() - before < PART;
+        }
+        found
+    }
+
+    /// Leaves out the services before `first`, and `offset` more.
+    fn part(&self, filter: &ServiceFilter, first: Bound<&ServiceKey>, offset: usize, limit: usize) -> Page {
         let namespaces = self.0.read();
-        let names = namespaces.get(&filter.namespace).and_then(|names| match &filter.group {
-            Some(group) => names.groups.get(group),
-            None => Some(&names.all),
-        });
-        let Some(names) = names else {
+        let Some(names) = names_in(&namespaces, filter) else {
             return Page::default();
         };
-        let first = after.map_or(Bound::Unbounded, |after| Bound::Excluded(ByName(after.clone())));
-        let services = names.range((first, Bound::Unbounded)).skip(offset).take(limit);
+        let first = first.map(|first| first as &dyn Place);
+        let services = names
+            .range::<dyn Place, _>((first, Bound::Unbounded))
+            .skip(offset)
+            .take(limit);
         Page {
             services: services.map(|entry| entry.0.clone()).collect(),
             total: names.len(),
         }
     }
 
-    /// Returns the namespaces that contain a visible service, with the number of such services in each.
-    pub(crate) fn namespaces(&self, is_visible: Option<impl Fn(&ServiceKey) -> bool>) -> Vec<(NamespaceId, usize)> {
-        let namespaces: Vec<NamespaceId> = self.0.read().keys().cloned().collect();
-        let count = |namespace: NamespaceId| {
-            let all = ServiceFilter { namespace, group: None };
-            let page = self.page(&all, is_visible.as_ref(), PageStart::Offset(0), 0);
-            (all.namespace, page.total)
-        };
-        namespaces
-            .into_iter()
-            .map(count)
-            .filter(|(_, services)| *services > 0)
-            .collect()
+    /// Returns the namespaces that contain a service, sorted.
+    pub(crate) fn namespaces(&self) -> Vec<NamespaceId> {
+        self.0.read().keys().cloned().collect()
     }
 
-    /// Returns the services of all namespaces and groups that have one of these names.
-    pub(crate) fn named(&self, names: &HashSet<&ServiceName>) -> Vec<ServiceKey> {
-        let is_named = |service: &ServiceKey| names.contains(service.name());
-        let namespaces: Vec<NamespaceId> = self.0.read().keys().cloned().collect();
-        let of_namespace = |namespace: NamespaceId| {
-            let all = ServiceFilter { namespace, group: None };
-            self.page(&all, Some(is_named), PageStart::Offset(0), usize::MAX)
-                .services
+    /// Returns the services of all groups of a namespace that have this name.
+    pub(crate) fn named(&self, namespace: &NamespaceId, name: &ServiceName) -> Vec<ServiceKey> {
+        let namespaces = self.0.read();
+        let Some(names) = namespaces.get(namespace) else {
+            return Vec::new();
         };
-        namespaces.into_iter().flat_map(of_namespace).collect()
+        let first = Bound::Included(&(name.as_str(), "") as &dyn Place);
+        let services = names
+            .all
+            .range::<dyn Place, _>((first, Bound::Unbounded))
+            .map(|it| &it.0);
+        services.take_while(|it| it.name() == name).cloned().collect()
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -177,8 +238,6 @@ mod tests {
         }
     }
 
-    const ALL: Option<fn(&ServiceKey) -> bool> = None;
-
     #[test]
     fn pages_follow_name_and_then_group_and_do_not_overlap() {
         let listing = Listing::default();
@@ -186,7 +245,7 @@ mod tests {
             listing.insert(&service_in("public", group, name));
         }
         let shown = |offset, limit| -> Vec<String> {
-            let page = listing.page(&filter(None), ALL, PageStart::Offset(offset), limit);
+            let page = listing.page(&filter(None), PageStart::Offset(offset), limit);
             assert_eq!(page.total, 4);
             page.services
                 .iter()
@@ -206,7 +265,7 @@ mod tests {
         }
         let is_visible = |key: &ServiceKey| key.name().as_str().starts_with('a');
         let names = |offset| -> (Vec<String>, usize) {
-            let page = listing.page(&filter(None), Some(is_visible), PageStart::Offset(offset), 2);
+            let page = listing.page_among(&filter(None), &["a", "c"], is_visible, PageStart::Offset(offset), 2);
             (
                 page.services.iter().map(|key| key.name().to_string()).collect(),
                 page.total,
@@ -214,8 +273,6 @@ mod tests {
         };
         assert_eq!(names(0), (vec!["a1".to_owned(), "a2".to_owned()], 3));
         assert_eq!(names(2), (vec!["a3".to_owned()], 3));
-        assert_eq!(listing.namespaces(Some(is_visible)), [(NamespaceId::public(), 3)]);
-        assert_eq!(listing.namespaces(Some(|_: &ServiceKey| false)), []);
     }
 
     #[test]
@@ -227,8 +284,8 @@ mod tests {
         }
         let follow = |group, after| {
             let after = service_in("public", group, after);
-            let all = listing.page(&filter(None), ALL, PageStart::After(&after), 2);
-            let visible = listing.page(&filter(None), Some(|_: &ServiceKey| true), PageStart::After(&after), 2);
+            let all = listing.page(&filter(None), PageStart::After(&after), 2);
+            let visible = listing.page_among(&filter(None), &["s"], |_| true, PageStart::After(&after), 2);
             assert_eq!((&all, all.total), (&visible, names.len()));
             let found = all.services.iter().map(|key| key.name().to_string());
             found.collect::<Vec<_>>()
@@ -243,10 +300,9 @@ mod tests {
         let listing = Listing::default();
         let keys = [service_in("public", "g", "a"), service_in("public", "h", "b")];
         keys.iter().for_each(|key| listing.insert(key));
-        assert_eq!(listing.page(&filter(Some("g")), ALL, PageStart::Offset(0), 10).total, 1);
-        assert_eq!(listing.namespaces(ALL), [(NamespaceId::public(), 2)]);
+        assert_eq!(listing.page(&filter(Some("g")), PageStart::Offset(0), 10).total, 1);
         keys.iter().for_each(|key| listing.remove(key));
-        assert_eq!(listing.page(&filter(Some("g")), ALL, PageStart::Offset(0), 10).total, 0);
+        assert_eq!(listing.page(&filter(Some("g")), PageStart::Offset(0), 10).total, 0);
         assert!(listing.0.read().is_empty());
     }
 }

@@ -47,6 +47,7 @@ pub(crate) fn start(model: Arc<ReadModel>, switches: Arc<SwitchCache>, standing:
                 model.drop_empty();
                 model.drop_vacant();
                 model.summaries.drop_unused();
+                model.hosts.drop_unused();
                 model.drains.polls.drop_silent(model.hybrid.clock().now());
             }
             update_gauges(&model);

@@ -12,10 +12,13 @@ use crate::standing::StandingTracker;
 use crate::switches::{SwitchCache, Switches};
 use crate::withdrawals::Withdrawal;
 use crate::{Components, Config, Context, Counts, Error, Page, RaftGroup, Readiness, Rights, ServiceFilter};
+use muster_access::ReadFilter;
 use muster_consensus::Status;
 use muster_ephemeral::Ephemeral;
 use muster_membership::Membership;
-use muster_model::{InstanceKey, NamePolicy, NamespaceId, Resource, ServiceKey, ServiceSnapshot};
+use muster_model::{
+    InstanceKey, NamePolicy, NamespaceId, ReadableServices, Resource, ServiceKey, ServiceName, ServiceSnapshot,
+};
 use muster_push::{Push, SubscribeOutcome, SubscriptionInfo, SubscriptionKey};
 use muster_runtime::{Shutdown, Tasks};
 use muster_standing::Conduct;
@@ -254,10 +257,42 @@ impl Naming {
             .check_read(context, Resource::Namespace(&filter.namespace))
             .map(|()| {
                 self.0.model.fold_all();
-                let visible = self.visible(context);
-                self.0.model.listing.page(filter, visible.filter(), start, limit)
+                self.visible_page(&self.visible(context), filter, start, limit)
             });
         REQUESTS.list_services.count(answer)
+    }
+
+    fn visible_page(
+        &self,
+        visible: &ReadFilter<'_>,
+        filter: &ServiceFilter,
+        start: PageStart<'_>,
+        limit: usize,
+    ) -> Page {
+        let listing = &self.0.model.listing;
+        match visible.services_in(&filter.namespace, filter.group.as_ref()) {
+            ReadableServices::All => listing.page(filter, start, limit),
+            ReadableServices::Among(prefixes) => {
+                listing.page_among(filter, &prefixes, |it| visible.contains(it), start, limit)
+            }
+        }
+    }
+
+    /// Returns the services with this name in all groups of a namespace, as far as the caller may read them.
+    ///
+    /// # Errors
+    /// Those of [`Naming::services`].
+    pub fn services_named(
+        &self,
+        context: &Context,
+        namespace: &NamespaceId,
+        name: &ServiceName,
+    ) -> Result<Vec<ServiceKey>, Error> {
+        self.check_read(context, Resource::Namespace(namespace))?;
+        self.0.model.fold_all();
+        let (mut services, visible) = (self.0.model.listing.named(namespace, name), self.visible(context));
+        services.retain(|service| visible.contains(service));
+        Ok(services)
     }
 
     /// Returns the namespaces that contain a service, sorted, with the number of services in each. Only services that the
@@ -269,7 +304,19 @@ impl Naming {
         self.check_read(context, Resource::Anything)?;
         self.0.model.fold_all();
         let visible = self.visible(context);
-        Ok(self.0.model.listing.namespaces(visible.filter()))
+        let count = |namespace| {
+            let all = ServiceFilter { namespace, group: None };
+            let total = self.visible_page(&visible, &all, PageStart::Offset(0), 0).total;
+            (total > 0).then_some((all.namespace, total))
+        };
+        Ok(self
+            .0
+            .model
+            .listing
+            .namespaces()
+            .into_iter()
+            .filter_map(count)
+            .collect())
     }
 
     /// Returns the current lists of some services.

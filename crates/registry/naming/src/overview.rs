@@ -7,7 +7,7 @@ use crate::{Context, Error, Naming, ServiceFilter, ServiceSearch};
 use muster_model::{InstanceCounts, NamespaceId, Resource, ServiceKey, ServiceOrder, ServiceSnapshot, ServiceState};
 use muster_runtime::long_work;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 /// The number of subscriptions of each service that has one.
@@ -107,11 +107,7 @@ impl Naming {
                 group: None,
             };
             model.fold_all();
-            let everything = None::<fn(&ServiceKey) -> bool>;
-            let page = model
-                .listing
-                .page(&filter, everything, PageStart::Offset(0), usize::MAX);
-            page.services
+            model.listing.page(&filter, PageStart::Offset(0), usize::MAX).services
         };
         let newest = |service: &ServiceKey| model.snapshot(service);
         model
@@ -159,19 +155,20 @@ impl Naming {
         if missing.is_empty() {
             return HashMap::new();
         }
-        let names: HashSet<_> = missing.iter().map(ServiceKey::name).collect();
         self.model().fold_all();
-        let visible = self.visible(context);
-        let found = long_work(|| self.model().listing.named(&names));
-        let found: Vec<_> = found.into_iter().filter(|key| visible.contains(key)).collect();
+        let (visible, listing) = (self.visible(context), &self.model().listing);
+        let namespaces = listing.namespaces();
         let namesake = |key: &ServiceKey| {
-            let others = found.iter().filter(|other| other.name() == key.name() && *other != key);
+            let named = namespaces
+                .iter()
+                .flat_map(|namespace| listing.named(namespace, key.name()));
+            let others = named.filter(|other| other != key && visible.contains(other));
             // The same namespace is the more likely one.
             others
                 .min_by_key(|other| other.namespace() != key.namespace())
-                .map(|other| (key.clone(), other.clone()))
+                .map(|other| (key.clone(), other))
         };
-        missing.iter().filter_map(namesake).collect()
+        long_work(|| missing.iter().filter_map(namesake).collect())
     }
 }
 

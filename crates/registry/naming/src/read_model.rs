@@ -9,6 +9,7 @@ use crate::empty_services::EmptyServices;
 use crate::events::ServiceEvents;
 use crate::failover::Failover;
 use crate::fold::{self, Content};
+use crate::host_index::HostIndex;
 use crate::listing::Listing;
 use crate::metrics;
 use crate::partial_lists;
@@ -60,6 +61,7 @@ impl Changes {
                 events: Arc::default(),
             },
             summaries: Summaries::default(),
+            hosts: HostIndex::default(),
             drains: DrainFacts::default(),
             pods: OnceLock::new(),
             hybrid,
@@ -140,7 +142,7 @@ impl Floor {
 
 /// A [`Slot`] for each service, and totals over all of them.
 ///
-/// Each field has its own lock. Lock order: `summaries`, `queue.batches`, then the fold of a slot, then one of the others. The others are
+/// Each field has its own lock. Lock order: `summaries` or `hosts`, `queue.batches`, then the fold of a slot, then one of the others. The others are
 /// held for a few lines only.
 pub(crate) struct ReadModel {
     config: Config,
@@ -158,6 +160,7 @@ pub(crate) struct ReadModel {
     totals: Totals,
     pub(crate) feeds: ChangeFeeds,
     pub(crate) summaries: Summaries,
+    pub(crate) hosts: HostIndex,
     pub(crate) drains: DrainFacts,
     /// Empty unless the lists follow pods.
     /// The follower of pods starts later, because it reports to this model.

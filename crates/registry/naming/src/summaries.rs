@@ -105,20 +105,11 @@ impl Summaries {
 impl SummaryCache {
     /// Returns the services that have changed since the last call. After very many changes, all namespaces are read again instead.
     fn take_changed(&mut self, readers: &ChangeReaders) -> HashSet<ServiceKey> {
-        let follow = || {
-            let changed = Arc::new(Mutex::new(DirtyServices::All));
-            readers.add(&changed);
-            changed
-        };
-        let changed = self.changed.get_or_insert_with(follow);
-        let changed = std::mem::replace(&mut *changed.lock(), DirtyServices::Some(HashSet::new()));
-        match changed {
-            DirtyServices::Some(services) => services,
-            DirtyServices::All => {
-                self.namespaces.clear();
-                HashSet::new()
-            }
-        }
+        let changed = self.changed.get_or_insert_with(|| readers.follow()).lock().take();
+        changed.unwrap_or_else(|| {
+            self.namespaces.clear();
+            HashSet::new()
+        })
     }
 }
 

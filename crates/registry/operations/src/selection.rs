@@ -70,9 +70,11 @@ pub fn preview(
     before.instances.iter().map(edited).collect()
 }
 
-/// Returns the instances at `host` or `host:port` in all namespaces, [`FOUND_MAX`] at most. Reads many services.
+/// Returns the instances at `host` or `host:port` in all namespaces, [`FOUND_MAX`] at most.
 pub fn at_host(naming: &Naming, context: &Context, text: &str) -> Result<Vec<(ServiceKey, Arc<Instance>)>, Error> {
     let host = parse_host(text)?;
     let is_wanted = |key: &InstanceKey| key.is_named_by(host.as_str());
-    Ok(naming.instances_at(context, is_wanted, FOUND_MAX)?)
+    let without_port = host.as_str().rsplit_once(':').map(|(host, _)| host);
+    let hosts = std::iter::once(host.as_str()).chain(without_port);
+    Ok(naming.instances_at(context, hosts, is_wanted, FOUND_MAX)?)
 }

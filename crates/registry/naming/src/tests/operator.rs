@@ -153,3 +153,32 @@ async fn readiness_says_what_is_missing() {
         .unwrap();
     assert_eq!(bed.naming.switches().server_status, None);
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_instances_at_a_host_follow_each_change_in_any_spelling() {
+    let (bed, mut expected) = (Testbed::start(), std::collections::BTreeSet::new());
+    let context = bed.context();
+    for turn in 0..120 {
+        let (name, host) = (service(&format!("s{}", turn % 4)), turn * turn % 5);
+        let address = format!("[2001:db8:0::{host}]:80");
+        if expected.insert((host, name.clone())) {
+            bed.register(&context, &name, &address, Kind::Ephemeral).await;
+        } else {
+            expected.remove(&(host, name.clone()));
+            let key = crate::testing::key(&address);
+            bed.naming
+                .deregister(&context, &name, &key, Kind::Ephemeral)
+                .await
+                .unwrap();
+        }
+        let asked = format!("2001:db8::{}", turn % 5);
+        let found = bed
+            .naming
+            .instances_at(&context, [&*asked], |key| key.is_named_by(&asked), 9);
+        let at_host = expected
+            .iter()
+            .filter(|(host, _)| *host == turn % 5)
+            .map(|(_, name)| name);
+        assert!(found.unwrap().iter().map(|(name, _)| name).eq(at_host), "{turn}");
+    }
+}
