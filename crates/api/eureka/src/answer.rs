@@ -80,7 +80,7 @@ impl From<Error> for Refusal {
 }
 
 /// How an answer is written.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Format {
     pub(crate) is_json: bool,
     /// Without metadata, addresses of pages and the lease.

@@ -72,6 +72,7 @@ impl Request<'_> {
 /// Answers Eureka clients on this node.
 pub struct Eureka {
     pub(crate) registry: Registry,
+    pub(crate) encoded: render::EncodedApps,
     /// Held from the choice of an address until it is registered, so that two ids do not both take a free one.
     pub(crate) placing: tokio::sync::Mutex<()>,
     pub(crate) started: Instant,
@@ -90,6 +91,7 @@ impl Eureka {
     pub async fn start(naming: &Naming, now: Instant) -> Arc<Self> {
         let eureka = Arc::new(Self {
             registry: Registry::new(naming),
+            encoded: render::EncodedApps::default(),
             placing: tokio::sync::Mutex::default(),
             started: now,
             heartbeats: Heartbeats::default(),

@@ -1,7 +1,7 @@
 //! The latest changes of the registry. Clients ask for them after their first complete list.
 
 use crate::entry::Entry;
-use rpds::{HashTrieMapSync, RedBlackTreeMapSync};
+use rpds::RedBlackTreeMapSync;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
@@ -11,7 +11,8 @@ use std::sync::Arc;
 pub(crate) struct Changes {
     /// The oldest first.
     entries: RedBlackTreeMapSync<u64, Arc<Entry>>,
-    numbers: HashTrieMapSync<Identity, u64>,
+    /// By application and id.
+    numbers: RedBlackTreeMapSync<(Arc<str>, String), u64>,
     last: u64,
 }
 
@@ -39,9 +40,13 @@ impl Hash for Identity {
     }
 }
 
+fn key_of(entry: &Entry) -> (Arc<str>, String) {
+    (entry.app.clone(), entry.details.id.clone())
+}
+
 impl Changes {
     pub(crate) fn add(&mut self, entry: Arc<Entry>) {
-        let identity = Identity(entry.clone());
+        let identity = key_of(&entry);
         if let Some(number) = self.numbers.get(&identity) {
             self.entries.remove_mut(number);
         }
@@ -55,10 +60,22 @@ impl Changes {
         while let Some((&number, entry)) = self.entries.first()
             && (entry.changed_ms < oldest_ms || self.entries.size() > count_max)
         {
-            let identity = Identity(entry.clone());
+            let identity = key_of(entry);
             self.entries.remove_mut(&number);
             self.numbers.remove_mut(&identity);
         }
+    }
+
+    /// Returns the changes of the applications whose names begin with `prefix`, the oldest first.
+    pub(crate) fn starting_with(&self, prefix: &str) -> impl Iterator<Item = &Arc<Entry>> + use<'_> {
+        let later = self.numbers.range((Arc::from(prefix), String::new())..);
+        let mut numbers = Vec::from_iter(
+            later
+                .take_while(|((app, _), _)| app.starts_with(prefix))
+                .map(|it| *it.1),
+        );
+        numbers.sort_unstable();
+        numbers.into_iter().filter_map(|number| self.entries.get(&number))
     }
 
     /// The oldest first.

@@ -155,6 +155,16 @@ impl Entry {
         names.any(|one| one.eq_ignore_ascii_case(name))
     }
 
+    /// The names of its virtual hosts of both kinds.
+    pub(crate) fn virtual_hosts(&self) -> impl Iterator<Item = &str> {
+        let texts = &self.details.texts;
+        texts
+            .vip
+            .iter()
+            .chain(&texts.secure_vip)
+            .flat_map(|names| names.split(','))
+    }
+
     /// The zone, as Eureka clients find it.
     pub(crate) fn zone(&self) -> Option<&str> {
         let amazon = self.details.amazon.as_ref();

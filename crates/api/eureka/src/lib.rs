@@ -18,7 +18,7 @@
 //! During a migration, the cluster replicates with the old Eureka servers ([`servers`], [`received`]).
 //!
 //! Clients poll for the whole registry and for the delta of recent changes. Both responses are rendered once for each [`snapshot`], and all
-//! clients with the same permissions get the same bytes.
+//! clients that may read everything get the same bytes. The list of another client costs only what that client may read.
 
 mod address;
 mod answer;

@@ -2,16 +2,18 @@
 
 use crate::answer::{Answer, Refusal};
 use crate::calls::{Eureka, Request, unknown};
-use crate::entry::{Entry, Filter};
+use crate::entry::Entry;
 use crate::lone_start::{check_complete, check_known};
+use crate::placing;
 use crate::render;
 use crate::rendered::List;
 use crate::snapshot::is_shown;
 use bytes::Bytes;
-use muster_model::{Action, ServiceKey};
-use muster_naming::Error;
+use muster_model::{Action, GroupName, Permissions, ReadableServices, ServiceKey};
+use muster_naming::{Error, ReadFilter};
 use muster_wire::{EUREKA_AGENT, Library};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
@@ -20,6 +22,15 @@ use std::time::{Duration, Instant};
 const WARM_UP: Duration = Duration::from_secs(120);
 /// Clients that ask every 30 s have asked at least once in this time.
 const ASKED_WITHIN: Duration = Duration::from_secs(60);
+
+fn readable<'v>(visible: &'v ReadFilter<'_>) -> ReadableServices<'v> {
+    visible.services_in(&placing::namespace(), Some(&GroupName::default_group()))
+}
+
+/// The permissions on which the lists of a caller depend. `None` if it may read all applications.
+fn limiting_permissions<'r>(request: &Request<'r>, readable: &ReadableServices<'_>) -> Option<&'r Arc<Permissions>> {
+    (*readable != ReadableServices::All).then_some(&request.context.caller.permissions)
+}
 
 impl Eureka {
     /// Whether clients have asked this node lately for lists that contain the service. They learn of a change only when they ask again.
@@ -63,8 +74,10 @@ impl Eureka {
         self.asked(request);
         check_complete(request)?;
         check_known(request, &snapshot, |_| true)?;
-        let permissions = &request.context.caller.permissions;
-        let body = snapshot.rendered.get(list, request.format, permissions);
+        let visible = request.naming.visible(request.context);
+        let body = snapshot
+            .rendered
+            .get(list, request.format, limiting_permissions(request, &readable(&visible)));
         Ok(body.map(|body| request.format.answer(body)))
     }
 
@@ -85,18 +98,17 @@ impl Eureka {
     ) -> Result<Answer, Refusal> {
         request.check_read()?;
         let (snapshot, format) = (self.registry.since(version, request.context.received), request.format);
-        let permissions = &request.context.caller.permissions;
+        let visible = request.naming.visible(request.context);
+        let readable = readable(&visible);
+        let permissions = limiting_permissions(request, &readable);
         if let Some(body) = snapshot.rendered.get(list, format, permissions) {
             return Ok(format.answer(body));
         }
-        let visible = request.naming.visible(request.context);
         let is_visible = |entry: &Entry| visible.contains(&entry.service);
-        let filter: Option<Filter<'_>> = if visible.is_everything() {
-            None
-        } else {
-            Some(&is_visible)
-        };
-        let body = count(render::list(&snapshot, list, format, filter));
+        let body = count(match &readable {
+            ReadableServices::All => render::list(&snapshot, list, format, &self.encoded),
+            ReadableServices::Among(prefixes) => render::partial_list(&snapshot, list, format, prefixes, &is_visible),
+        });
         let body = body.ok_or_else(|| Error::Full("too many long lists are sent at the same time".to_owned()))?;
         snapshot.rendered.keep(list, format, permissions, body.clone());
         Ok(format.answer(body))
@@ -147,7 +159,10 @@ impl Eureka {
         let is_named = |entry: &Entry| entry.is_named(name, is_secure) && visible.contains(&entry.service);
         check_complete(request)?;
         check_known(request, &snapshot, is_named)?;
-        let body = render::selection(snapshot.entries().filter(|entry| is_named(entry)), request.format);
+        let body = render::selection(
+            snapshot.of_virtual_host(name).filter(|entry| is_named(entry)),
+            request.format,
+        );
         Ok(request.format.answer(body))
     }
 

@@ -4,12 +4,14 @@ use crate::answer::Format;
 use crate::entry::{Action, Entry, Filter};
 use crate::overview::{self, Cluster};
 use crate::rendered::List;
+use crate::service_names::app_prefix;
 use crate::snapshot::Snapshot;
 use crate::status::Counts;
 use crate::tree::{Node, write_xml};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use muster_http::pieces::{Frame, Pieces};
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::sync::Arc;
@@ -19,23 +21,81 @@ const COMPLETE: &str = "1";
 /// The version of a selection. Java's client then never asks for changes, which a selection does not have.
 const SELECTION: &str = "-1";
 
-/// Writes a list of applications. Without a filter, it contains everything.
-pub(crate) fn list(snapshot: &Snapshot, list: List, format: Format, filter: Option<Filter<'_>>) -> Bytes {
-    let visible = |entry: &&Arc<Entry>| filter.is_none_or(|is_visible| is_visible(entry));
-    let counts = match filter {
-        None => snapshot.counts,
-        Some(_) => snapshot.entries().filter(visible).map(|entry| entry.status()).collect(),
+/// The encoded applications of complete lists.
+pub(crate) type EncodedApps = Pieces<Format, [Arc<Entry>]>;
+
+/// Writes a list with all applications.
+pub(crate) fn list(snapshot: &Snapshot, list: List, format: Format, encoded: &EncodedApps) -> Bytes {
+    let hash = snapshot.counts.hash();
+    if list != List::Everything {
+        return list_of(
+            snapshot,
+            list,
+            format,
+            &hash,
+            snapshot.entries(),
+            snapshot.changes.iter(),
+        );
+    }
+    let plain = Format {
+        is_gzip: false,
+        ..format
     };
-    let hash = counts.hash();
-    let all = || snapshot.entries().filter(visible);
-    let changes = || snapshot.changes.iter().filter(visible);
+    let frame = Frame {
+        head: &head(format, COMPLETE, &hash),
+        separator: if format.is_json { "," } else { "" },
+        tail: &tail(format, COMPLETE, &hash, snapshot.apps.is_empty()),
+    };
+    let apps = Vec::from_iter(snapshot.apps.iter().map(|(name, app)| (&**name, app)));
+    encoded.write(plain, format.is_gzip, &frame, &apps, |app, text| {
+        let mut out = Output::new(plain);
+        out.app(true, &app_node(&app[0].app, &Vec::from_iter(app), format));
+        text.append(&mut out.text);
+    })
+}
+
+/// Writes a list with the visible instances. It looks only at the services whose names begin with one of the `prefixes`.
+pub(crate) fn partial_list(
+    snapshot: &Snapshot,
+    list: List,
+    format: Format,
+    prefixes: &[&str],
+    is_visible: Filter<'_>,
+) -> Bytes {
+    let mut prefixes = Vec::from_iter(prefixes.iter().map(|prefix| app_prefix(prefix)));
+    prefixes.sort_unstable();
+    prefixes.dedup_by(|later, first| later.starts_with(&**first));
+    let entries = prefixes.iter().flat_map(|prefix| snapshot.starting_with(prefix));
+    let entries = Vec::from_iter(entries.filter(|entry| is_visible(entry)));
+    let hash = entries.iter().map(|entry| entry.status()).collect::<Counts>().hash();
+    let changes = prefixes
+        .iter()
+        .flat_map(|prefix| snapshot.changes.starting_with(prefix));
+    list_of(
+        snapshot,
+        list,
+        format,
+        &hash,
+        entries.into_iter(),
+        changes.filter(|entry| is_visible(entry)),
+    )
+}
+
+fn list_of<'e>(
+    snapshot: &Snapshot,
+    list: List,
+    format: Format,
+    hash: &str,
+    all: impl Iterator<Item = &'e Arc<Entry>>,
+    changes: impl Iterator<Item = &'e Arc<Entry>>,
+) -> Bytes {
     let version = snapshot.version.to_string();
     match list {
-        List::Everything => applications(all(), COMPLETE, &hash, format),
-        List::Changes => applications(changes(), &version, &hash, format),
+        List::Everything => applications(all, COMPLETE, hash, format),
+        List::Changes => applications(changes, &version, hash, format),
         List::EverythingAsChanges => {
-            let left = changes().filter(|entry| entry.action == Action::Deleted);
-            applications(all().chain(left), &version, &hash, format)
+            let left = changes.filter(|entry| entry.action == Action::Deleted);
+            applications(all.chain(left), &version, hash, format)
         }
     }
 }
@@ -96,12 +156,34 @@ fn applications<'e>(entries: impl Iterator<Item = &'e Arc<Entry>>, version: &str
         entries.sort_by_key(|entry| entry.action == Action::Deleted);
     }
     let mut out = Output::new(format);
-    out.begin(version, hash);
+    out.text.extend_from_slice(head(format, version, hash).as_bytes());
     for (at, (name, entries)) in apps.iter().enumerate() {
         out.app(at == 0, &app_node(name, entries, format));
     }
-    out.end(version, hash, apps.is_empty());
+    out.text
+        .extend_from_slice(tail(format, version, hash, apps.is_empty()).as_bytes());
     out.finish()
+}
+
+/// The hash has only letters, digits and `_`.
+fn head(format: Format, version: &str, hash: &str) -> String {
+    match format {
+        Format { is_json: false, .. } => format!(
+            "<applications>\n  <versions__delta>{version}</versions__delta>\n  <apps__hashcode>{hash}</apps__hashcode>\n"
+        ),
+        Format { is_compact: true, .. } => r#"{"applications":{"application":["#.to_owned(),
+        _ => format!(r#"{{"applications":{{"versions__delta":"{version}","apps__hashcode":"{hash}","application":["#),
+    }
+}
+
+fn tail(format: Format, version: &str, hash: &str, is_empty: bool) -> String {
+    match format {
+        Format { is_json: false, .. } => "</applications>\n".to_owned(),
+        Format { is_compact: true, .. } => format!(
+            r#"],"registeredApplicationsEmpty":{is_empty},"versions__delta":"{version}","apps__hashcode":"{hash}"}}}}"#
+        ),
+        _ => "]}}".to_owned(),
+    }
 }
 
 /// Where an answer is written to.
@@ -141,20 +223,6 @@ impl Output {
         }
     }
 
-    /// The hash has only letters, digits and `_`.
-    fn begin(&mut self, version: &str, hash: &str) {
-        let text = match self.format {
-            Format { is_json: false, .. } => format!(
-                "<applications>\n  <versions__delta>{version}</versions__delta>\n  <apps__hashcode>{hash}</apps__hashcode>\n"
-            ),
-            Format { is_compact: true, .. } => r#"{"applications":{"application":["#.to_owned(),
-            _ => {
-                format!(r#"{{"applications":{{"versions__delta":"{version}","apps__hashcode":"{hash}","application":["#)
-            }
-        };
-        self.text.extend_from_slice(text.as_bytes());
-    }
-
     fn app(&mut self, is_first: bool, node: &Node<'_>) {
         if self.format.is_json {
             if !is_first {
@@ -165,17 +233,6 @@ impl Output {
             self.xml("application", node, 1);
         }
         self.compress();
-    }
-
-    fn end(&mut self, version: &str, hash: &str, is_empty: bool) {
-        let text = match self.format {
-            Format { is_json: false, .. } => "</applications>\n".to_owned(),
-            Format { is_compact: true, .. } => format!(
-                r#"],"registeredApplicationsEmpty":{is_empty},"versions__delta":"{version}","apps__hashcode":"{hash}"}}}}"#
-            ),
-            _ => "]}}".to_owned(),
-        };
-        self.text.extend_from_slice(text.as_bytes());
     }
 
     /// Compresses the text, if the answer is compressed.
@@ -213,7 +270,8 @@ mod tests {
     }
 
     fn fetch(snapshot: &Snapshot, wanted: List) -> (Vec<Value>, String) {
-        let body: Value = serde_json::from_slice(&list(snapshot, wanted, Format::JSON, None)).unwrap();
+        let body: Value =
+            serde_json::from_slice(&list(snapshot, wanted, Format::JSON, &EncodedApps::default())).unwrap();
         let body = &body["applications"];
         (items(body, "application").to_vec(), text(&body["apps__hashcode"]))
     }
@@ -325,5 +383,29 @@ mod tests {
             }
         }
         assert!(fetched.contains(&0) && fetched.contains(&2), "{fetched:?}");
+    }
+
+    #[test]
+    fn a_list_by_prefixes_is_the_list_that_looks_at_all_applications() {
+        let names = ["a", "Ab", "abc", "b", "a%20b", "%E4%B8%AD"];
+        let mut snapshot = Snapshot::empty(1);
+        for turn in 1..40_u16 {
+            let key = ServiceKey::parse("public", "DEFAULT_GROUP", names[usize::from(turn * 7 % 6)]).unwrap();
+            let address = |port| InstanceKey::new(Host::parse("127.0.0.1").unwrap(), port);
+            let instances = (1..=turn % 4).map(|port| Arc::new(Instance::new(address(port), Kind::Ephemeral)));
+            let changed = Arc::new(ServiceSnapshot::new(key, turn.into(), instances));
+            snapshot = snapshot.with(&[changed]).unwrap_or(snapshot);
+            for prefixes in [&["Ab", "ab"][..], &["a%20b", "b"], &["%E4"], &[]] {
+                let is_visible = |it: &Entry| {
+                    prefixes
+                        .iter()
+                        .any(|prefix| it.service.name().as_str().starts_with(prefix))
+                };
+                for wanted in [List::Everything, List::Changes, List::EverythingAsChanges] {
+                    let write = |prefixes| partial_list(&snapshot, wanted, Format::JSON, prefixes, &is_visible);
+                    assert_eq!(write(prefixes), write(&[""]), "{turn} {prefixes:?}");
+                }
+            }
+        }
     }
 }

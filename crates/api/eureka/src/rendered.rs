@@ -7,8 +7,7 @@ use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// The most lists that are kept for a snapshot. Most fleets need one or two: all clients have the same permissions, and ask for
-/// the same format.
+/// The most lists with only some applications that are kept for a snapshot. Such a list costs only what it shows.
 const KEPT_MAX: usize = 16;
 
 /// A list that all clients request regularly.
@@ -24,7 +23,8 @@ pub enum List {
 struct CachedList {
     list: List,
     format: Format,
-    permissions: Arc<Permissions>,
+    /// `None` for all callers who may read everything.
+    permissions: Option<Arc<Permissions>>,
     body: Bytes,
 }
 
@@ -34,23 +34,26 @@ struct CachedList {
 pub(crate) struct ListCache(Mutex<VecDeque<CachedList>>);
 
 impl ListCache {
-    pub(crate) fn get(&self, list: List, format: Format, permissions: &Arc<Permissions>) -> Option<Bytes> {
+    pub(crate) fn get(&self, list: List, format: Format, permissions: Option<&Arc<Permissions>>) -> Option<Bytes> {
         let all = self.0.lock();
-        let found = all
-            .iter()
-            .find(|written| (written.list, written.format) == (list, format) && written.permissions == *permissions);
+        let found = all.iter().find(|written| {
+            (written.list, written.format) == (list, format) && written.permissions.as_ref() == permissions
+        });
         found.map(|written| written.body.clone())
     }
 
-    pub(crate) fn keep(&self, list: List, format: Format, permissions: &Arc<Permissions>, body: Bytes) {
+    pub(crate) fn keep(&self, list: List, format: Format, permissions: Option<&Arc<Permissions>>, body: Bytes) {
         let mut all = self.0.lock();
-        if all.len() >= KEPT_MAX {
-            all.pop_front();
+        let is_partial = |written: &CachedList| written.permissions.is_some();
+        if all.iter().filter(|it| is_partial(it)).count() >= KEPT_MAX
+            && let Some(oldest) = all.iter().position(is_partial)
+        {
+            all.remove(oldest);
         }
         all.push_back(CachedList {
             list,
             format,
-            permissions: permissions.clone(),
+            permissions: permissions.cloned(),
             body,
         });
     }

@@ -23,6 +23,11 @@ pub(crate) fn app_name(service: &ServiceName) -> String {
     }
 }
 
+/// Returns the text with which the names of the applications begin whose services begin with `prefix`.
+pub(crate) fn app_prefix(prefix: &str) -> String {
+    prefix.split('%').next().unwrap_or_default().to_uppercase()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,8 +10,9 @@ use crate::service_names::app_name;
 use crate::status::{Counts, Status};
 use muster_model::{Instance, InstanceKey, Kind, ServiceKey, ServiceSnapshot};
 use muster_wire::Protection;
-use rpds::RedBlackTreeMapSync;
+use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use std::collections::{HashMap, HashSet};
+use std::ops::Bound;
 use std::sync::Arc;
 
 /// How long a change is told. A client asks again after 5 minutes at the latest, when its requests have timed out.
@@ -29,6 +30,8 @@ pub(crate) type App = Arc<[Arc<Entry>]>;
 pub(crate) struct Snapshot {
     /// By the name in upper case.
     pub(crate) apps: RedBlackTreeMapSync<Arc<str>, App>,
+    /// Each virtual host in lower case, with each application that has it.
+    virtual_hosts: RedBlackTreeSetSync<(String, Arc<str>)>,
     pub(crate) changes: Changes,
     pub(crate) counts: Counts,
     /// Grows with each snapshot. Python's client ignores a list of changes whose version and hash it knows.
@@ -47,6 +50,7 @@ impl Snapshot {
     pub(crate) fn empty(member: u64) -> Self {
         Self {
             apps: RedBlackTreeMapSync::default(),
+            virtual_hosts: RedBlackTreeSetSync::default(),
             changes: Changes::default(),
             counts: Counts::default(),
             version: (1 << MEMBER_BITS) | (member & ((1 << MEMBER_BITS) - 1)),
@@ -81,13 +85,30 @@ impl Snapshot {
         self.apps.values().flat_map(|app| app.iter())
     }
 
+    /// Returns the instances of the applications whose names begin with `prefix`.
+    pub(crate) fn starting_with<'s>(&'s self, prefix: &'s str) -> impl Iterator<Item = &'s Arc<Entry>> {
+        let later = self.apps.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+        later
+            .take_while(move |(name, _)| name.starts_with(prefix))
+            .flat_map(|(_, app)| app.iter())
+    }
+
+    /// Returns the instances of the applications in which one has this virtual host.
+    pub(crate) fn of_virtual_host(&self, name: &str) -> impl Iterator<Item = &Arc<Entry>> + use<'_> {
+        let name = name.to_ascii_lowercase();
+        let later = self.virtual_hosts.range((name.clone(), Arc::from(""))..);
+        later
+            .take_while(move |(host, _)| *host == name)
+            .flat_map(|(_, app)| self.app(app))
+    }
+
     /// Returns the next snapshot, with the newest lists of some services. `None` if Eureka clients see no difference.
     pub(crate) fn with(&self, lists: &[Arc<ServiceSnapshot>]) -> Option<Self> {
         let mut lists: Vec<_> = lists.iter().filter(|list| is_shown(&list.key)).collect();
         // Changes are kept in the order of their times.
         lists.sort_by_key(|list| list.stamp_ms);
         let (mut apps, mut changes, mut counts) = (self.apps.clone(), self.changes.clone(), self.counts);
-        let (mut newest_ms, mut is_same) = (self.newest_ms, true);
+        let (mut virtual_hosts, mut newest_ms, mut is_same) = (self.virtual_hosts.clone(), self.newest_ms, true);
         for list in lists {
             newest_ms = newest_ms.max(list.stamp_ms);
             let name: Arc<str> = app_name(list.key.name()).into();
@@ -103,6 +124,13 @@ impl Snapshot {
             }
             before.iter().for_each(|entry| counts.remove(entry.status()));
             after.iter().for_each(|entry| counts.add(entry.status()));
+            let [old, new] = [&before, &after].map(|app| virtual_hosts_of(app));
+            for host in old.difference(&new) {
+                virtual_hosts.remove_mut(&(host.clone(), name.clone()));
+            }
+            for host in new.difference(&old) {
+                virtual_hosts.insert_mut((host.clone(), name.clone()));
+            }
             if after.is_empty() {
                 apps.remove_mut(&name);
             } else {
@@ -120,6 +148,7 @@ impl Snapshot {
             changes,
             version: self.next_version(newest_ms),
             apps,
+            virtual_hosts,
             counts,
             newest_ms,
             rendered: ListCache::default(),
@@ -137,6 +166,7 @@ impl Snapshot {
         }
         Self {
             apps: self.apps.clone(),
+            virtual_hosts: self.virtual_hosts.clone(),
             changes,
             counts: self.counts,
             version: self.version,
@@ -150,6 +180,12 @@ impl Snapshot {
         let next = (self.version - member) + (1 << MEMBER_BITS);
         next.max(newest_ms << COUNTER_BITS) | member
     }
+}
+
+fn virtual_hosts_of(app: &[Arc<Entry>]) -> HashSet<String> {
+    let mut names = Vec::from_iter(app.iter().flat_map(|entry| entry.virtual_hosts()));
+    names.dedup();
+    names.into_iter().map(str::to_ascii_lowercase).collect()
 }
 
 fn position(app: &[Arc<Entry>], entry: &Entry) -> Result<usize, usize> {

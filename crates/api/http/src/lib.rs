@@ -39,6 +39,7 @@ pub mod metrics;
 pub mod nacos_error;
 pub mod openapi;
 pub mod origins;
+pub mod pieces;
 mod plain_clients;
 mod proxied;
 mod redirects;

@@ -2,6 +2,8 @@
 
 use muster_config::Store;
 use muster_http::call::Handler;
+use muster_http::pieces::Pieces;
+use muster_model::ServiceSnapshot;
 use muster_net::connections::ConnectionList;
 use muster_operations::Operations;
 use muster_runtime::{Quota, SourceShare};
@@ -21,6 +23,8 @@ pub struct Nacos {
     connections: Option<Arc<dyn ConnectionList>>,
     /// Limits the requests that wait until a configuration changes.
     pub config_polls: Arc<Quota>,
+    /// The services as targets for Prometheus.
+    pub(crate) targets: Pieces<(), ServiceSnapshot>,
 }
 
 impl Nacos {
@@ -35,6 +39,7 @@ impl Nacos {
             operations,
             connections,
             config_polls: Quota::new(CONFIG_POLLS_MAX, share).watched_as("long_polls"),
+            targets: Pieces::default(),
         }
     }
 

@@ -1360,7 +1360,10 @@ async fn a_copy_from_another_site_keeps_its_details_and_is_not_hidden_by_an_equa
     let sent = spring("10.0.0.1", 8080);
     post(&rig, sent["app"].as_str().unwrap(), &sent).await;
     let (naming, context) = (&rig.bed.naming, rig.bed.context());
-    let (name, local) = naming.instances_at(&context, |_| true, 1).unwrap().remove(0);
+    let (name, local) = naming
+        .instances_at(&context, ["10.0.0.1"], |_| true, 1)
+        .unwrap()
+        .remove(0);
     let far = muster_model::Instance {
         key: key("10.9.0.1:8080"),
         ..(*local).clone()

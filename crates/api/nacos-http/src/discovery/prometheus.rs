@@ -1,9 +1,11 @@
 //! Instances in the format of Prometheus's `http_sd_configs`.
 
 use crate::state::Call;
+use hyper::header::{ACCEPT_ENCODING, CONTENT_ENCODING, HeaderValue};
 use muster_http::failure::Failure;
+use muster_http::pieces::Frame;
 use muster_http::reply::Reply;
-use muster_model::{ListEntry, NamespaceId, ServiceKey, ServiceName};
+use muster_model::{ListEntry, NamespaceId, ServiceKey, ServiceName, ServiceSnapshot};
 use muster_naming::ServiceFilter;
 use muster_wire::{Refusal, v1};
 use schemars::JsonSchema;
@@ -33,9 +35,9 @@ pub(super) fn of_namespace(call: &Call<'_>) -> Result<Reply, Failure> {
 }
 
 pub(super) fn of_service(call: &Call<'_>) -> Result<Reply, Failure> {
-    let mut services = services(call, v1::namespace(&call.form)?)?;
+    let namespace = v1::namespace(&call.form)?;
     let name = ServiceName::parse(call.form.verbatim("serviceName").unwrap_or_default()).map_err(Refusal::from)?;
-    services.retain(|service| *service.name() == name);
+    let services = call.naming.services_named(&call.context, &namespace, &name)?;
     targets(call, &services)
 }
 
@@ -46,22 +48,28 @@ fn services(call: &Call<'_>, namespace: NamespaceId) -> Result<Vec<ServiceKey>, 
 }
 
 fn targets(call: &Call<'_>, services: &[ServiceKey]) -> Result<Reply, Failure> {
-    // One instance at a time, because the labels of all would take several times the memory of the answer.
-    let mut body = b"[".to_vec();
-    for snapshot in call.naming.snapshots(&call.context, services)? {
-        for group in snapshot
-            .entries()
-            .filter(|one| one.instance.site().is_none())
-            .filter_map(|one| group(&snapshot.key, one))
-        {
-            if body.len() > 1 {
-                body.push(b',');
-            }
-            serde_json::to_writer(&mut body, &group).expect("texts can be written to memory");
-        }
+    let lists = call.naming.snapshots(&call.context, services)?;
+    let named = Vec::from_iter(lists.iter().map(|list| (list.key.name().as_str(), list)));
+    let accepted = call.headers.get(ACCEPT_ENCODING).and_then(|text| text.to_str().ok());
+    let is_gzip = accepted.is_some_and(muster_wire::names_gzip);
+    let array = Frame {
+        head: "[",
+        separator: ",",
+        tail: "]",
+    };
+    let reply = Reply::rendered_json(call.api.targets.write((), is_gzip, &array, &named, write_groups));
+    Ok(match is_gzip {
+        true => reply.with_header(CONTENT_ENCODING, HeaderValue::from_static("gzip")),
+        false => reply,
+    })
+}
+
+fn write_groups(list: &ServiceSnapshot, out: &mut Vec<u8>) {
+    let own = list.entries().filter(|one| one.instance.site().is_none());
+    for (place, group) in own.filter_map(|one| group(&list.key, one)).enumerate() {
+        out.extend((place > 0).then_some(b','));
+        serde_json::to_writer(&mut *out, &group).expect("texts can be written to memory");
     }
-    body.push(b']');
-    Ok(Reply::rendered_json(body.into()))
 }
 
 /// `None` if the host is neither an address nor a name. It could contain a path then.
