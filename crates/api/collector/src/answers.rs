@@ -3,11 +3,12 @@
 use crate::formats::zipkin_proto;
 use crate::packed::PackedSpan;
 use crate::proto::traces_request::About;
-use crate::proto::{Period, TracesResponse};
+use crate::proto::{Period, SearchRequest, TracesResponse};
 use crate::store::Store;
-use crate::trace::{has_failed, local_name, remote_name, started_us};
+use crate::trace::{has_failed, started_us};
 use muster_telemetry::zipkin::{Endpoint, Kind, Span};
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, BinaryHeap};
 use std::sync::Arc;
 
 /// A part of a trace can begin this long after the trace. Only the node that joins the parts knows when the trace has begun.
@@ -45,27 +46,7 @@ pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> TracesRe
             }
             filling.answer.names.extend(distinct);
         }
-        About::Search(search) => {
-            let texts: Vec<_> = search
-                .conditions
-                .iter()
-                .map(|it| it.value.as_deref().unwrap_or(&it.name))
-                .collect();
-            let check = |trace| {
-                let outlines = unpacked(trace, &[]);
-                is_near(&outlines, search.period.unwrap_or_default()).then_some(())?;
-                search.check(&if texts.is_empty() {
-                    outlines
-                } else {
-                    unpacked(trace, &texts)
-                })
-            };
-            for found in all().filter_map(check) {
-                if filling.takes(ITEM_BYTES) {
-                    filling.answer.matches.push(found);
-                }
-            }
-        }
+        About::Search(search) => filling.matches(store, search),
         About::Traces(list) => {
             let ids = list.ids.iter().filter_map(|id| id.read());
             for trace in store.parts(ids) {
@@ -73,19 +54,16 @@ pub(crate) fn answer(store: &Store, about: &About, bytes_max: usize) -> TracesRe
             }
         }
         About::Calls(period) => {
-            for trace in all()
-                .map(|trace| unpacked(trace, &[]))
-                .filter(|trace| is_near(trace, *period))
-            {
-                filling.spans(trace.iter().map(|span| outline(span)));
+            for (_, trace) in store.dated_traces().rev().filter(|(at_us, _)| is_near(*at_us, *period)) {
+                filling.spans(trace.iter().map(|span| outline(span.outline())));
             }
         }
         About::Requests(period) => {
             let spans = all().flatten().map(PackedSpan::outline);
             let is_in = |span: &Span| span.timestamp_us.is_some_and(|at_us| period.contains(at_us));
-            for span in spans.filter(|span| is_request(span) && is_in(span)) {
-                let name = span.name.clone();
-                filling.spans([Span { name, ..outline(&span) }]);
+            for mut span in spans.filter(|span| is_request(span) && is_in(span)) {
+                let name = span.name.take();
+                filling.spans([Span { name, ..outline(span) }]);
             }
         }
     }
@@ -114,6 +92,35 @@ impl Filling {
         }
     }
 
+    /// Invariant: it has the matches of all parts that have started at `searched_from_us` or later.
+    fn matches(&mut self, store: &Store, search: &SearchRequest) {
+        let conditions = search.conditions.iter();
+        let texts = Vec::from_iter(conditions.map(|it| it.value.as_deref().unwrap_or(&it.name)));
+        let (period, mut newest) = (search.period.unwrap_or_default(), BinaryHeap::new());
+        let named = store.parts(search.ids.iter().filter_map(|id| id.read()));
+        let named = named.map(|part| (started_us(&unpacked(part, &[])), part));
+        let all = search.ids.is_empty().then(|| store.dated_traces().rev());
+        for (at_us, part) in named.chain(all.into_iter().flatten()) {
+            if !is_near(at_us, period) || at_us.is_some_and(|at_us| at_us < self.answer.searched_from_us) {
+                continue;
+            }
+            let Some(found) = search.check(&unpacked(part, &texts)) else {
+                continue;
+            };
+            if self.takes(ITEM_BYTES) {
+                self.answer.matches.push(found);
+            }
+            if search.newest > 0 && found.met == search.all_met() {
+                newest.extend(at_us.filter(|at_us| period.contains(*at_us)).map(Reverse));
+            }
+            if newest.len() > search.newest as usize
+                && let Some(Reverse(at_us)) = newest.pop()
+            {
+                self.answer.searched_from_us = at_us;
+            }
+        }
+    }
+
     fn spans(&mut self, spans: impl IntoIterator<Item = Span>) {
         self.encoded(|list| spans.into_iter().for_each(|span| zipkin_proto::encode(&span, list)));
     }
@@ -136,10 +143,10 @@ fn unpacked(trace: &[PackedSpan], texts: &[&str]) -> Vec<Arc<Span>> {
     trace.iter().map(|span| Arc::new(span.with_any(texts))).collect()
 }
 
-/// Whether these spans can be a part of a trace that has begun in the period.
-fn is_near(part: &[Arc<Span>], period: Period) -> bool {
+/// Whether a part that has started at this time can belong to a trace that has begun in the period.
+fn is_near(started_us: Option<u64>, period: Period) -> bool {
     let wide = period.first_us.saturating_sub(MARGIN_US)..=period.last_us.saturating_add(MARGIN_US);
-    started_us(part).is_none_or(|at_us| wide.contains(&at_us))
+    started_us.is_none_or(|at_us| wide.contains(&at_us))
 }
 
 /// Whether a service begins its work with this span: it answers a call, takes a message, or begins a trace.
@@ -148,19 +155,21 @@ fn is_request(span: &Span) -> bool {
 }
 
 /// A span without its name and its details.
-fn outline(span: &Span) -> Span {
-    let named = |name: &str| Endpoint {
-        service_name: Some(name.to_owned()),
-        ..Endpoint::default()
+fn outline(mut span: Span) -> Span {
+    let named = |endpoint: Endpoint| {
+        Some(Endpoint {
+            service_name: Some(endpoint.service_name?),
+            ..Endpoint::default()
+        })
     };
-    let error = has_failed(span).then(|| ("error".to_owned(), String::new()));
+    let error = has_failed(&span).then(|| ("error".to_owned(), String::new()));
     Span {
         name: None,
-        local_endpoint: local_name(span).map(named),
-        remote_endpoint: remote_name(span).map(named),
+        local_endpoint: span.local_endpoint.take().and_then(named),
+        remote_endpoint: span.remote_endpoint.take().and_then(named),
         annotations: Vec::new(),
         tags: error.into_iter().collect(),
-        ..*span
+        ..span
     }
 }
 

@@ -60,6 +60,12 @@ pub(crate) struct SearchRequest {
     pub longest_us: u64,
     #[prost(message, optional, tag = "7")]
     pub period: ::core::option::Option<Period>,
+    /// Unless it is 0, the member can stop after so many of its newest parts that meet all requirements.
+    #[prost(uint32, tag = "8")]
+    pub newest: u32,
+    /// If there are any, only these traces are searched.
+    #[prost(message, repeated, tag = "9")]
+    pub ids: ::prost::alloc::vec::Vec<Id>,
 }
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 pub(crate) struct TagCondition {
@@ -100,6 +106,9 @@ pub(crate) struct TracesResponse {
     /// Whether earlier ones have made room for newer ones.
     #[prost(bool, tag = "6")]
     pub has_deleted: bool,
+    /// `matches` can lack the parts that have started before this time.
+    #[prost(fixed64, tag = "7")]
+    pub searched_from_us: u64,
 }
 /// What one part of a trace contributes to a search.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]

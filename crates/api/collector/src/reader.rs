@@ -5,7 +5,7 @@ use crate::collector::{ANSWER_BYTES_MAX, Collector, RPC, WorkerState};
 use crate::dependencies::{Link, dependencies};
 use crate::formats::zipkin_proto;
 use crate::proto::traces_request::About;
-use crate::proto::{Id, IdList, TracesRequest, TracesResponse};
+use crate::proto::{Id, IdList, Match, SearchRequest, TracesRequest, TracesResponse};
 use crate::search::{Search, Window};
 use crate::statistics::{Statistics, statistics};
 use crate::trace::{Trace, grouped, is_same, started_us};
@@ -24,6 +24,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,6 +32,11 @@ use std::time::Duration;
 pub const READ_WITHIN: Duration = Duration::from_secs(20);
 /// How long a member may take to answer. A reader waits for it only once.
 const MEMBER_WAIT: Duration = Duration::from_secs(3);
+
+/// A search first looks at so many of the newest traces for each one that it returns.
+const CANDIDATES_PER_RESULT: usize = 3;
+/// With more, to name them takes as long as to search all traces.
+const CANDIDATES_MAX: usize = 10_000;
 
 /// Why spans of a member are missing in an answer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -121,13 +127,54 @@ impl<'c> Reader<'c> {
 
     /// The newest traces that fit, the newest first.
     pub async fn search(&mut self, search: Search) -> Result<Vec<Trace>, Busy> {
-        let about = About::Search(search.question());
-        let choose =
-            move |answers: Vec<TracesResponse>| search.choose(answers.into_iter().flat_map(|it| it.matches).collect());
-        let ids = self.ask(about, choose).await?;
+        let ids = match self.search_newest(&search).await? {
+            Some(ids) => ids,
+            None => {
+                let about = About::Search(search.question());
+                self.ask(about, move |answers| search.choose(matches(answers), 0))
+                    .await?
+            }
+        };
         let mut traces = self.traces(&ids).await?;
         traces.sort_by_cached_key(|trace| Reverse(started_us(trace)));
         Ok(traces)
+    }
+
+    /// Searches only the newest traces of each member. `None` if too few of them are wanted.
+    async fn search_newest(&mut self, search: &Search) -> Result<Option<Vec<TraceId>>, Busy> {
+        let newest = u32::try_from(search.limit.saturating_mul(CANDIDATES_PER_RESULT)).unwrap_or(0);
+        let (question, chooser) = (
+            SearchRequest {
+                newest,
+                ..search.question()
+            },
+            search.clone(),
+        );
+        let first_round = move |answers: Vec<TracesResponse>| {
+            let from_us = answers.iter().map(|it| it.searched_from_us).max().unwrap_or(0);
+            let matches = matches(answers);
+            if from_us == 0 {
+                return ControlFlow::Break(chooser.choose(matches, 0));
+            }
+            let recent = matches.into_iter().filter(|it| it.started_us >= Some(from_us));
+            ControlFlow::Continue((from_us, Vec::from_iter(recent.filter_map(|it| it.id))))
+        };
+        let (from_us, ids) = match self.ask(About::Search(question), first_round).await? {
+            ControlFlow::Break(found) => return Ok(Some(found)),
+            ControlFlow::Continue((_, ids)) if ids.len() > CANDIDATES_MAX => return Ok(None),
+            ControlFlow::Continue(candidates) => candidates,
+        };
+        // A candidate can have earlier parts, such as its root, which the members have left out.
+        let (question, chooser) = (
+            SearchRequest {
+                ids,
+                ..search.question()
+            },
+            search.clone(),
+        );
+        let second_round = move |answers| chooser.choose(matches(answers), from_us);
+        let found = self.ask(About::Search(question), second_round).await?;
+        Ok((found.len() == search.limit).then_some(found))
     }
 
     /// Those of the traces that exist.
@@ -215,6 +262,10 @@ impl<'c> Reader<'c> {
         self.missing.extend(missing);
         Ok(joined)
     }
+}
+
+fn matches(answers: Vec<TracesResponse>) -> Vec<Match> {
+    answers.into_iter().flat_map(|answer| answer.matches).collect()
 }
 
 fn about(ids: &[TraceId]) -> About {

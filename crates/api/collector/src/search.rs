@@ -101,6 +101,11 @@ impl TagCondition {
 }
 
 impl SearchRequest {
+    /// The bits of a part that meets all criteria.
+    pub(crate) fn all_met(&self) -> u32 {
+        (1 << (3 + self.conditions.len().min(CONDITIONS_MAX))) - 1
+    }
+
     /// Returns which criteria a part of a trace meets, as one bit for each. Different parts can meet different criteria, so the bits of
     /// all parts are joined later. `None` if the part meets none, and lacks the root span, which tells when the trace has started.
     pub(crate) fn check(&self, part: &[Arc<Span>]) -> Option<Match> {
@@ -145,18 +150,19 @@ impl Search {
             shortest_us: *self.duration_us.start(),
             longest_us: *self.duration_us.end(),
             period: Some(self.window.period()),
+            ..SearchRequest::default()
         }
     }
 
-    /// Returns the wanted traces, the newest first.
-    pub(crate) fn choose(&self, matches: Vec<Match>) -> Vec<TraceId> {
-        let all = (1 << (3 + self.conditions.len().min(CONDITIONS_MAX))) - 1;
+    /// Returns the wanted traces that have started at `from_us` or later, the newest first.
+    pub(crate) fn choose(&self, matches: Vec<Match>, from_us: u64) -> Vec<TraceId> {
+        let all = self.question().all_met();
         let matches = matches.into_iter().filter_map(|it| Some((it.id?.read()?, it)));
         let wanted = |(id, parts): (TraceId, Vec<Match>)| {
             let met = parts.iter().fold(0, |met, part| met | part.met);
             let starts = parts.iter().filter_map(|part| Some((!part.has_root, part.started_us?)));
             let (_, at_us) = starts.min()?;
-            (met == all && self.window.period().contains(at_us)).then_some((Reverse(at_us), id))
+            (met == all && at_us >= from_us && self.window.period().contains(at_us)).then_some((Reverse(at_us), id))
         };
         let mut found: Vec<_> = by_trace(matches.collect()).into_iter().filter_map(wanted).collect();
         found.sort_unstable();
@@ -213,7 +219,11 @@ mod tests {
 
     fn select(search: &Search, parts: &[Trace]) -> Vec<u64> {
         let matches = parts.iter().filter_map(|part| search.question().check(part));
-        search.choose(matches.collect()).into_iter().map(TraceId::low).collect()
+        search
+            .choose(matches.collect(), 0)
+            .into_iter()
+            .map(TraceId::low)
+            .collect()
     }
 
     fn name(text: &str) -> Option<String> {

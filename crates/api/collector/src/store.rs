@@ -92,6 +92,8 @@ struct StoredTrace {
     /// The memory that its spans need while somebody reads them.
     unpacked: usize,
     bytes: usize,
+    /// The least of: whether a span has a parent, and its time.
+    start: Option<(bool, u64)>,
     spans: Vec<PackedSpan>,
 }
 
@@ -176,6 +178,8 @@ impl Store {
         trace.charged += charged;
         trace.unpacked += unpacked;
         trace.bytes += cost;
+        let start = span.timestamp_us.map(|at_us| (span.parent_id.is_some(), at_us));
+        trace.start = trace.start.into_iter().chain(start).min();
         trace.spans.push(packed);
         self.bytes += cost;
         let owner = trace.source;
@@ -201,6 +205,7 @@ impl Store {
             charged: 0,
             unpacked: 0,
             bytes: 0,
+            start: None,
             spans: Vec::with_capacity(1),
         };
         self.traces.insert(number, trace);
@@ -265,6 +270,13 @@ impl Store {
     /// All traces, the oldest first. Spans with a short id are apart from those with the long one.
     pub(crate) fn traces(&self) -> impl DoubleEndedIterator<Item = &[PackedSpan]> {
         self.traces.values().map(|trace| &*trace.spans)
+    }
+
+    /// As [`Store::traces`], each with [when it has started](crate::trace::started_us).
+    pub(crate) fn dated_traces(&self) -> impl DoubleEndedIterator<Item = (Option<u64>, &[PackedSpan])> {
+        self.traces
+            .values()
+            .map(|trace| (trace.start.map(|(_, at_us)| at_us), &*trace.spans))
     }
 
     /// The spans of these traces, under both forms of their ids.

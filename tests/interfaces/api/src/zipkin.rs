@@ -297,6 +297,47 @@ async fn each_member_answers_for_a_trace_whose_parts_are_on_both() {
 }
 
 #[tokio::test]
+async fn a_search_with_a_limit_finds_the_first_traces_of_a_search_without_one() {
+    let network = Network::new();
+    let rigs = [
+        Rig::member_of_two(1, &network).await,
+        Rig::member_of_two(2, &network).await,
+    ];
+    let mut spans = [Vec::new(), Vec::new()];
+    for number in 1..=300_u64 {
+        // They arrive in any order, and a call can begin long after its root, or before it.
+        let root_us = (AFTER_MS - 50_000) * 1_000 + number * 7_919 % 307 * 1_000;
+        let call_us = root_us + number * 31 % 13 * 20_001 - 30_000;
+        let span = |id: &str, service: u64, at_us: u64| {
+            let endpoint = json!({ "serviceName": format!("s{service}") });
+            json!({ "traceId": format!("{number:016x}"), "id": id, "name": format!("n{service}"), "timestamp": at_us, "localEndpoint": endpoint })
+        };
+        let mut call = span("0000000000000002", 2 + number % 3, call_us);
+        call["parentId"] = "0000000000000001".into();
+        spans[usize::from(number % 5 == 0)].push(span("0000000000000001", number % 2, root_us));
+        spans[usize::from(number % 7 != 0)].push(call);
+    }
+    for (rig, spans) in rigs.iter().zip(spans) {
+        send(rig, "", json!(spans).to_string().as_bytes()).await.is(202, "");
+    }
+    for query in ["", "&serviceName=s1", "&serviceName=s3", "&spanName=n4"] {
+        let found = async |limit| {
+            get(&rigs[0], &format!("traces?endTs={AFTER_MS}&limit={limit}{query}"))
+                .await
+                .json()
+        };
+        let all = found(1_000).await;
+        for limit in [1, 2, 5, 20] {
+            assert_eq!(
+                found(limit).await,
+                json!(all.as_array().unwrap()[..limit]),
+                "{query} {limit}"
+            );
+        }
+    }
+}
+
+#[tokio::test]
 async fn an_answer_names_a_member_that_is_down_but_not_one_without_a_collector() {
     let network = Network::new();
     let [one, _two] = split(&network).await;
