@@ -24,7 +24,7 @@ use parking_lot::Mutex;
 use std::collections::{BTreeSet, HashMap};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
@@ -53,6 +53,8 @@ pub(crate) struct Connection {
     pub(crate) main_port: Option<SocketAddr>,
     /// Set after the handshake.
     pub(crate) has_tls: std::sync::OnceLock<bool>,
+    /// Whether a stream has given a message to the protocol since the task has last looked.
+    pub(crate) has_pushed: AtomicBool,
     /// The id that the client knows: `<millis>_<ip>_<port>`.
     pub(crate) name: Box<str>,
     pub(crate) limits: Limits,
@@ -179,6 +181,7 @@ impl Connection {
             name: format!("{since_ms}_{}_{}", peer.ip(), peer.port()).into(),
             limits,
             has_tls: std::sync::OnceLock::new(),
+            has_pushed: AtomicBool::new(false),
             last_token: LastToken::default(),
             last_login: Mutex::default(),
             probe_interval_s: AtomicU8::new(0),

@@ -5,6 +5,7 @@
 
 use crate::coarse_timer::CoarseTimer;
 use crate::connection::Connection;
+use crate::fan_out::{FanOut, ReadingPause};
 use crate::frame::{Code, Status};
 use crate::http_bridge::HttpBridge;
 use crate::registry::{ConnectionGuard, ConnectionRegistry};
@@ -29,6 +30,7 @@ use std::convert::Infallible;
 use std::future::{Future, Ready, poll_fn, ready};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -106,7 +108,7 @@ pub(crate) async fn serve(
     // Boxed once: otherwise every future that contains it would reserve space for it.
     let protocol = Box::pin(protocol);
 
-    if let Err(error) = run(protocol, socket, &calls, &connection).await {
+    if let Err(error) = run(protocol, socket, &calls, &connection, &registry.fan_out).await {
         tracing::debug!(client_id = %connection.name, %error, "connection ended with an error");
         if error.is_timeout() {
             guard.reason = EndReason::Silent;
@@ -122,9 +124,11 @@ async fn run<P: Protocol>(
     socket: Socket<tls::Stream>,
     calls: &NewCalls,
     connection: &Connection,
+    fan_out: &FanOut,
 ) -> Result<(), hyper::Error> {
     let mut running = FuturesUnordered::new();
     let mut deadline: Option<CloseDeadline> = None;
+    let mut pause = ReadingPause::default();
     let (calls_wakeup, protocol_wakeup) = (Wakeup::new(), Wakeup::new());
     poll_fn(|context| {
         match &mut deadline {
@@ -145,6 +149,11 @@ async fn run<P: Protocol>(
                     return Poll::Ready(Ok(()));
                 }
             }
+        }
+        // A further push ends the pause, because the protocol reads whenever it writes.
+        if deadline.is_none() && !calls_wakeup.is_woken() && pause.poll(fan_out, context).is_pending() {
+            calls_wakeup.attach(context.waker());
+            return Poll::Pending;
         }
         let parts = [&calls_wakeup, &protocol_wakeup];
         parts.into_iter().for_each(Wakeup::detach);
@@ -178,14 +187,21 @@ async fn run<P: Protocol>(
                 break;
             }
         }
-        if let Some(mut of_protocol) = sending
-            && let Poll::Ready(Err(error)) = socket.poll_send(&mut of_protocol)
-        {
-            tracing::debug!(client_id = %connection.name, %error, "cannot write to the connection");
-            return Poll::Ready(Ok(()));
-        }
-        for part in parts {
-            part.attach(context.waker());
+        let sent = sending.map(|mut of_protocol| socket.poll_send(&mut of_protocol));
+        let has_pushed = connection.has_pushed.swap(false, Ordering::Relaxed);
+        pause = match sent {
+            Some(Poll::Ready(Err(error))) => {
+                tracing::debug!(client_id = %connection.name, %error, "cannot write to the connection");
+                return Poll::Ready(Ok(()));
+            }
+            Some(Poll::Ready(Ok(()))) if has_pushed && deadline.is_none() && !protocol_wakeup.is_woken() => {
+                fan_out.pause()
+            }
+            _ => ReadingPause::default(),
+        };
+        calls_wakeup.attach(context.waker());
+        if pause.poll(fan_out, context).is_ready() {
+            protocol_wakeup.attach(context.waker());
         }
         Poll::Pending
     })

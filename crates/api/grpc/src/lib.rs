@@ -29,6 +29,7 @@ mod coarse_timer;
 mod config;
 mod config_listeners;
 mod connection;
+mod fan_out;
 mod frame;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;

@@ -3,6 +3,7 @@
 use crate::Config;
 use crate::config_listeners::ConfigListeners;
 use crate::connection::{Connection, Limits};
+use crate::fan_out::FanOut;
 use crate::fuzzy_watch::FuzzyWatches;
 use crate::message_reader::Budget;
 use crate::metrics::{GRPC_CONNECTIONS, GRPC_REFUSED, GRPC_UNANSWERED, count_ended};
@@ -54,6 +55,7 @@ pub(crate) struct Backend {
 pub(crate) struct ConnectionRegistry {
     pub(crate) config: Config,
     pub(crate) clock: Clock,
+    pub(crate) fan_out: FanOut,
     /// Limits the open connections.
     admitted: Arc<Quota>,
     /// Limits the bytes of incomplete messages.
@@ -109,6 +111,7 @@ impl ConnectionRegistry {
             silence_guard: Mutex::default(),
             pauses: Pauses::watch(clock.clone(), tasks, Duration::from_secs(1)),
             pace: Mutex::default(),
+            fan_out: FanOut::new(clock.clone()),
             clock,
         }
     }

@@ -10,6 +10,7 @@ use muster_wire::grpc::{Ack, ConnectionSetup, Payload};
 use prost::Message as _;
 use std::future::poll_fn;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -32,7 +33,12 @@ pub(crate) struct StreamSender {
 
 impl StreamSender {
     pub(crate) fn poll_next(&self, context: &mut Context<'_>) -> Poll<Result<Message, Status>> {
-        let taken = self.outbox.poll_take(context, self.registry.clock.now());
+        let now = self.registry.clock.now();
+        let taken = self.outbox.poll_take(context, now);
+        if let Poll::Ready(Ok(_)) = taken {
+            self.registry.fan_out.note_push(now);
+            self.connection.has_pushed.store(true, Ordering::Relaxed);
+        }
         taken.map(|taken| taken.map(frame::prefixed))
     }
 }
