@@ -172,7 +172,7 @@ fn row(texts: Texts, event: &AccessEvent, now_ms: u64) -> Html {
     html! { tr {
         th.long scope="row" { (texts.action_of(&event.action)) " " span.dim { (event.resource) } }
         td.term { span.(tone) { (word) } @if event.count > 1 { " × " (grouped(event.count as usize)) } }
-        td { (event.principal) " " span.dim { @if let Some(source) = &event.source { (source) } } }
+        td { (event.principal) " " span.dim.mid { @if let Some(source) = &event.source { (source) } } }
         td.mid { (event.member) }
         td { (age(texts, event.time_ms, now_ms)) }
     } }

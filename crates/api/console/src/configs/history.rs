@@ -46,6 +46,7 @@ pub(super) fn table(texts: Texts, key: &ConfigKey, versions: &[Version], may_cha
                 th scope="row" {
                     a.name href=(link_to("config-diff", key, &[("to", &number)])) { (name) }
                     @if version.is_current { " " small.well { (texts.is_current()) } }
+                    @if entry.gray.is_some() { small.narrow { (texts.gray()) } }
                     @if !entry.note.is_empty() { div.long.dim { (entry.note) } }
                     @if entry.review.is_some() { div.folded { (author(entry)) (review_mark(texts, entry)) } }
                 }
