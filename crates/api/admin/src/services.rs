@@ -15,7 +15,8 @@ use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_http::routes::Routes;
 use muster_model::{
-    Edited, Instance, InstanceCounts, Kind, ListEntry, Metadata, NamespaceId, ServiceKey, ServiceSnapshot, Withheld,
+    Edited, Instance, InstanceCounts, Kind, ListEntry, Metadata, NamespaceId, ServiceKey, ServiceSettings,
+    ServiceSnapshot, Withheld,
 };
 use muster_naming::ServiceFilter;
 use muster_wire::{Checker, Protection, Refusal};
@@ -119,6 +120,7 @@ fn service_row(snapshot: &ServiceSnapshot) -> ServiceSummary {
         persistent: count(|instance| instance.kind == Kind::Persistent),
         protected: protection(snapshot).http,
         disabled_since_ms: disabled_since_ms(snapshot),
+        has_settings: Some(*snapshot.settings != ServiceSettings::default()),
     }
 }
 

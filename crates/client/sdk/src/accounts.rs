@@ -180,6 +180,18 @@ impl Client {
         self.change(Method::POST, PERMISSION, &parameters(permission)).await
     }
 
+    /// Adds up to 1,000 pairs of resource and action to a role with one write, all or none.
+    pub async fn add_permissions(&self, role: &str, permissions: &[(&str, &str)]) -> Result<(), Error> {
+        let fields = [
+            ("role", role),
+            ("permissions", &serde_json::json!(permissions).to_string()),
+        ];
+        // In the body, because the list is too long for a URL.
+        self.post_secrets(&format!("{ACCESS}/permissions"), &fields)
+            .await
+            .map(drop)
+    }
+
     /// Removes a permission from a role.
     pub async fn remove_permission(&self, permission: &Permission) -> Result<(), Error> {
         self.change(Method::DELETE, PERMISSION, &parameters(permission)).await

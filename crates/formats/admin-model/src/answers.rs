@@ -132,6 +132,8 @@ pub struct ServiceSummary {
     pub persistent: u64,
     pub protected: bool,
     pub disabled_since_ms: Option<u64>,
+    /// Whether it has a threshold, metadata, a selector or settings of clusters. A node of 0.7.0 does not tell.
+    pub has_settings: Option<bool>,
 }
 
 /// A namespace.

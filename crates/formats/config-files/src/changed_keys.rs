@@ -1,14 +1,16 @@
 //! Describes a change without its values, for a log that many people read. No list of the names of secrets is complete.
 
 use crate::difference::{Change, Secrets, diff};
-use crate::keys::{KeyComparison, KeyFormat, KeyState};
+use crate::keys::{KeyComparison, KeyFormat, KeyState, Purpose};
+use crate::profiles::Environment;
 
 /// Returns a line `+key`, `-key` or `~key` for each key that is added, removed or changed. Without such keys, it counts the lines.
 pub fn changed_keys(format: Option<KeyFormat>, old: &str, new: &str) -> String {
     if old == new {
         return String::new();
     }
-    let comparison = format.and_then(|format| KeyComparison::new(format, new, Some(old)).ok());
+    let comparison = format
+        .and_then(|format| KeyComparison::within(Environment::default(), format, new, Some(old), Purpose::Keys).ok());
     let mut text = String::new();
     for row in comparison.iter().flat_map(KeyComparison::rows) {
         let sign = match row.state {

@@ -41,7 +41,7 @@ pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
 pub use hosts::lines_with_test_addresses;
 pub use keys::{
     Exemption, FileComparison, KeyAction, KeyComparison, KeyError, KeyFormat, KeyPattern, KeyProblem, KeyRow, KeyRules,
-    KeyState, PossibleSideEffect, Remark, Side, SideEffect, TypedValues, is_dubbo_group, is_written_by_dubbo,
+    KeyState, PossibleSideEffect, Purpose, Remark, Side, SideEffect, TypedValues, is_dubbo_group, is_written_by_dubbo,
 };
 pub use merge::{MergeError, merge, merge_keeping_additions, merge_preferring_theirs, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;

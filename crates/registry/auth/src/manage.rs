@@ -300,9 +300,29 @@ impl Auth {
     pub async fn add_permission(&self, request: &Request, grant: &Grant) -> Result<(), AccountError> {
         let added = async {
             request.by_admin()?;
-            self.inner.accounts.add_permission(grant, request.deadline).await
+            let grants = std::slice::from_ref(grant);
+            self.inner
+                .accounts
+                .add_permissions(&grant.role, grants, request.deadline)
+                .await
         };
         self.recorded(request, AuditAction::AddPermission, describe(grant), added.await)
+    }
+
+    /// Adds permissions to one role with one write, all or none.
+    pub async fn add_permissions(&self, request: &Request, role: &str, grants: &[Grant]) -> Result<(), AccountError> {
+        let added = async {
+            request.by_admin()?;
+            self.inner
+                .accounts
+                .add_permissions(role, grants, request.deadline)
+                .await
+        };
+        if let Err(error) = added.await {
+            return self.recorded(request, AuditAction::ChangePermissions, role.to_owned(), Err(error));
+        }
+        let record = |grant| self.recorded(request, AuditAction::AddPermission, describe(grant), Ok(()));
+        grants.iter().try_for_each(record)
     }
 
     /// Removes a permission from a role. Does nothing if the role does not have it.

@@ -7,7 +7,6 @@ use crate::records::{
 };
 use crate::table::{self, Draft};
 use muster_model::Permission;
-use std::slice;
 use std::time::Instant;
 
 /// Maximum length of the resource of a permission in bytes. The longest parts that a service can have fit.
@@ -91,19 +90,32 @@ impl Accounts {
         }
     }
 
-    /// Adds a permission to a role. Does nothing if the role has it.
-    pub(crate) async fn add_permission(&self, grant: &Grant, deadline: Instant) -> Result<(), AccountError> {
-        let added = records_of(slice::from_ref(grant))?;
+    /// Adds permissions to a role, all or none. Leaves out those that the role has.
+    pub(crate) async fn add_permissions(
+        &self,
+        role: &str,
+        grants: &[Grant],
+        deadline: Instant,
+    ) -> Result<(), AccountError> {
+        if grants.len() > PERMISSIONS_PER_ROLE_MAX {
+            return Err(full("permissions of a role", PERMISSIONS_PER_ROLE_MAX));
+        }
+        let added = records_of(grants)?;
         table::change(&self.persistent, deadline, |draft| {
-            let mut record = self.read_role(draft, &grant.role)?;
-            if record.permissions.iter().any(|held| is_same(held, grant)) {
-                return Ok(());
+            let mut record = self.read_role(draft, role)?;
+            let count = record.permissions.len();
+            for (grant, added) in grants.iter().zip(&added) {
+                if record.permissions.iter().any(|held| is_same(held, grant)) {
+                    continue;
+                }
+                if record.permissions.len() >= PERMISSIONS_PER_ROLE_MAX {
+                    return Err(full("permissions of a role", PERMISSIONS_PER_ROLE_MAX));
+                }
+                record.permissions.push(added.clone());
             }
-            if record.permissions.len() >= PERMISSIONS_PER_ROLE_MAX {
-                return Err(full("permissions of a role", PERMISSIONS_PER_ROLE_MAX));
+            if record.permissions.len() > count {
+                draft.put(role_key(role), &record);
             }
-            record.permissions.extend_from_slice(&added);
-            draft.put(role_key(&grant.role), &record);
             Ok(())
         })
         .await

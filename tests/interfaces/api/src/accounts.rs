@@ -229,6 +229,39 @@ async fn users_of_nacos_are_imported_with_their_passwords() {
 }
 
 #[tokio::test]
+async fn permissions_are_added_to_a_role_all_or_none_and_each_is_an_event() {
+    let (rig, token) = with_admin().await;
+    done(&rig, &token, "POST", "/v3/auth/user?username=ann&password=secret").await;
+    done(&rig, &token, "POST", "/v3/auth/role?username=ann&role=dev").await;
+    for (second, status, count) in [("nonsense", 400, 0), ("b:*:*", 200, 2), ("b:*", 200, 2)] {
+        let body = format!("role=dev&permissions={}", json!([["a:*:*", "r"], [second, "w"]]));
+        let answer = rig
+            .call_by(&token, "POST", "/v3/admin/muster/access/permissions", &body)
+            .await;
+        let listed = rig
+            .call_by(
+                &token,
+                "GET",
+                "/v3/auth/permission/list?pageNo=1&pageSize=9&role=dev",
+                "",
+            )
+            .await;
+        assert_eq!(
+            (answer.status, &listed.json()["data"]["totalCount"]),
+            (status, &json!(count)),
+            "{second}"
+        );
+    }
+    let events = done(&rig, &token, "GET", "/v3/admin/muster/access/events?count=20")
+        .await
+        .to_string();
+    assert!(
+        events.contains("a:*:* r to dev") && events.contains("b:*:* w to dev"),
+        "{events}"
+    );
+}
+
+#[tokio::test]
 async fn events_say_who_did_what() {
     let (rig, token) = with_admin().await;
     let eve = rig.token_of("eve", &[("cluster", "rw")]).await;

@@ -6,7 +6,7 @@ use axum::extract::State;
 use muster_admin_model::answers::{AccessEvent, Imported};
 use muster_admin_model::audit::{Facts, Filter, Position};
 use muster_admin_model::envelopes::{AccessEvents, DONE, Done};
-use muster_auth::{AuditEntry, ImportedUser};
+use muster_auth::{AuditEntry, Grant, ImportedUser};
 use muster_http::extract::{Caller, Params};
 use muster_http::failure::Failure;
 use muster_model::AuditAction;
@@ -104,6 +104,35 @@ pub(super) async fn import_users(
         .await?;
     let created = users.len() - existing.len();
     Ok(Json(Imported { created, existing }))
+}
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct Grants {
+    /// the name of the role
+    role: String,
+    /// a list of up to 1000 pairs of resource and action
+    #[schemars(extend("contentMediaType" = "application/json"))]
+    permissions: String,
+}
+
+pub(super) async fn add_permissions(
+    State(admin): State<Arc<Admin>>,
+    caller: Caller,
+    Params(Grants { role, permissions }): Params<Grants>,
+) -> Result<Json<Done>, Failure> {
+    let pairs: Vec<(String, String)> = serde_json::from_str(&permissions)
+        .map_err(|error| Refusal::Text(format!("permissions is not as expected: {error}")))?;
+    let grant = |(resource, action)| Grant {
+        role: role.clone(),
+        resource,
+        action,
+    };
+    let (grants, request) = (
+        Vec::from_iter(pairs.into_iter().map(grant)),
+        caller.account_request(&admin.auth).await?,
+    );
+    admin.auth.add_permissions(&request, &role, &grants).await?;
+    Ok(Json(DONE))
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -41,6 +41,18 @@ pub(crate) fn routes() -> Routes<Admin> {
                 .fails_with(&[403]),
         )
         .route(
+            Endpoint::post(
+                "/v3/admin/muster/access/permissions",
+                ADMIN_WRITE,
+                accounts::add_permissions,
+            )
+            .named(
+                "admin_access_permissions",
+                "Adds many permissions to a role, all or none",
+            )
+            .fails_with(&[403]),
+        )
+        .route(
             Endpoint::post("/v3/admin/muster/access/rotate-key", ADMIN_WRITE, accounts::rotate_key)
                 .named(
                     "admin_access_rotate_key",

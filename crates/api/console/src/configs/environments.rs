@@ -12,7 +12,7 @@ use crate::request::key::namespace;
 use crate::request::visit::Visit;
 use maud::{Html, html};
 use muster_config::Entry;
-use muster_config_files::{FileComparison, KeyFormat, KeyRow, KeyState, Remark, likely_partners};
+use muster_config_files::{FileComparison, KeyFormat, KeyRow, KeyState, Purpose, Remark, likely_partners};
 use muster_http::failure::Failure;
 use muster_http::reply::Reply;
 use muster_model::{ConfigKey, NamespaceId};
@@ -184,7 +184,13 @@ fn finding(call: &Visit, pairing: &Pairing, [source, target]: &[File<'_>; 2], en
     if call.server.clock.wall_ms() > ends_ms {
         return Some(Finding::Differs);
     }
-    match FileComparison::new(&target.key, &here.draft(), Some(&there.draft()), profiles) {
+    match FileComparison::meant_for(
+        Purpose::Keys,
+        &target.key,
+        &here.draft(),
+        Some(&there.draft()),
+        profiles,
+    ) {
         FileComparison::ByKey(comparison) => match finding_in(comparison.rows()) {
             Finding::SameKeys if is_identical => None,
             finding => Some(finding),

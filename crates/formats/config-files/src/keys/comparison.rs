@@ -136,6 +136,15 @@ pub enum KeyAction {
     Remove,
 }
 
+/// What a comparison is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Purpose {
+    /// To list the keys that differ. Equal keys can lack a row, and all values count as secrets.
+    Keys,
+    /// To show or copy values.
+    Values,
+}
+
 pub struct KeyComparison {
     source: Listing,
     target: Option<Listing>,
@@ -145,14 +154,15 @@ pub struct KeyComparison {
 impl KeyComparison {
     /// `target` is `None` if the configuration does not exist there.
     pub fn new(format: KeyFormat, source: &str, target: Option<&str>) -> Result<Self, KeyError> {
-        Self::within(Environment::default(), format, source, target)
+        Self::within(Environment::default(), format, source, target, Purpose::Values)
     }
 
-    pub(super) fn within(
+    pub(crate) fn within(
         environment: Environment<'_>,
         format: KeyFormat,
         source: &str,
         target: Option<&str>,
+        purpose: Purpose,
     ) -> Result<Self, KeyError> {
         // A file that is named after its profile can repeat it in `on-profile`.
         let renaming = environment.renaming();
@@ -168,8 +178,11 @@ impl KeyComparison {
         let twins = Arc::new(twins);
         for side in target.iter_mut().chain([&mut source]) {
             side.tell_apart(&twins);
+            if purpose == Purpose::Keys {
+                side.lines.hide_all();
+            }
         }
-        let mut rows = rows(&source, target.as_ref(), environment);
+        let mut rows = rows(&source, target.as_ref(), environment, purpose);
         if let Some(profiles) = renaming.filter(|_| renamed.is_some()) {
             for row in rows.iter_mut().filter(|row| row.path.profile == profiles.to) {
                 row.source_profile = Some(profiles.from.clone());
@@ -303,7 +316,7 @@ fn new_file(source: &Listing, copied: &HashSet<&Path>) -> Result<Option<String>,
     Ok(Some(edit.result()?).filter(|content| !content.trim().is_empty()))
 }
 
-fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>) -> Vec<KeyRow> {
+fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>, purpose: Purpose) -> Vec<KeyRow> {
     let (in_target, release) = (
         target.map(InEffect::of_target),
         Release::new(source, target, environment),
@@ -316,6 +329,10 @@ fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>
     let exact_names: HashSet<_> = [source].into_iter().chain(target).flat_map(exact_names).collect();
     let mut rows = Vec::new();
     for key in &source.keys {
+        let is_same = |present: &Key| (&present.values, &present.spellings) == (&key.values, &key.spellings);
+        if purpose == Purpose::Keys && target.and_then(|it| it.key(&key.path)).is_some_and(is_same) {
+            continue;
+        }
         let mut row = missing_row(source, key);
         match target.and_then(|it| Some((it, it.key(&key.path)?))) {
             Some((target, present)) => {

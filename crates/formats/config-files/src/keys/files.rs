@@ -1,6 +1,6 @@
 //! Decides how a configuration is compared: by key, as a whole, or not at all.
 
-use super::comparison::KeyComparison;
+use super::comparison::{KeyComparison, Purpose};
 use super::error::{KeyError, KeyProblem, Side};
 use super::listing::{KeyFormat, Listing};
 use crate::profiles::{Environment, Profiles};
@@ -59,6 +59,16 @@ impl FileComparison {
         target: Option<&ConfigDraft>,
         profiles: Option<&Profiles>,
     ) -> Self {
+        Self::meant_for(Purpose::Values, key, source, target, profiles)
+    }
+
+    pub fn meant_for(
+        purpose: Purpose,
+        key: &ConfigKey,
+        source: &ConfigDraft,
+        target: Option<&ConfigDraft>,
+        profiles: Option<&Profiles>,
+    ) -> Self {
         let sides = || target.into_iter().chain([source]);
         if let Some(exemption) = sides().find_map(|draft| Exemption::of(key, draft)) {
             return Self::Exempt(exemption);
@@ -75,7 +85,13 @@ impl FileComparison {
         let Some(format) = format else {
             return whole;
         };
-        match KeyComparison::within(Environment::of(key, profiles), format, &source.content, present) {
+        match KeyComparison::within(
+            Environment::of(key, profiles),
+            format,
+            &source.content,
+            present,
+            purpose,
+        ) {
             Ok(comparison) => Self::ByKey(Box::new(comparison)),
             // Such as a list of routes. If only the target has no keys, it lacks those of the source, which must not pass.
             Err(KeyError {

@@ -3,13 +3,14 @@
 use super::error::{KeyError, KeyProblem, Side};
 use crate::secrets::hidden_spans;
 use std::ops::Range;
+use std::sync::OnceLock;
 
 pub(super) struct Lines {
     pub(super) text: String,
     pub(super) side: Side,
     starts: Vec<usize>,
-    /// What a mask hides, in order.
-    hidden: Vec<Range<usize>>,
+    /// What a mask hides, in order. To find it takes longer than to parse the text.
+    hidden: OnceLock<Vec<Range<usize>>>,
 }
 
 impl Lines {
@@ -19,7 +20,7 @@ impl Lines {
             text: text.to_owned(),
             side,
             starts: std::iter::once(0).chain(later_starts).collect(),
-            hidden: hidden_spans(text),
+            hidden: OnceLock::new(),
         }
     }
 
@@ -45,10 +46,16 @@ impl Lines {
         offset - self.start(offset)
     }
 
+    /// Lets the whole text count as hidden, which saves the search for secrets.
+    pub(super) fn hide_all(&mut self) {
+        self.hidden = OnceLock::from(Vec::from_iter(std::iter::once(0..self.text.len())));
+    }
+
     /// Whether a mask hides a part of the span.
     pub(super) fn has_secret(&self, span: &Range<usize>) -> bool {
-        let next = self.hidden.partition_point(|it| it.end <= span.start);
-        self.hidden.get(next).is_some_and(|it| it.start < span.end)
+        let hidden = self.hidden.get_or_init(|| hidden_spans(&self.text));
+        let next = hidden.partition_point(|it| it.end <= span.start);
+        hidden.get(next).is_some_and(|it| it.start < span.end)
     }
 
     /// Returns the comment lines directly above the line of `offset`. Lines that begin before `floor` belong to an earlier value.

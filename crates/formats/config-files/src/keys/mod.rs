@@ -26,7 +26,7 @@ mod side_effects;
 mod splices;
 mod yaml;
 
-pub use comparison::{KeyAction, KeyComparison, KeyRow, KeyState, TypedValues};
+pub use comparison::{KeyAction, KeyComparison, KeyRow, KeyState, Purpose, TypedValues};
 pub use error::{KeyError, KeyProblem, Side};
 pub use files::{Exemption, FileComparison, is_dubbo_group, is_written_by_dubbo};
 pub use listing::KeyFormat;

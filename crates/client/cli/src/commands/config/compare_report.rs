@@ -7,7 +7,7 @@ use crate::frame::CheckFailed;
 use crate::output::{Output, counted, note};
 use anyhow::ensure;
 use muster_config_files::{
-    Exemption, FileComparison, KeyRow, KeyState, Profiles, Side, is_written_by_dubbo, unified_diff,
+    Exemption, FileComparison, KeyRow, KeyState, Profiles, Purpose, Side, is_written_by_dubbo, unified_diff,
 };
 use muster_model::{ConfigDraft, ConfigKey};
 use serde::Serialize;
@@ -98,7 +98,12 @@ impl FileReport {
         if is_identical && !profiles.is_some_and(|it| it.is_target(key)) {
             return Self::with_state(key, FileState::Equal);
         }
-        match FileComparison::new(key, source, Some(target), profiles) {
+        let purpose = if arguments.values {
+            Purpose::Values
+        } else {
+            Purpose::Keys
+        };
+        match FileComparison::meant_for(purpose, key, source, Some(target), profiles) {
             FileComparison::Exempt(_) | FileComparison::Unreadable(_) if is_identical => {
                 Self::with_state(key, FileState::Equal)
             }

@@ -12,6 +12,7 @@ use futures_util::stream::{self, StreamExt};
 use lines::{FORMAT, Line, REQUESTS_MAX, find, lines_of};
 use muster_model::{NamespaceId, ServiceKey};
 use muster_runtime::system;
+use muster_sdk::answers::ServiceSummary;
 use muster_sdk::{Client, ConfigFilter};
 
 const PAGE_SIZE: u64 = 1_000;
@@ -61,9 +62,14 @@ async fn export_services(namespace: &NamespaceId, client: &Client, output: &mut 
         if let Some(row) = found.last() {
             last = Some(ServiceKey::parse(&row.namespace, &row.group, &row.name)?);
         }
-        let details = stream::iter(found).map(|row| async move {
+        let has_only_ephemeral =
+            |row: &ServiceSummary| row.has_settings == Some(false) && row.persistent == 0 && row.ephemeral > 0;
+        let details = stream::iter(found.into_iter().filter(|row| !has_only_ephemeral(row))).map(|row| async move {
             let service = ServiceKey::parse(&row.namespace, &row.group, &row.name)?;
-            let selector = client.service_selector(&service).await;
+            let selector = match row.has_settings {
+                Some(false) => Ok(None),
+                _ => client.service_selector(&service).await,
+            };
             match find(client, &service).await? {
                 Some(detail) => anyhow::Ok(lines_of(detail, selector?)),
                 // It has been deleted since.

@@ -7,7 +7,7 @@ use super::version;
 use muster_model::{NacosVersion, Translation};
 use muster_sdk::answers::Permission;
 use muster_text::tables::{Problem, Row, Table};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) const TABLE: Table = Table {
     name: "permissions",
@@ -33,6 +33,13 @@ pub(super) async fn import(import: &mut Import<'_>, roles: &Roles) -> anyhow::Re
         .into_iter()
         .flat_map(|(place, row)| translate(row, version).into_iter().map(move |it| (place, it)))
         .collect();
+    let is_new = |it: &&Translated| it.obstacle.is_none() && !known.contains(&text_of(&it.permission));
+    let new = translated
+        .iter()
+        .map(|(_, it)| it)
+        .filter(is_new)
+        .map(|it| &it.permission);
+    let added = add_by_role(import, new.filter(|it| known_roles.contains(&it.role))).await;
     for (
         place,
         Translated {
@@ -61,6 +68,8 @@ pub(super) async fn import(import: &mut Import<'_>, roles: &Roles) -> anyhow::Re
         } else if !is_role_known && import.report.dry_run {
             // Otherwise the cluster decides, which also knows the roles of external issuers.
             Some("no user or client has the role".to_owned())
+        } else if added.contains(&text) {
+            None
         } else {
             import.send(import.client.add_permission(&permission)).await?
         };
@@ -71,6 +80,28 @@ pub(super) async fn import(import: &mut Import<'_>, roles: &Roles) -> anyhow::Re
         }
     }
     Ok(())
+}
+
+/// Adds the permissions of each role with one write, and returns the texts of those that are added. The others are then sent one by one,
+/// which shows the reason.
+async fn add_by_role<'p>(import: &Import<'_>, permissions: impl Iterator<Item = &'p Permission>) -> BTreeSet<String> {
+    let mut roles = BTreeMap::<&str, Vec<&Permission>>::new();
+    for permission in permissions.filter(|_| !import.report.dry_run) {
+        let of_role = roles.entry(&permission.role).or_default();
+        if !of_role.contains(&permission) {
+            of_role.push(permission);
+        }
+    }
+    let mut added = BTreeSet::new();
+    for (role, permissions) in roles {
+        let pairs = Vec::from_iter(permissions.iter().map(|it| (&*it.resource, &*it.action)));
+        match import.send(import.client.add_permissions(role, &pairs)).await {
+            Ok(None) => added.extend(permissions.into_iter().map(text_of)),
+            Ok(Some(_)) => {}
+            Err(_) => break,
+        }
+    }
+    added
 }
 
 /// One of the permissions that a row becomes.

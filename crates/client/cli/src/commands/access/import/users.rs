@@ -7,6 +7,7 @@ use muster_runtime::Clock;
 use muster_text::tables::{Problem, Row, Table};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::thread;
 use std::time::Duration;
 
 pub(super) const USERS: Table = Table {
@@ -24,6 +25,8 @@ pub(super) const ROLES: Table = Table {
 const USERS_PER_REQUEST: usize = 500;
 /// The time for comparing passwords with Nacos's default. One takes 60 ms.
 const PASSWORDS_WITHIN: Duration = Duration::from_secs(20);
+/// Only a dry run compares more. The cluster refuses that password at a login in any case.
+const PASSWORDS_OF_IMPORT: usize = 10;
 /// The cluster refuses a hash with a higher cost.
 const BCRYPT_COST_MAX: u32 = 14;
 /// Sent for an LDAP row, whose own hash must never become a login. No password is known to have this hash.
@@ -102,7 +105,7 @@ async fn create_users<'a>(
 ) -> anyhow::Result<BTreeMap<&'a str, UserAction>> {
     let (mut fates, mut new) = (BTreeMap::new(), Vec::new());
     let accounts = accounts(import);
-    import.report.notes.extend(warnings(&accounts));
+    import.report.notes.extend(warnings(&accounts, import.report.dry_run));
     for (user, (place, account)) in accounts {
         let (fate, outcome, why) = match (account, known.contains_key(user)) {
             (Ok(Some(hash)), false) => {
@@ -163,23 +166,30 @@ async fn create_users<'a>(
 }
 
 /// Names the people of an LDAP directory, and the users whose password is published.
-fn warnings(accounts: &BTreeMap<&str, (Place<'_>, Account<'_>)>) -> Vec<String> {
+fn warnings(accounts: &BTreeMap<&str, (Place<'_>, Account<'_>)>, is_dry_run: bool) -> Vec<String> {
     let enabled = accounts
         .iter()
         .filter_map(|(user, (_, account))| Some((*user, (*account.as_ref().ok()?)?)));
-    let (of_ldap, logins): (Vec<_>, Vec<_>) = enabled.partition(|(user, _)| user.starts_with(NACOS_LDAP_PREFIX));
-    let give_up = Clock::system().now() + PASSWORDS_WITHIN;
-    let (mut open, mut unchecked) = (Vec::new(), 0);
-    for (user, hash) in logins {
-        let is_quick = hash
-            .parse::<bcrypt::HashParts>()
-            .is_ok_and(|parts| parts.get_cost() <= BCRYPT_COST_MAX);
-        if Clock::system().now() >= give_up {
-            unchecked += 1;
-        } else if is_quick && bcrypt::verify(NACOS_DEFAULT_PASSWORD, hash).unwrap_or(false) {
-            open.push(user);
-        }
+    let (of_ldap, mut logins): (Vec<_>, Vec<_>) = enabled.partition(|(user, _)| user.starts_with(NACOS_LDAP_PREFIX));
+    let count = logins.len();
+    if !is_dry_run {
+        logins.sort_by_key(|(user, _)| *user != "nacos");
+        logins.truncate(PASSWORDS_OF_IMPORT);
     }
+    let give_up = Clock::system().now() + PASSWORDS_WITHIN;
+    let check = |(_, hash): &(&str, &str)| (Clock::system().now() < give_up).then(|| is_of_default_password(hash));
+    let threads = thread::available_parallelism().map_or(1, usize::from);
+    let found: Vec<_> = thread::scope(|scope| {
+        let parts = logins.chunks(logins.len().div_ceil(threads).max(1));
+        let running = Vec::from_iter(parts.map(|part| scope.spawn(|| Vec::from_iter(part.iter().map(check)))));
+        running
+            .into_iter()
+            .flat_map(|it| it.join().expect("the check does not panic"))
+            .collect()
+    });
+    let unchecked = count - found.iter().flatten().count();
+    let open = logins.iter().zip(found).filter(|(_, found)| *found == Some(true));
+    let open: Vec<_> = open.map(|((user, _), _)| *user).collect();
     let of_ldap: Vec<_> = of_ldap.into_iter().map(|(user, _)| user).collect();
     let lists = [
         (
@@ -192,11 +202,19 @@ fn warnings(accounts: &BTreeMap<&str, (Place<'_>, Account<'_>)>) -> Vec<String> 
         ),
     ];
     let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());
-    let rest = (unchecked > 0).then(|| format!("{unchecked} users were not checked for Nacos's default password"));
+    let advice = if is_dry_run { "" } else { "; --dry-run checks more" };
+    let rest =
+        (unchecked > 0).then(|| format!("{unchecked} users were not checked for Nacos's default password{advice}"));
     lists
         .map(|(text, names)| format!("{text}: {}", names.join(", ")))
         .chain(rest)
         .collect()
+}
+
+fn is_of_default_password(hash: &str) -> bool {
+    let parts = hash.parse::<bcrypt::HashParts>();
+    parts.is_ok_and(|parts| parts.get_cost() <= BCRYPT_COST_MAX)
+        && bcrypt::verify(NACOS_DEFAULT_PASSWORD, hash).unwrap_or(false)
 }
 
 /// Returns each user once. One whose rows contradict each other fails.
