@@ -25,7 +25,7 @@ from urllib.parse import urlencode
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / "tests/testkit"))
 
-from testkit import LONG_LEASE, Server, free_port, node_arguments  # noqa: E402
+from testkit import LONG_LEASE, Server, free_port, node_arguments
 
 # The usual size. Each service has ten ephemeral instances, and every third one has a persistent twin.
 SERVICES, CONFIGS, USERS, PERMISSIONS, TRACES = 500, 300, 50, 100, 1_000
