@@ -14,8 +14,9 @@ use tokio::time::{Sleep, sleep};
 const PUSHES_MIN: u32 = 200;
 /// The pushes of a burst follow each other faster than this, on average.
 const INTERVAL_MAX: Duration = Duration::from_micros(125);
-/// A burst is over after this time without a push.
-const GAP: Duration = Duration::from_millis(5);
+/// A burst outlasts a gap of at most this length, as when the system runs another program.
+const GAP_MAX: Duration = Duration::from_millis(10);
+const PAUSE_MIN: Duration = Duration::from_millis(5);
 /// What lasts longer is the usual load of the node. Half of it is the longest pause, so no request waits for more than 750 ms.
 const BURST_MAX: Duration = Duration::from_millis(500);
 
@@ -27,25 +28,24 @@ pub(crate) struct FanOut {
 
 struct Burst {
     began: Instant,
-    last_push: Instant,
+    /// When it is over, unless further pushes come.
+    ends: Instant,
     pushes: u32,
 }
 
 impl Burst {
     fn note_push(&mut self, now: Instant) {
-        let is_too_slow = now.saturating_duration_since(self.began) > GAP + INTERVAL_MAX * self.pushes;
-        let has_ended = now.saturating_duration_since(self.last_push) > 4 * GAP;
-        if is_too_slow || has_ended {
-            (self.began, self.pushes) = (now, 0);
+        if now > self.ends {
+            (self.began, self.ends, self.pushes) = (now, now, 0);
         }
-        (self.last_push, self.pushes) = (now, self.pushes.saturating_add(1));
+        self.ends = (self.ends + INTERVAL_MAX).min(now + GAP_MAX);
+        self.pushes = self.pushes.saturating_add(1);
     }
 
     /// Nobody knows when the burst ends. So a pause grows with its age, and a connection wakes up only a few times.
     fn pause(&self, now: Instant) -> Option<Duration> {
         let age = now.saturating_duration_since(self.began);
-        let goes_on = now.saturating_duration_since(self.last_push) < GAP;
-        (goes_on && self.pushes >= PUSHES_MIN && age < BURST_MAX).then(|| GAP.max(age / 2))
+        (now < self.ends && self.pushes >= PUSHES_MIN && age < BURST_MAX).then(|| PAUSE_MIN.max(age / 2))
     }
 }
 
@@ -54,7 +54,7 @@ impl FanOut {
         let now = clock.now();
         let burst = Mutex::new(Burst {
             began: now,
-            last_push: now,
+            ends: now,
             pushes: 0,
         });
         Self { clock, burst }
@@ -98,7 +98,7 @@ mod tests {
         let mut now = Clock::system().now();
         let mut burst = Burst {
             began: now,
-            last_push: now,
+            ends: now,
             pushes: 0,
         };
         let push = |_| {
@@ -106,7 +106,7 @@ mod tests {
             burst.note_push(now);
             burst.pause(now)
         };
-        (Vec::from_iter((0..count).map(push)), burst.pause(now + GAP))
+        (Vec::from_iter((0..count).map(push)), burst.pause(now + GAP_MAX))
     }
 
     #[test]

@@ -361,7 +361,8 @@ mod tests {
         let (writer, calls) = (Writer::default(), NewCalls::default());
         calls.execute(writer.clone().queue("response"));
         calls.execute(writer.clone().queue("push"));
-        run(Box::pin(writer.clone()), socket, &calls, &connection)
+        let fan_out = FanOut::new(muster_runtime::Clock::system());
+        run(Box::pin(writer.clone()), socket, &calls, &connection, &fan_out)
             .await
             .unwrap();
         assert_eq!(*writer.steps.lock(), ["write", "response", "write", "push", "write"]);

@@ -128,7 +128,7 @@ async fn choose(
         return Ok(whole);
     };
     let or_absent = |found: Result<bool, Error>| match found {
-        Err(Error::Refused { status: 400..=499, .. }) => Ok(false),
+        Err(Error::Refused { status: 400..=404, .. }) => Ok(false),
         // A watch begins also while no server answers.
         Err(_) if intent == Intent::Read => Ok(false),
         found => found,
@@ -139,9 +139,10 @@ async fn choose(
             fitting.push(key);
         }
     }
-    for (parts, key) in &split {
+    let none_exists = fitting.is_empty();
+    for (parts, key) in split.iter().filter(|_| none_exists) {
         let has_default_part = parts.namespace == Some("public") || *key.group() == GroupName::default_group();
-        if fitting.is_empty() && (has_default_part || or_absent(has_group(key, client).await)?) {
+        if has_default_part || or_absent(has_group(key, client).await)? {
             fitting.push(key);
         }
     }

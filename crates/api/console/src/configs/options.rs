@@ -168,7 +168,7 @@ impl WriteParams {
         html! {
             @for (key, caution) in plan.cautions.iter().take(NAMED_MAX) {
                 p.note.ill.long role="alert" {
-                    @if let Some(key) = key.as_ref().filter(|_| plan.steps.len() > 1) { b { (key.id) } " " }
+                    @if let Some(key) = key.as_ref().filter(|_| plan.steps.len() != 1) { b { (key.id) } " " }
                     (sentence_of(texts, caution))
                 }
             }

@@ -56,7 +56,8 @@ impl AgainPage {
         files.sort_by_key(|file| (file.conflict.is_none(), file.changes.is_empty()));
         let store = WriteParams::dry_run_store(call)?;
         // The real write reports an error.
-        let _ = store.write_rebased(&call.context, &Vec::from_iter(&files)).await;
+        let included = Vec::from_iter(files.iter().filter(|it| is_included(call, it) != Some(false)));
+        let _ = store.write_rebased(&call.context, &included).await;
         Ok(Self {
             plan: store.collected_plan(),
             options: options.unwrap_or_else(|| WriteParams::replacing(&proposal)),

@@ -113,6 +113,10 @@ pub(super) async fn run(
     }
     verdict?;
     ensure!(
+        outdated == 0 || options.policy != Policy::Abort,
+        "files that are skipped, because their configurations were deleted after the export: {outdated}; --policy skip creates them again"
+    );
+    ensure!(
         outdated == 0,
         "files that are skipped, because others have changed their configurations: {outdated}; `muster config export` brings these changes \
          into the folder, and --revert replaces them"
