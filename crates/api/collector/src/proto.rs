@@ -1,4 +1,4 @@
-// Generated from proto/peer/collector.proto by `cargo xtask proto`. Hash: 53f842fa463df3b2
+// Generated from proto/peer/collector.proto by `cargo xtask proto`. Hash: f3302829acf2d18e
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 

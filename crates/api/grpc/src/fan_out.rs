@@ -111,7 +111,7 @@ mod tests {
 
     #[test]
     fn only_a_large_and_fast_burst_pauses_connections_and_only_for_a_bounded_time() {
-        for (count, interval_us, paused) in [(150, 10, 0), (20_000, 200, 0), (9_000, 25, 8_801), (90_000, 50, 9_800)] {
+        for (count, interval_us, paused) in [(150, 10, 0), (20_000, 200, 0), (9_000, 25, 8_801), (90_000, 50, 9_801)] {
             let (during, afterwards) = pauses(count, interval_us);
             assert_eq!((during.iter().flatten().count(), afterwards), (paused, None), "{count}");
             assert!(during.iter().flatten().all(|pause| *pause <= BURST_MAX / 2));

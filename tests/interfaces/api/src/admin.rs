@@ -23,7 +23,7 @@ async fn services_are_listed_with_their_real_health() {
         rig.call("GET", "/v3/admin/muster/services").await.json(),
         json!({"namespace": "public", "total": 1, "page": 1, "page_size": 100, "services": [
             {"namespace": "public", "group": "DEFAULT_GROUP", "name": "svc", "instances": 1, "healthy": 0,
-             "enabled": 1, "ephemeral": 1, "persistent": 0, "protected": true, "disabled_since_ms": null}]})
+             "enabled": 1, "ephemeral": 1, "persistent": 0, "protected": true, "disabled_since_ms": null, "has_settings": false}]})
     );
 }
 

@@ -168,6 +168,7 @@ pub(crate) fn filled(endpoint: &Endpoint, with: impl Fn(&Parameter) -> bool) -> 
                 "customNamespaceId" | "service" | "user" if parameter.required => Some("orders".into()),
                 "name" | "from" | "pattern" if endpoint.name.starts_with("admin_site") => Some("east".into()),
                 "token" if endpoint.name == "admin_logout" => Some("a.b.c".into()),
+                "permissions" => Some("[]".into()),
                 "side" | "keep" => Some("muster".into()),
                 "differences" => Some("differs orders".into()),
                 _ => None,

@@ -267,7 +267,7 @@ pub(crate) async fn ask(
     Params(names): Params<ConfigParams>,
     Params(params): Params<ActionParams>,
 ) -> Result<Reply, Failure> {
-    let question = Question::read(&call, names.key()?, params, WriteParams::default()).await?;
+    let question = Question::read(&call, names.key()?, params, WriteParams::of_link(&call)).await?;
     question.show(&call, None).await
 }
 

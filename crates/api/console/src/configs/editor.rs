@@ -103,7 +103,7 @@ impl EditorForm {
             let rule = "the editor opens only a proposal of one main content, which must be that of this configuration";
             return Err(Refusal::Text(rule.to_owned()).into());
         };
-        self.options = WriteParams::replacing(&proposal);
+        self.options = WriteParams::replacing(call, &proposal);
         if let Some(draft) = editable_text(&file.changes).cloned() {
             self.content = draft.content;
             self.format = draft.format.unwrap_or_default();

@@ -46,12 +46,20 @@ pub(crate) struct WriteParams {
 }
 
 impl WriteParams {
+    /// The options with which a question begins. A link can show its secrets, but gives no consent.
+    pub(super) fn of_link(call: &Visit) -> Self {
+        Self {
+            secrets: call.form.is_true("secrets"),
+            ..Self::default()
+        }
+    }
+
     /// The options with which a form begins that is filled from a proposal.
-    pub(super) fn replacing(proposal: &Proposal) -> Self {
+    pub(super) fn replacing(call: &Visit, proposal: &Proposal) -> Self {
         Self {
             note: proposal.note.clone(),
             replaces: proposal.id.clone(),
-            ..Self::default()
+            ..Self::of_link(call)
         }
     }
 

@@ -60,7 +60,7 @@ impl AgainPage {
         let _ = store.write_rebased(&call.context, &included).await;
         Ok(Self {
             plan: store.collected_plan(),
-            options: options.unwrap_or_else(|| WriteParams::replacing(&proposal)),
+            options: options.unwrap_or_else(|| WriteParams::replacing(call, &proposal)),
             form,
             proposal,
             files,

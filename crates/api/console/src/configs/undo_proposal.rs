@@ -132,7 +132,7 @@ impl UndoPage {
 }
 
 pub(crate) async fn ask(call: Visit, Params(form): Params<UndoForm>) -> Result<Reply, Failure> {
-    UndoPage::read(&call, form, WriteParams::default())
+    UndoPage::read(&call, form, WriteParams::of_link(&call))
         .await?
         .render(&call, None)
 }
