@@ -94,14 +94,12 @@ impl Filling {
 
     /// Invariant: it has the matches of all parts that have started at `searched_from_us` or later.
     fn matches(&mut self, store: &Store, search: &SearchRequest) {
-        let conditions = search.conditions.iter();
-        let texts = Vec::from_iter(conditions.map(|it| it.value.as_deref().unwrap_or(&it.name)));
-        let (period, mut newest) = (search.period.unwrap_or_default(), BinaryHeap::new());
-        let named = store.parts(search.ids.iter().filter_map(|id| id.read()));
-        let named = named.map(|part| (started_us(&unpacked(part, &[])), part));
-        let all = search.ids.is_empty().then(|| store.dated_traces().rev());
-        for (at_us, part) in named.chain(all.into_iter().flatten()) {
-            if !is_near(at_us, period) || at_us.is_some_and(|at_us| at_us < self.answer.searched_from_us) {
+        let (period, texts) = (search.period.unwrap_or_default(), searched_texts(search));
+        // The starts of the newest parts that meet all criteria.
+        let mut newest = BinaryHeap::new();
+        for (at_us, part) in searched_parts(store, search) {
+            let is_too_old = at_us.is_some_and(|at_us| at_us < self.answer.searched_from_us);
+            if is_too_old || !is_near(at_us, period) {
                 continue;
             }
             let Some(found) = search.check(&unpacked(part, &texts)) else {
@@ -110,14 +108,20 @@ impl Filling {
             if self.takes(ITEM_BYTES) {
                 self.answer.matches.push(found);
             }
-            if search.newest > 0 && found.met == search.all_met() {
+            if found.met == search.all_met() {
                 newest.extend(at_us.filter(|at_us| period.contains(*at_us)).map(Reverse));
+                self.keep_newest(&mut newest, search.newest as usize);
             }
-            if newest.len() > search.newest as usize
-                && let Some(Reverse(at_us)) = newest.pop()
-            {
-                self.answer.searched_from_us = at_us;
-            }
+        }
+    }
+
+    /// Ends the search at the oldest of the starts if they are more than `count`. A `count` of 0 sets no limit.
+    fn keep_newest(&mut self, starts: &mut BinaryHeap<Reverse<u64>>, count: usize) {
+        if count > 0
+            && starts.len() > count
+            && let Some(Reverse(at_us)) = starts.pop()
+        {
+            self.answer.searched_from_us = at_us;
         }
     }
 
@@ -136,6 +140,23 @@ impl Filling {
             self.answer.spans.truncate(before);
         }
     }
+}
+
+/// Returns the texts of which a span must contain one to meet a condition.
+fn searched_texts(search: &SearchRequest) -> Vec<&str> {
+    let conditions = search.conditions.iter();
+    conditions.map(|it| it.value.as_deref().unwrap_or(&it.name)).collect()
+}
+
+/// Returns the parts that a search names, or else all, each with its start.
+fn searched_parts<'s>(
+    store: &'s Store,
+    search: &'s SearchRequest,
+) -> impl Iterator<Item = (Option<u64>, &'s [PackedSpan])> {
+    let named = store.parts(search.ids.iter().filter_map(|id| id.read()));
+    let named = named.map(|part| (started_us(&unpacked(part, &[])), part));
+    let all = search.ids.is_empty().then(|| store.dated_traces().rev());
+    named.chain(all.into_iter().flatten())
 }
 
 /// Returns the spans of a trace. Only those that contain one of `texts` have all their details.

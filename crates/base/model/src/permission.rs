@@ -142,6 +142,15 @@ impl Permission {
         Some([namespace.as_str(), group.as_str(), kind, name.as_str()])
     }
 
+    /// Returns the patterns for the group and the name of the services that it allows to read in a namespace.
+    fn readable_in(&self, namespace: &NamespaceId) -> Option<(&Pattern, &Pattern)> {
+        let Scope::Data { group, kind, name, .. } = &self.scope else {
+            return None;
+        };
+        let applies = *kind != Some(DataKind::Config) && self.allows(Action::Read, Resource::Namespace(namespace));
+        applies.then_some((group, name))
+    }
+
     fn allows(&self, action: Action, resource: Resource<'_>) -> bool {
         let acts = match action {
             Action::Read => self.read,
@@ -311,16 +320,25 @@ impl Granted {
 
     fn allow(&self, action: Action, resource: Resource<'_>) -> bool {
         let allows = |permission: &Permission| permission.allows(action, resource);
-        let (namespace, group, name) = match resource {
-            _ if self.all.len() <= TRIED_MAX => return self.all.iter().any(allows),
-            Resource::Service(key) => (key.namespace(), key.group().as_str(), key.name().as_str()),
-            Resource::Config { namespace, group, id } => (namespace, group, id),
-            Resource::Namespace(namespace) => return self.in_namespace(namespace.as_str()).any(allows),
-            _ => return self.all.iter().any(allows),
-        };
-        let names = self.index().of(namespace.as_str()).flat_map(|groups| groups.of(group));
-        let mut positions = names.flat_map(|names| names.of(name)).flatten();
-        positions.any(|position| allows(&self.all[*position]))
+        match resource {
+            _ if self.all.len() <= TRIED_MAX => self.all.iter().any(allows),
+            Resource::Service(key) => self
+                .for_name(key.namespace(), key.group().as_str(), key.name().as_str())
+                .any(allows),
+            Resource::Config { namespace, group, id } => self.for_name(namespace, group, id).any(allows),
+            Resource::Namespace(namespace) => self.in_namespace(namespace.as_str()).any(allows),
+            _ => self.all.iter().any(allows),
+        }
+    }
+
+    /// Returns at least the permissions for a service or a configuration with this name.
+    fn for_name(&self, namespace: &NamespaceId, group: &str, name: &str) -> impl Iterator<Item = &Permission> {
+        let names = self
+            .index()
+            .of(namespace.as_str())
+            .flat_map(move |groups| groups.of(group));
+        let positions = names.flat_map(move |names| names.of(name)).flatten();
+        positions.map(|position| &self.all[*position])
     }
 }
 
@@ -415,19 +433,8 @@ impl Permissions {
             (true, false) => {}
         }
         let mut prefixes = Vec::new();
-        for permission in self.granted.in_namespace(namespace.as_str()) {
-            let Scope::Data {
-                group: groups,
-                kind,
-                name,
-                ..
-            } = &permission.scope
-            else {
-                continue;
-            };
-            if *kind == Some(DataKind::Config) || !permission.allows(Action::Read, Resource::Namespace(namespace)) {
-                continue;
-            }
+        let candidates = self.granted.in_namespace(namespace.as_str());
+        for (groups, name) in candidates.filter_map(|permission| permission.readable_in(namespace)) {
             let has_whole_group = group.map_or(*groups == Pattern::Any, |group| groups.matches(group.as_str()));
             if has_whole_group && *name == Pattern::Any {
                 return ReadableServices::All;

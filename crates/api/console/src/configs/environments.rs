@@ -184,13 +184,13 @@ fn finding(call: &Visit, pairing: &Pairing, [source, target]: &[File<'_>; 2], en
     if call.server.clock.wall_ms() > ends_ms {
         return Some(Finding::Differs);
     }
-    match FileComparison::meant_for(
-        Purpose::Keys,
-        &target.key,
-        &here.draft(),
-        Some(&there.draft()),
-        profiles,
-    ) {
+    let (here, there) = (here.draft(), there.draft());
+    let comparison = FileComparison::meant_for(Purpose::Keys, &target.key, &here, Some(&there), profiles);
+    finding_of(comparison, is_identical)
+}
+
+fn finding_of(comparison: FileComparison, is_identical: bool) -> Option<Finding> {
+    match comparison {
         FileComparison::ByKey(comparison) => match finding_in(comparison.rows()) {
             Finding::SameKeys if is_identical => None,
             finding => Some(finding),

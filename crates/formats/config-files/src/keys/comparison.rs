@@ -328,11 +328,7 @@ fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>
     let hosts = hosts(source, target);
     let exact_names: HashSet<_> = [source].into_iter().chain(target).flat_map(exact_names).collect();
     let mut rows = Vec::new();
-    for key in &source.keys {
-        let is_same = |present: &Key| (&present.values, &present.spellings) == (&key.values, &key.spellings);
-        if purpose == Purpose::Keys && target.and_then(|it| it.key(&key.path)).is_some_and(is_same) {
-            continue;
-        }
+    for key in source.keys.iter().filter(|key| needs_row(key, target, purpose)) {
         let mut row = missing_row(source, key);
         match target.and_then(|it| Some((it, it.key(&key.path)?))) {
             Some((target, present)) => {
@@ -353,11 +349,21 @@ fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>
         }
         rows.push(row);
     }
-    let Some(target) = target else {
-        return rows;
-    };
-    let is_extra = |key: &&Key| source.key(&key.path).is_none() && !is_placeholder(key, target, source);
-    rows.extend(target.keys.iter().filter(is_extra).map(|key| KeyRow {
+    if let Some(target) = target {
+        rows.extend(extra_rows(source, target));
+    }
+    rows
+}
+
+fn needs_row(key: &Key, target: Option<&Listing>, purpose: Purpose) -> bool {
+    let is_same = |present: &Key| (&present.values, &present.spellings) == (&key.values, &key.spellings);
+    purpose == Purpose::Values || !target.and_then(|it| it.key(&key.path)).is_some_and(is_same)
+}
+
+/// Returns the rows of the keys that only the target has.
+fn extra_rows(source: &Listing, target: &Listing) -> impl Iterator<Item = KeyRow> {
+    let is_extra = move |key: &&Key| source.key(&key.path).is_none() && !is_placeholder(key, target, source);
+    target.keys.iter().filter(is_extra).map(move |key| KeyRow {
         state: KeyState::Extra,
         is_editable: false,
         brings_secret: false,
@@ -365,8 +371,7 @@ fn rows(source: &Listing, target: Option<&Listing>, environment: Environment<'_>
         source: None,
         target: Some(target.written(key)),
         ..missing_row(target, key)
-    }));
-    rows
+    })
 }
 
 fn hosts<'a>(source: &'a Listing, target: Option<&'a Listing>) -> Hosts<'a> {

@@ -62,20 +62,7 @@ async fn export_services(namespace: &NamespaceId, client: &Client, output: &mut 
         if let Some(row) = found.last() {
             last = Some(ServiceKey::parse(&row.namespace, &row.group, &row.name)?);
         }
-        let has_only_ephemeral =
-            |row: &ServiceSummary| row.has_settings == Some(false) && row.persistent == 0 && row.ephemeral > 0;
-        let details = stream::iter(found.into_iter().filter(|row| !has_only_ephemeral(row))).map(|row| async move {
-            let service = ServiceKey::parse(&row.namespace, &row.group, &row.name)?;
-            let selector = match row.has_settings {
-                Some(false) => Ok(None),
-                _ => client.service_selector(&service).await,
-            };
-            match find(client, &service).await? {
-                Some(detail) => anyhow::Ok(lines_of(detail, selector?)),
-                // It has been deleted since.
-                None => Ok(Vec::new()),
-            }
-        });
+        let details = stream::iter(found).map(|row| lines_of_row(row, client));
         let mut details = details.buffered(REQUESTS_MAX);
         while let Some(detail) = details.next().await {
             for line in detail? {
@@ -85,5 +72,22 @@ async fn export_services(namespace: &NamespaceId, client: &Client, output: &mut 
         if is_last {
             return Ok(());
         }
+    }
+}
+
+async fn lines_of_row(row: ServiceSummary, client: &Client) -> anyhow::Result<Vec<Line>> {
+    let lacks_settings = row.has_settings == Some(false);
+    if lacks_settings && row.persistent == 0 && row.ephemeral > 0 {
+        return Ok(Vec::new());
+    }
+    let service = ServiceKey::parse(&row.namespace, &row.group, &row.name)?;
+    let selector = match lacks_settings {
+        true => Ok(None),
+        false => client.service_selector(&service).await,
+    };
+    match find(client, &service).await? {
+        Some(detail) => Ok(lines_of(detail, selector?)),
+        // It has been deleted since.
+        None => Ok(Vec::new()),
     }
 }
