@@ -244,7 +244,14 @@ async fn a_rollback_takes_an_approved_release_back_from_all_clients_and_only_onc
             says(ann, step, 0, "");
         }
         says(ann, &format!("config rollback a.properties --wait{options}"), 0, "-bad");
-        assert_eq!(*watch.current().unwrap(), "password=hush1", "{audience} {steps:?}");
+        // The command knows that the client has fetched the content. The client's own thread may not have run since.
+        let has_it = || async {
+            anyhow::ensure!(*watch.current().unwrap() == "password=hush1", "{audience} {steps:?}");
+            Ok(())
+        };
+        muster_testkit::eventually(muster_testkit::PATIENCE, "the rollback", has_it)
+            .await
+            .unwrap();
         says(ann, "config end a.properties", 1, "no gray version");
         says(ann, "config rollback a.properties", 1, "name a version");
     }

@@ -407,7 +407,7 @@ fn an_export_goes_into_its_own_namespace_and_group_unless_the_command_line_names
     }
     for source in ["folder", "folder/BILLING", "a.zip"] {
         run(&node, "config delete test/BILLING/a", true);
-        with_variable(&format!("config import {source}"));
+        with_variable(&format!("config import {source} --policy skip"));
         expect(
             &node,
             &[
