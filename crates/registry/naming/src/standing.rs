@@ -229,6 +229,7 @@ impl StandingTracker {
             is_stopping: self.is_stopping.load(Ordering::Acquire),
             awaits_majority: false,
             awaits_restore: self.components.persistent.table().awaits_restore(),
+            is_forced_open: self.is_forced_open.load(Ordering::Acquire),
             contact,
             progress: self.progress(&status),
             defects: self.defects(&status),

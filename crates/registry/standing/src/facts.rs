@@ -21,6 +21,8 @@ pub struct Facts {
     pub awaits_majority: bool,
     /// Whether the cluster stands in for a lost one, and does not have its data yet.
     pub awaits_restore: bool,
+    /// The operator has set `force_open`.
+    pub is_forced_open: bool,
     /// The answer of the failure detector of `membership`.
     pub contact: Contact,
     /// The answer of Raft's failure detector.
@@ -91,6 +93,7 @@ impl Facts {
             is_stopping: false,
             awaits_majority: false,
             awaits_restore: false,
+            is_forced_open: false,
             contact: Contact::Lost,
             progress: Progress::OutOfStep,
             defects: Vec::new(),

@@ -54,8 +54,9 @@ impl Standing {
     /// The first line that fits decides. The standings that refuse requests come first, so that a shutdown opens nothing.
     pub fn of(facts: &Facts) -> Self {
         let is_unfit = !facts.defects.is_empty();
-        // A removed node gets no more writes, so it cannot know who is still a user.
-        let is_removed = facts.defects.contains(&Defect::Removed);
+        // A removed node gets no more writes, so it cannot know who is still a user. An operator can force it to trust the users
+        // of its time, to save its data.
+        let is_removed = facts.defects.contains(&Defect::Removed) && !facts.is_forced_open;
         let is_behind = is_removed || matches!(facts.progress, Progress::Behind | Progress::Returning);
         match facts.contact {
             _ if !facts.has_started => Self::Starting,

@@ -109,7 +109,7 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
     publish(east, "one").await;
     says(west, &format!("site follow east {PATTERN}"), true, "1 added").await;
     assert!(publish(west, "local").await.contains("the site east"));
-    says(west, "config set a --content local --dry-run", true, "the site east").await;
+    says(west, "config set a --content local --dry-run", false, "the site east").await;
     says(
         west,
         "config set new.properties --content a=1 -n test --new-namespace",
