@@ -205,7 +205,13 @@ async fn subscribers_fail_over_to_another_site_and_an_operator_takes_over_during
     assert_eq!(publish(west, "two").await, "true");
 
     sites.connect(FAR);
-    says(&sites.east, &format!("site follow west {PATTERN}"), false, "-lost").await;
+    says(
+        &sites.east,
+        &format!("site follow west {PATTERN} --show-secrets"),
+        false,
+        "-lost",
+    )
+    .await;
     soon_serves(&sites.east, "lost").await;
     says(
         &sites.east,
