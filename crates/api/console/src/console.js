@@ -194,7 +194,8 @@ addEventListener('pageshow', e => {
   // After Back, the browser shows the page as it was, with a question that has been answered since.
   if (!e.persisted && performance.getEntriesByType('navigation')[0]?.type !== 'back_forward') return
   $('dialog')?.close()
-  if (isLive()) return refresh(true)
+  isBack = isLive()
+  if (isBack) return refresh()
   // Work that was not sent stays: its form knows the version that it is based on.
   const fields = [...document.querySelectorAll('main form[method=post] :is(input, select, textarea)')]
   if (isFinished || !document.querySelector('[data-stay]') && !fields.some(isTyped)) location.reload()
@@ -244,6 +245,9 @@ for (const type of ['pointerover', 'focusin']) addEventListener(type, e => {
 addEventListener('popstate', () => visit(location.href))
 
 let next, took = 0, paused = false, seen = new Date()
+// After Back, the rows do not stay for the pointer or the focus, which are only left over.
+// It holds for the next answer, whose request can already be under way.
+let isBack = false
 function state(word, look) {
   $('live').textContent = word
   $('live').className = 'quiet ' + look
@@ -258,8 +262,7 @@ function follow() {
     if (text.lost && !document.querySelector('#ask, [data-stay]')) next = setTimeout(sayAge, 60_000)
   } else if (!paused && !document.hidden) next = setTimeout(refresh, Math.min(Math.max(800, 5 * took), 3000)) // A slow node is asked less often.
 }
-// After Back, the rows do not stay for the pointer or the focus, which are only left over.
-async function refresh(isBack) {
+async function refresh() {
   // Like this, open pages share the work of the node: see `asks_again`.
   const headers = { 'Cache-Control': 'max-age=1', ...tag && { 'If-None-Match': tag } }
   // Behind a proxy, the next request goes to another node than the one that hangs.
@@ -275,6 +278,7 @@ async function refresh(isBack) {
     state(text.live, 'well')
     if (passes) say('')
     if (!isSame) exchange(found, !isBack)
+    isBack = false
   }
   follow()
 }
