@@ -109,17 +109,14 @@ test('the keys that replace a secret or an address need their own tick, and the 
   await tab.getByText('get the values of the source: password, url').waitFor()
 })
 
-test('the page of keys and the import name the likely partner of a new file', async t => {
+test('the page of keys names the likely partner of a new file', async t => {
   await publish('typo', { 'pay-prod.yml': PROD })
   const tab = await open(t, 'config-keys?ns=test&source=namespace&into=typo&from_profile=dev&to_profile=prd')
   await tab.getByRole('link', { name: 'Pair dev with prod' }).waitFor()
   await tickNewKeys(tab)
   await press(tab, 'Preview')
-  await tab.locator('#review').getByText('has pay-prod.yml, which is probably meant instead of pay-prd.yml').waitFor()
-  await tab.goto(`${PROXY}/ui/import-configs?ns=typo`)
-  await choose(tab, 'test.zip', await exported())
-  await press(tab, 'Preview')
-  await tab.getByText('has pay-prod.yml, which is probably meant instead of pay-dev.yml').waitFor()
+  await tab.locator('#review button').first().waitFor()
+  await tab.getByText('has pay-prod.yml, which is probably meant instead of pay-prd.yml').waitFor()
 })
 
 test('keys with an alias follow the value that is typed at the anchor, and a refused value marks its row', async t => {

@@ -60,6 +60,8 @@ pub struct ConfigWriteOptions {
     pub history_bytes_used: u64,
     /// The id of the exported folder that an import comes from, or nothing.
     pub folder: String,
+    /// The time of that folder's commit in Git, in seconds since 1970, or 0.
+    pub committed: u64,
     /// Makes each write a proposal, and publishes nothing. The result has its id.
     pub propose: bool,
     /// Writes in spite of protections. It needs an administrator and a note.
@@ -153,14 +155,12 @@ impl Client {
         ];
         let flags = flags.into_iter().filter(|(_, is_set)| *is_set).map(|(name, _)| name);
         let flags = flags.chain(options.consents.iter().map(|consent| consent.parameter()));
-        let used = Some(options.history_bytes_used).filter(|bytes| *bytes > 0);
+        let number = |it: u64| if it > 0 { it.to_string() } else { String::new() };
         let values = [
             ("note", options.note.clone()),
             ("folder", options.folder.clone()),
-            (
-                "historyBytesUsed",
-                used.map(|bytes| bytes.to_string()).unwrap_or_default(),
-            ),
+            ("committed", number(options.committed)),
+            ("historyBytesUsed", number(options.history_bytes_used)),
         ];
         let values = values.into_iter().filter(|(_, value)| !value.is_empty());
         ConfigWriter {

@@ -7,6 +7,7 @@
 //! - [`diff`] and [`unified_diff`] compare two contents, and [`mask`] hides their secrets. [`check_masks`] finds a mask that was copied back.
 //! - A [`KeyComparison`] lists the keys of two contents in YAML or properties, and brings chosen keys from one into the other.
 //!   [`Profiles`] pairs files such as `pay-dev.yml` and `pay-prod.yml`.
+//! - [`Settings`] are the keys and values of a content in any format.
 //! - [`merge`] combines two edits of the same content (a three-way merge).
 
 mod archive;
@@ -41,7 +42,8 @@ pub use folder::{ReplacedFile, read_folder, replaced_files, write_folder};
 pub use hosts::lines_with_test_addresses;
 pub use keys::{
     Exemption, FileComparison, KeyAction, KeyComparison, KeyError, KeyFormat, KeyPattern, KeyProblem, KeyRow, KeyRules,
-    KeyState, PossibleSideEffect, Purpose, Remark, Side, SideEffect, TypedValues, is_dubbo_group, is_written_by_dubbo,
+    KeyState, PossibleSideEffect, Purpose, Remark, Settings, Side, SideEffect, TypedValues, is_dubbo_group,
+    is_written_by_dubbo,
 };
 pub use merge::{MergeError, merge, merge_keeping_additions, merge_preferring_theirs, merge_value};
 pub use metadata::NEW_FILE as METADATA_FILE;

@@ -57,7 +57,7 @@ const WAYS: [Way; 17] = {
 };
 
 /// The consent that a write needs, the id, the stored content, and the new one. All have the type `text`.
-const CASES: [(Consent, &str, Option<&str>, &str); 7] = [
+const CASES: [(Consent, &str, Option<&str>, &str); 8] = [
     (Consent::SyntaxError, "a.yaml", Some("a: 1"), "a: ["),
     (Consent::Mask, "a.properties", Some("password=real"), "password=******"),
     (Consent::Mask, "new.properties", None, "mail.password=******"),
@@ -65,6 +65,7 @@ const CASES: [(Consent, &str, Option<&str>, &str); 7] = [
     (Consent::KeepGray, "hidden", Some("old"), "repaired"),
     (Consent::SyntaxError, "a.yml", Some("timeout: 30s"), "timeout:10s"),
     (Consent::Overrule, "stopped", Some("good"), "bad"),
+    (Consent::Overrule, "hotfixed", Some("a=0\nb=0"), "a=0\nb=1"),
 ];
 
 /// A new content for one configuration of `public`.
@@ -289,8 +290,15 @@ fn each_way_in_refuses_each_doubtful_content_and_names_what_allows_it() {
             if consent == Consent::KeepGray {
                 write.api("PUT", "/config", "&rule=share&expression=100", r#"{"content": "gray"}"#);
             }
+            // A promotion merges a hotfix, and a folder has it or is skipped.
+            if id == "hotfixed" && matches!(way, Way::Promote | Way::ApiPromote | Way::PagePromote | Way::Folder) {
+                continue;
+            }
             write.prepare(way);
-            if consent == Consent::Overrule {
+            if id == "hotfixed" {
+                by_colleague(&format!("config set {}/{id} --content a=1\nb=0", write.group));
+            }
+            if id == "stopped" {
                 by_colleague(&format!(
                     "config set {}/{id} --content {content} --percent 10",
                     write.group
@@ -311,6 +319,61 @@ fn each_way_in_refuses_each_doubtful_content_and_names_what_allows_it() {
             let answer = write.attempt(way, Some(consent));
             assert!(write.is_stored() != (way == Way::Propose), "{way:?} {id}: {answer}");
         }
+    }
+}
+
+#[test]
+fn each_way_to_a_gray_release_keeps_that_of_a_colleague_and_their_smaller_share() {
+    let node = &Process::start(&["--set=access.mode=observe".to_owned()]);
+    let colleague = Operator::of(node);
+    let by_colleague = |command: &str| assert_eq!(colleague.runs(command).0, Some(0), "{command}");
+    by_colleague("user first-admin");
+    by_colleague("login nacos");
+    for (number, (kind, words)) in [
+        ("command", "config set G/ID --content mine --percent 10"),
+        ("command", "config rollout G/ID 50"),
+        ("PUT", "/config?groupName=G&dataId=ID&rule=share&expression=10"),
+        (
+            "PUT",
+            "/config/gray/rule?groupName=G&dataId=ID&grayName=rollout&rule=share&expression=50",
+        ),
+        (
+            "edit-config",
+            "group=G&id=ID&format=text&gray=rollout&kind=share&rule=10&basis=REVISION&content=mine",
+        ),
+        ("config-act", "group=G&id=ID&act=rule&gray=rollout&rule=50"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let id = &format!("c{number}");
+        publish_as_nacos(node, &format!("group=G&dataId={id}"), "main", "");
+        by_colleague(&format!("config set G/{id} --content theirs --percent 20"));
+        by_colleague(&format!("config rollout G/{id} 5"));
+        let gray = || {
+            let answer = node.send("GET", &format!("{API}/config?groupName=G&dataId={id}"), "", "");
+            let served: serde_json::Value = serde_json::from_str(answer.split_once("\r\n\r\n").unwrap().1).unwrap();
+            served["grays"][0]["revision"].to_string()
+        };
+        let before = gray();
+        let words = words.replace("ID", id).replace("REVISION", &before);
+        let attempt = |overrules: bool| match (kind, overrules) {
+            ("command", false) => run(node, &words, false),
+            ("command", true) => run(node, &format!("{words} --overrule"), true),
+            ("PUT", _) => node.send(
+                kind,
+                &format!("{API}{words}&overrule={overrules}"),
+                "",
+                r#"{"content": "mine"}"#,
+            ),
+            _ => confirm(overrules.then_some(Consent::Overrule), |more| {
+                node.send("POST", &format!("/nacos/ui/{kind}"), FORM, &format!("{words}{more}"))
+            }),
+        };
+        let refusal = attempt(false);
+        assert!(refusal.contains("overrule") && gray() == before, "{words}: {refusal}");
+        let answer = attempt(true);
+        assert_ne!(gray(), before, "{words}: {answer}");
     }
 }
 

@@ -79,7 +79,7 @@ struct Checks {
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default)]
 pub(crate) struct Overrule {
-    /// also replace the gray version of somebody else, or publish what they have taken back
+    /// also undo what somebody else has changed or taken back, or replace their gray version
     overrule: bool,
 }
 

@@ -39,6 +39,8 @@ pub(crate) struct PlanOptions {
     history_bytes_used: u64,
     /// the id of the exported folder that an import comes from
     folder: String,
+    /// the time of that folder's commit in Git, in seconds since 1970
+    committed: u64,
 }
 
 /// What a request does with its intent.
@@ -64,6 +66,7 @@ pub(crate) async fn change<const PROPOSES: bool, const APPLIES: bool>(
         forces_promotion: more.force,
         history_bytes_used: more.history_bytes_used,
         folder: more.folder,
+        committed: more.committed,
         ..options
     };
     let options = options

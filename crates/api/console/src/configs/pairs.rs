@@ -2,7 +2,6 @@
 
 use super::parts::link_in;
 use crate::html::Texts;
-use crate::html::number::grouped;
 use crate::request::visit::Visit;
 use maud::{Html, html};
 use muster_config::{Entry, Search};
@@ -12,7 +11,6 @@ use muster_model::{ConfigKey, NamespaceId};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SUGGESTIONS_MAX: usize = 5;
-const WARNINGS_MAX: usize = 20;
 
 pub(super) struct Suggestion {
     pub(super) sentence: String,
@@ -160,31 +158,6 @@ pub(super) fn profile_fields(call: &Visit, texts: Texts) -> Html {
         // With a new id, the script replaces the field, and with it what was typed.
         label { b { (label) } input id={ (name) "-" (value) } name=(name) value=(value) placeholder=(texts.profile_is(example)) autocomplete="off" spellcheck="false"; }
     } }
-}
-
-/// Names the files that a write would create beside their likely partners. `written` has all its keys.
-pub(super) fn partner_warnings(
-    call: &Visit,
-    texts: Texts,
-    written: &BTreeSet<ConfigKey>,
-    profiles: Option<&Profiles>,
-) -> Result<Html, Failure> {
-    let mut present = BTreeSet::new();
-    for namespace in BTreeSet::from_iter(written.iter().map(|key| &key.namespace)) {
-        let search = Search::all(namespace.clone());
-        match call.configs.search(&call.context, &search, 0, usize::MAX) {
-            Ok(found) => present.extend(found.entries.into_iter().map(|(key, _)| key)),
-            // The write itself needs only the permissions for its own files.
-            Err(muster_config::Error::Denied(_)) => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
-    let mut partners = likely_partners(written, &present, profiles, false);
-    partners.retain(|key, _| !present.contains(key));
-    Ok(html! { @if !partners.is_empty() { div.note.warn.long role="alert" {
-        @for (key, partner) in partners.iter().take(WARNINGS_MAX) { p { (texts.likely_partner(key.id.as_str(), partner.key.id.as_str())) } }
-        @if partners.len() > WARNINGS_MAX { p { (texts.left_out(&grouped(partners.len() - WARNINGS_MAX))) } }
-    } } })
 }
 
 pub(super) fn moved(key: &ConfigKey, namespace: &NamespaceId) -> ConfigKey {

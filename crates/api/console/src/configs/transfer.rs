@@ -3,17 +3,16 @@
 use super::confirmation::{refusal, write_or_ask};
 use super::keys::{KeyPage, link_to_export_keys};
 use super::options::WriteParams;
-use super::pairs::partner_warnings;
 use super::parts::{frame, link_in, namespaces, page, path};
 use super::proposing::{Outcome, check_may_change};
 use super::selection::{selected, selected_keys, selector};
 use super::transfer_preview::{Batch, Preview, Source};
 use super::upload::{encoding_field, read_upload};
 use crate::html::bars::short_id;
+use crate::html::bytes_in;
 use crate::html::format::hidden_fields;
 use crate::html::notice::FormError;
 use crate::html::switcher::options;
-use crate::html::{Texts, bytes_in};
 use crate::request::forms::ListForm;
 use crate::request::key::namespace;
 use crate::request::visit::{Visit, may};
@@ -196,7 +195,6 @@ impl TransferParams {
             };
             let shown = html! {
                 @if let Some(refused) = refused { (refused.note(texts)) }
-                (self.partner_warnings(call, texts, source, &batch)?)
                 (preview.render(call, texts, &outcome, &digest))
             };
             self.render(call, source, &shown)
@@ -206,17 +204,6 @@ impl TransferParams {
             ready(long_work(|| form(refused)))
         })
         .await
-    }
-
-    fn partner_warnings(&self, call: &Visit, texts: Texts, source: Source<'_>, batch: &Batch) -> Result<Html, Failure> {
-        let profiles = match source {
-            Source::Keys(keys) => keys.pairing.profiles.as_ref(),
-            // The visitor has chosen the name of this copy.
-            Source::Namespace if !self.id.trim().is_empty() => return Ok(html! {}),
-            Source::Namespace | Source::File => None,
-        };
-        let written = batch.items.iter().map(|(key, _)| key.clone()).collect();
-        partner_warnings(call, texts, &written, profiles)
     }
 
     fn intent<'b>(&self, batch: &'b Batch) -> Intent<'b> {

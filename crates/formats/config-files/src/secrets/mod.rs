@@ -48,10 +48,14 @@ pub fn mask(content: &str) -> String {
 /// Returns the places of the secrets in order. They do not touch each other, and contain no line break.
 pub(crate) fn hidden_spans(content: &str) -> Vec<Range<usize>> {
     let mut masker = Masker::default();
-    let mut spans = Vec::new();
+    let mut spans = Vec::<Range<usize>>::new();
+    let mut previous_end = 0;
     for (offset, line) in lines(content) {
+        let follows_secret = spans.last().is_some_and(|it| it.end == previous_end);
+        previous_end = offset + line.len();
         let found = addresses::passwords(line)
             .into_iter()
+            .chain((follows_secret && is_wrapped(line)).then_some(0..line.len()))
             .chain(credentials::credentials(line))
             .chain(masker.secrets(line));
         spans.extend(
@@ -70,6 +74,12 @@ pub(crate) fn hidden_spans(content: &str) -> Vec<Range<usize>> {
         touches
     });
     spans
+}
+
+/// Whether a line sets nothing, and so can be the rest of a value that was broken when somebody pasted it.
+fn is_wrapped(line: &str) -> bool {
+    let is_structure = |it: char| it.is_whitespace() || "=:<>".contains(it);
+    line.starts_with(char::is_alphanumeric) && !line.trim_suffix("==").contains(is_structure)
 }
 
 #[derive(Default)]
@@ -357,6 +367,7 @@ mod tests {
             "url: redis://:§@cache:6379/0",
             "credentials:\n  ann: §\n  §\nport: 1",
             "passwords:\n§\nport: 1",
+            "db.password=§\n§\n§\nport=1\nflag",
             "tokens.ann: §\napi-keys.partner=§\ntokens[bob]=§\nkeys[0].a §\ntokens.eu:\n  eve: §\nport: 1",
             "sa-token.timeout=30\nsa-token.http-basic=§\nurl=http://token.example.com:80/a",
             "db.password=§\rdb.url=a",

@@ -28,7 +28,7 @@ pub enum Caution {
     Unreadable {
         count: usize,
     },
-    /// Somebody else has taken this content from its clients: by a rollback, or by ending or pausing its gray release.
+    /// Somebody else has taken values of this content from their clients: by a rollback, a deletion, or by stopping a gray release.
     TakenBack {
         version: u64,
         by: String,
@@ -38,8 +38,8 @@ pub enum Caution {
         gray: String,
         by: String,
     },
-    /// More clients would get a gray version, and lose what somebody else has published as the main content since.
-    HidesChange {
+    /// The content resembles an earlier version, and lacks what somebody else has changed since.
+    UndoesChange {
         version: u64,
         by: String,
     },
@@ -88,7 +88,7 @@ impl Caution {
             Self::ExceedsHistory { .. } => Some(Consent::ExceedHistory),
             Self::OtherNamespace => Some(Consent::AllNamespaces),
             Self::Unreadable { .. } => Some(Consent::SkipUnreadable),
-            Self::TakenBack { .. } | Self::ReplacesGray { .. } | Self::HidesChange { .. } => Some(Consent::Overrule),
+            Self::TakenBack { .. } | Self::ReplacesGray { .. } | Self::UndoesChange { .. } => Some(Consent::Overrule),
             Self::MaskedChange { .. }
             | Self::TestAddress { .. }
             | Self::OverriddenBy { .. }
@@ -132,14 +132,17 @@ impl fmt::Display for Caution {
             Self::OtherNamespace => f.write_str("the source would also replace this, outside the named namespace"),
             Self::Unreadable { count } => write!(f, "configurations of the source that cannot be imported: {count}"),
             Self::TakenBack { version, by } => {
-                write!(f, "{by} has taken this content from its clients, in version {version}")
+                write!(
+                    f,
+                    "this brings back what {by} has taken from clients in version {version}"
+                )
             }
             Self::ReplacesGray { gray, by } => {
                 write!(f, "this replaces the gray version {gray}, which {by} is running")
             }
-            Self::HidesChange { version, by } => write!(
+            Self::UndoesChange { version, by } => write!(
                 f,
-                "more clients would lose version {version}, which {by} has published since the gray version (a promotion merges both)"
+                "clients would lose what {by} has changed in version {version}, unless you add it to your content"
             ),
             Self::MaskedChange { line } => write!(
                 f,

@@ -45,6 +45,8 @@ pub(crate) struct Change<'k> {
     pub(crate) key: &'k ConfigKey,
     pub(crate) stored: ConfigChange,
     pub(crate) purpose: Purpose,
+    /// The revision that was exported to the folder from which the content comes, or 0.
+    pub(crate) exported: u64,
 }
 
 impl<'k> Change<'k> {
@@ -72,6 +74,7 @@ impl<'k> Change<'k> {
             key,
             stored,
             purpose: Purpose::Edit,
+            exported: 0,
         }
     }
 
@@ -88,6 +91,7 @@ impl<'k> Change<'k> {
             key,
             stored,
             purpose: Purpose::Edit,
+            exported: 0,
         }
     }
 

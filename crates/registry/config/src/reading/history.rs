@@ -8,8 +8,8 @@ use muster_persistent::{KeyValues, StoredConfig};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// For this time after a deletion, no further deletion displaces it from the history without a caution.
-const RECENT: Duration = Duration::from_hours(24);
+/// For this time, no further deletion displaces a deletion from the history without a caution, and a change may be under repair.
+pub(crate) const RECENT: Duration = Duration::from_hours(24);
 
 /// What a write has done.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,33 +1,42 @@
 //! What a write may undo of the decisions of others.
 
-use super::{Rig, draft, key};
+use super::{Rig, key};
 use crate::{Error, Expect, Gray, Limits, ROLLOUT, RollbackTarget, Rule, WriteOptions};
-use muster_model::{Consent, ErrorKind, HasKind};
+use muster_model::{ConfigDraft, Consent, ErrorKind, HasKind};
+use proptest::collection::vec;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
-/// Carries out a step such as `ci gray bad`.
-async fn carry_out(rig: &Rig, step: &str, consents: &[Consent]) -> Result<(), Error> {
+/// The content `xyz` has these values for the keys `a`, `b` and `c`. Changes of different keys can be merged.
+fn draft(values: &str, format: &str) -> ConfigDraft {
+    let line = |(name, value)| format!("{name}={value}\n#\n#\n");
+    ConfigDraft {
+        content: ('a'..).zip(values.chars()).map(line).collect(),
+        format: Some(format.to_owned()),
+        ..ConfigDraft::default()
+    }
+}
+
+/// Carries out a step such as `ci gray 100`.
+async fn carry_out(rig: &Rig, step: &str, format: &str, consents: &[Consent]) -> Result<(), Error> {
     let options = WriteOptions {
         consents: consents.iter().copied().collect(),
         ..WriteOptions::default()
     };
     let words = Vec::from_iter(step.split(' '));
     let (store, by, a) = (rig.store.with_options(options)?, rig.by(words[0]), key("a"));
-    // Changes of `a` and `b` can be merged.
-    let draft = |word: &str| match word {
-        "a:2" => draft("a:2\n-\n-\nold\n"),
-        "b:2" => draft("a:1\n-\n-\nb:2\n"),
-        word => draft(&format!("a:1\n-\n-\n{word}\n")),
+    let gray = async |share, values| {
+        let (gray, draft) = (Gray::rollout(share), draft(values, format));
+        store.publish_gray(&by, &a, &gray, &draft, Expect::Any).await.map(drop)
     };
+    let back = async |target| store.rollback(&by, &a, target, Expect::Any, None).await.map(drop);
     match words[1..] {
-        ["set", content] => store.publish(&by, &a, &draft(content), Expect::Any).await.map(drop),
-        ["gray", content] => store
-            .publish_gray(&by, &a, &Gray::rollout(10), &draft(content), Expect::Any)
+        ["set", values] => store
+            .publish(&by, &a, &draft(values, format), Expect::Any)
             .await
             .map(drop),
-        ["stage", content] => store
-            .publish_gray(&by, &a, &Gray::rollout(0), &draft(content), Expect::Any)
-            .await
-            .map(drop),
+        ["gray", values] => gray(10, values).await,
+        ["stage", values] => gray(0, values).await,
         ["share", percent] => {
             store
                 .set_rule(&by, &a, ROLLOUT, Rule::Share(percent.parse().unwrap()))
@@ -35,84 +44,149 @@ async fn carry_out(rig: &Rig, step: &str, consents: &[Consent]) -> Result<(), Er
         }
         ["promote"] => store.promote(&by, &a, ROLLOUT).await.map(drop),
         ["end"] => store.end_gray(&by, &a, ROLLOUT).await.map(drop),
-        ["rollback"] => store
-            .rollback(&by, &a, RollbackTarget::LastChange, Expect::Any, None)
-            .await
-            .map(drop),
-        ["back", version] => store
-            .rollback(
-                &by,
-                &a,
-                RollbackTarget::Version(version.parse().unwrap()),
-                Expect::Any,
-                None,
-            )
-            .await
-            .map(drop),
+        ["delete"] => store.remove(&by, &a).await,
+        ["rollback"] => back(RollbackTarget::LastChange).await,
+        ["back", version] => back(RollbackTarget::Version(version.parse().unwrap())).await,
         _ => panic!("{step}"),
     }
 }
 
+/// Returns the cluster after `ann set 000` and these steps.
+async fn after(steps: &str, format: &str) -> Rig {
+    let rig = Rig::start(Limits::default());
+    for step in ["ann set 000"].into_iter().chain(steps.split(", ")) {
+        carry_out(&rig, step, format, &[Consent::Overrule]).await.unwrap();
+    }
+    rig
+}
+
+const REFUSED: &[(&str, &str)] = &[
+    ("ann gray 100", "bob gray 200"),
+    ("ann gray 100, bob share 20", "bob gray 200"),
+    // A hotfix.
+    ("bob set 100", "ann set 000"),
+    ("bob set 100", "ann set 010"),
+    ("bob set 100", "cat gray 010"),
+    ("bob set 0001", "ann set 010"),
+    ("bob set 100, ann set 110", "ann set 000"),
+    ("ann set 100, bob set 000", "ann set 110"),
+    ("ann gray 100, bob set 010", "ann share 100"),
+    ("ann gray 100, bob set 010, ann set 011", "ann share 100"),
+    ("ann gray 100, bob set 010", "ann gray 200"),
+    ("ann gray 100, bob set 010, ann promote", "ann set 101"),
+    // A rollback or a deletion.
+    ("ann set 100, bob rollback", "ann set 100"),
+    ("ann set 100, bob rollback", "ann set 110"),
+    ("ann set 100, bob rollback", "ann gray 100"),
+    ("ann set 100, bob rollback", "ann stage 100"),
+    ("ann set 100, bob rollback, ann set 010", "ann set 100"),
+    ("ann set 100, ann set 110, bob back 1", "ann set 100"),
+    ("ann gray 100, bob set 010, ann promote, bob rollback", "ann gray 100"),
+    ("ann gray 100, bob set 010, ann gray 110, bob back 1", "ann promote"),
+    ("bob delete", "ann set 000"),
+    // A gray release that was stopped.
+    ("ann gray 100, ann share 100, bob rollback", "ann share 100"),
+    ("ann gray 100, ann share 100, bob rollback", "ann promote"),
+    ("ann gray 100, bob end", "ann gray 100"),
+    ("ann gray 100, bob end", "ann set 110"),
+    ("ann gray 100, bob share 0", "ann promote"),
+    ("ann gray 100, bob share 0", "ann gray 110"),
+    ("ann gray 100, bob share 5", "ann share 50"),
+    ("ann gray 100, bob share 5", "ann promote"),
+    ("ann gray 100, bob share 0, ann end", "ann gray 100"),
+];
+
+const ALLOWED: &[(&str, &str)] = &[
+    ("ann gray 100", "ann gray 200"),
+    ("ann gray 100", "bob share 50"),
+    ("ann gray 100", "bob promote"),
+    ("bob gray 100", "ann set 010"),
+    ("bob set 100", "ann set 110"),
+    ("bob set 100", "ann set 200"),
+    ("bob set 100, ann set 111", "ann set 011"),
+    ("bob set 100, ann set 010", "ann set 011"),
+    ("ann gray 100, bob set 010", "ann share 5"),
+    ("ann gray 100, bob set 010", "ann promote"),
+    ("ann gray 100, bob set 010, ann gray 110", "ann share 100"),
+    ("ann set 100, bob rollback", "ann set 200"),
+    ("ann set 100, bob rollback", "ann set 010"),
+    ("ann set 100, ann rollback", "ann gray 100"),
+    ("ann set 100, bob rollback, bob set 100, ann set 200", "ann set 100"),
+    ("ann set 100, ann set 200, ann set 210, bob rollback", "ann set 100"),
+    ("ann gray 100, bob share 0", "ann gray 200"),
+    ("ann gray 100, bob share 0", "ann end"),
+    ("ann gray 100, ann end", "ann set 100"),
+    ("ann gray 100, bob promote", "ann gray 100"),
+    ("ann gray 100, bob share 0, bob share 5", "ann promote"),
+];
+
 #[tokio::test]
 async fn only_a_write_that_undoes_the_decision_of_somebody_else_needs_a_consent() {
-    for (earlier, last, is_refused) in [
-        ("ann gray one", "bob gray two", true),
-        ("ann gray one", "ann gray two", false),
-        ("ann gray one", "bob share 50", false),
-        ("ann gray one", "bob promote", false),
-        ("ann set bad, bob rollback", "ann set bad", true),
-        ("ann set bad, bob rollback", "ann gray bad", true),
-        ("ann set bad, bob rollback, ann set next", "ann set bad", true),
-        ("ann set bad, bob rollback", "ann set mended", false),
-        ("ann set bad, ann rollback", "ann gray bad", false),
-        (
-            "ann set bad, bob rollback, bob set bad, bob set next",
-            "ann set bad",
-            false,
-        ),
-        ("ann set bad, ann set worse, bob back 1", "ann set bad", true),
-        (
-            "ann set fine, ann set next, ann set bad, bob rollback",
-            "ann set fine",
-            false,
-        ),
-        (
-            "ann gray b:2, bob set a:2, ann promote, bob rollback",
-            "ann gray b:2",
-            true,
-        ),
-        ("ann gray b:2, bob set a:2, bob promote", "ann gray b:2", false),
-        ("ann gray one, bob share 20", "bob gray two", true),
-        ("ann gray bad, bob share 0", "ann gray mended", false),
-        ("ann gray one, bob set hotfix", "ann share 100", true),
-        ("ann gray one, bob set hotfix", "ann share 5", false),
-        ("ann gray one, bob set hotfix, ann gray two", "ann share 100", false),
-        ("ann gray bad, ann share 100, bob rollback", "ann share 100", true),
-        ("ann gray bad, ann share 100, bob rollback", "ann promote", true),
-        ("ann set bad, bob rollback", "ann set bad\r", true),
-        ("ann set one, bob set two", "ann set one", false),
-        ("ann gray bad, bob end", "ann gray bad", true),
-        ("ann gray good, ann end", "ann set good", false),
-        ("ann gray good, bob promote", "ann gray good", false),
-        ("ann gray bad, bob share 0", "ann promote", true),
-        ("ann gray bad, bob share 0", "ann share 50", true),
-        ("ann gray bad, bob share 0", "ann end", false),
-        ("ann gray bad, bob share 0, ann end", "ann gray bad", true),
-        ("ann set bad, bob rollback, ann stage bad", "ann share 100", true),
-        ("ann gray good, bob share 0, bob share 5", "ann promote", false),
+    for format in ["properties", "text"] {
+        for (earlier, last) in REFUSED {
+            let rig = after(earlier, format).await;
+            let refusal = carry_out(&rig, last, format, &[]).await.map_err(|it| it.kind());
+            assert_eq!(refusal, Err(ErrorKind::OverrulesOthers), "{earlier}; {last}");
+            carry_out(&rig, last, format, &[Consent::Overrule]).await.unwrap();
+        }
+        for (earlier, last) in ALLOWED {
+            let rig = after(earlier, format).await;
+            assert_eq!(carry_out(&rig, last, format, &[]).await, Ok(()), "{earlier}; {last}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_undo_of_what_may_be_the_repair_of_a_colleague_needs_a_number() {
+    for (earlier, needs_number) in [
+        ("ci set 100, bob set 200", true),
+        ("ann set 100, bob set 210", true),
+        ("bob delete", true),
+        ("ci set 100, bob delete", true),
+        ("ci set 100, ann set 200", false),
+        ("ci set 100, ci set 200", false),
+        ("bob set 100, ci set 110", false),
+        ("ci set 100", false),
+        ("ci set 100, bob rollback, ci set 200", false),
+        ("ci set 100, ann delete", false),
     ] {
-        let rig = Rig::start(Limits::default());
-        for step in ["ann set old"].into_iter().chain(earlier.split(", ")) {
-            carry_out(&rig, step, &[]).await.unwrap();
+        let rig = after(earlier, "properties").await;
+        let refusal = carry_out(&rig, "ann rollback", "", &[]).await.err().map(|it| it.kind());
+        assert_eq!(refusal, needs_number.then_some(ErrorKind::VersionNeeded), "{earlier}");
+        carry_out(&rig, "ann back 1", "", &[]).await.unwrap();
+    }
+}
+
+/// Three people keep a file each. A step fetches the content into it, or else gives a key a new value and publishes the file.
+async fn check_files(steps: Vec<(usize, Option<usize>)>) {
+    let rig = after("ann set 000", "properties").await;
+    let mut stored = ['0'; 3];
+    // Each file, and the content that it was made from.
+    let mut files = [(stored, stored); 3];
+    for ((person, edited), value) in steps.into_iter().zip('a'..) {
+        let (file, source) = &mut files[person];
+        let Some(edited) = edited else {
+            (*file, *source) = (stored, stored);
+            continue;
+        };
+        file[edited] = value;
+        let undoes = (0..3).any(|key| file[key] == source[key] && stored[key] != source[key]);
+        let step = format!("{} set {}", ["ann", "bob", "cat"][person], String::from_iter(*file));
+        let is_published = carry_out(&rig, &step, "properties", &[]).await.is_ok();
+        assert_eq!(is_published, !undoes, "{step}");
+        if is_published {
+            (stored, *source) = (*file, *file);
         }
-        let refusal = carry_out(&rig, last, &[]).await.err().map(|error| error.kind());
-        assert_eq!(
-            refusal,
-            is_refused.then_some(ErrorKind::OverrulesOthers),
-            "{earlier}; {last}"
-        );
-        if is_refused {
-            carry_out(&rig, last, &[Consent::Overrule]).await.unwrap();
-        }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 100, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_file_is_refused_exactly_if_it_has_a_value_that_others_have_changed_since_it_was_fetched(
+        steps in vec((0..3_usize, proptest::option::weighted(0.7, 0..3_usize)), 1..25),
+    ) {
+        tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(check_files(steps));
     }
 }

@@ -2,6 +2,7 @@
 
 use super::{Rig, draft, key};
 use crate::{Effect, Entry, Expect, FolderFile, Import, Intent, Policy, RollbackTarget, WriteOptions};
+use muster_model::Consent;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -26,18 +27,23 @@ enum Op {
 struct Checkout {
     file: String,
     exported: Option<Entry>,
+    /// The time of its last commit.
+    committed: u64,
 }
 
 /// Who has written what the cluster has, by the knowledge of the test.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Writer {
-    Import(&'static str),
+    /// With the time of the commit.
+    Import(&'static str, u64),
     Other,
 }
 
 async fn import(rig: &Rig, copy: &Checkout, login: &str) -> Effect {
     let options = WriteOptions {
         folder: "5d41".to_owned(),
+        committed: copy.committed,
+        consents: [Consent::Overrule].into(),
         ..WriteOptions::default()
     };
     let (items, exported) = ([(key("a"), draft(&copy.file))], copy.exported.as_ref());
@@ -65,6 +71,7 @@ async fn check(ops: Vec<Op>) {
     let first = Checkout {
         file: "first".to_owned(),
         exported: stored(),
+        committed: 1,
     };
     let (mut copies, mut writer) = ([first.clone(), first], Writer::Other);
     for (turn, op) in ops.into_iter().enumerate() {
@@ -75,7 +82,7 @@ async fn check(ops: Vec<Op>) {
                     (copies[copy].file, copies[copy].exported) = (entry.content.to_string(), Some(entry));
                 }
             }
-            Op::Edit(copy) => copies[copy].file = new,
+            Op::Edit(copy) => (copies[copy].file, copies[copy].committed) = (new, turn as u64 + 2),
             Op::Pull(copy) => copies[copy] = copies[1 - copy].clone(),
             Op::Hotfix(login) => drop(rig.store.publish(&rig.by(login), &a, &draft(&new), Expect::Any).await),
             Op::Rollback(login) => {
@@ -85,7 +92,9 @@ async fn check(ops: Vec<Op>) {
             Op::Delete => rig.store.remove(&rig.by("ann"), &a).await.unwrap(),
             Op::Import(copy, login) => {
                 let copy = &copies[copy];
-                let may_replace = before.is_some() && (before == copy.exported || writer == Writer::Import(login));
+                let is_own =
+                    matches!(writer, Writer::Import(by, committed) if by == login && committed <= copy.committed);
+                let may_replace = before.is_some() && (before == copy.exported || is_own);
                 let is_equal = before.as_ref().is_some_and(|it| *it.content == copy.file);
                 let is_exported = copy.exported.as_ref().is_some_and(|it| *it.content == copy.file);
                 match import(&rig, copy, login).await {
@@ -99,7 +108,7 @@ async fn check(ops: Vec<Op>) {
         }
         if stored() != before {
             writer = match op {
-                Op::Import(_, login) => Writer::Import(login),
+                Op::Import(copy, login) => Writer::Import(login, copies[copy].committed),
                 _ => Writer::Other,
             };
         }
@@ -123,7 +132,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 100, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn an_import_replaces_exactly_the_exported_version_and_those_that_its_login_has_imported(ops in vec(op(), 1..25)) {
+    fn an_import_replaces_exactly_the_exported_version_and_what_its_login_has_imported_from_no_later_commit(ops in vec(op(), 1..25)) {
         tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(check(ops));
     }
 }
@@ -134,6 +143,7 @@ async fn a_pipeline_goes_on_after_an_import_with_a_longer_mark() {
     let copy = Checkout {
         file: "third".to_owned(),
         exported: rig.store.query(&rig.by("ann"), &key("a")).unwrap(),
+        committed: 0,
     };
     let options = WriteOptions {
         note: "[commit 18bfb90c41d2@1798914693] [folder 5d41-2a76b971]".to_owned(),
@@ -146,6 +156,69 @@ async fn a_pipeline_goes_on_after_an_import_with_a_longer_mark() {
         .unwrap();
     assert_eq!(import(&rig, &copy, "bob").await, Effect::Conflict);
     assert_eq!(import(&rig, &copy, "ann").await, Effect::Update);
+}
+
+#[tokio::test]
+async fn an_earlier_content_comes_back_only_from_a_later_commit() {
+    for (times, effect) in [
+        ([10, 20, 10], Effect::Outdated),
+        ([0, 0, 0], Effect::Outdated),
+        ([10, 20, 30], Effect::Update),
+    ] {
+        let rig = Rig::team("first").await;
+        let exported = rig.store.query(&rig.by("ci"), &key("a")).unwrap();
+        let mut effects = Vec::new();
+        for (file, committed) in ["one", "two", "one"].into_iter().zip(times) {
+            let (file, exported) = (file.to_owned(), exported.clone());
+            effects.push(
+                import(
+                    &rig,
+                    &Checkout {
+                        file,
+                        exported,
+                        committed,
+                    },
+                    "ci",
+                )
+                .await,
+            );
+        }
+        assert_eq!(effects, [Effect::Update, Effect::Update, effect], "{times:?}");
+    }
+}
+
+#[tokio::test]
+async fn only_a_folder_to_which_a_hotfix_was_exported_removes_it() {
+    let (rig, a) = (Rig::team("a=0\nb=0").await, key("a"));
+    let revision = || rig.main_of("a").revision;
+    let before = revision();
+    rig.set_as("bob", "a", "a=1\nb=0").await.unwrap();
+    let after = revision();
+    let options = WriteOptions {
+        folder: "5d41".to_owned(),
+        committed: 1,
+        ..WriteOptions::default()
+    };
+    let store = rig.store.with_options(options).unwrap();
+    for (content, exported, is_published) in [
+        ("a=1\nb=1", after, true),
+        ("a=0\nb=2", before, false),
+        ("a=0\nb=2", after, true),
+    ] {
+        let (items, exported) = ([(a.clone(), draft(content))], Some(exported));
+        let intent = Intent::Import(Import {
+            files: &[FolderFile {
+                exported,
+                is_edited: true,
+            }],
+            ..Import::of(&items, Policy::Overwrite)
+        });
+        assert_eq!(
+            store.apply(&rig.by("ci"), &intent, &[]).await.is_ok(),
+            is_published,
+            "{content}"
+        );
+    }
 }
 
 #[tokio::test]

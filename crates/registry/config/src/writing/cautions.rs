@@ -3,10 +3,11 @@
 use crate::content::caution::content_cautions;
 use crate::content::change::Change;
 use crate::content::cipher_text;
+use crate::content::entry::effective_format;
 use crate::protection::write_facts::result_of;
 use crate::reading::history::versions;
 use crate::writing::commit::author_of;
-use crate::writing::others_rule::undone_decision;
+use crate::writing::others_rule::Writer;
 use crate::{Cause, Caution, Entry, Error, Rule, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigKey};
@@ -52,11 +53,13 @@ impl Store {
         if !is_rollback {
             cautions.extend(cautions_of_content(change.key, old, new));
             let history = versions(&self.persistent().table(), &change.stored.name);
-            cautions.extend(undone_decision(
-                &history,
-                new,
-                &author_of(&context.caller.principal, None),
-            ));
+            let writer = Writer {
+                login: &author_of(&context.caller.principal, None),
+                history: &history,
+                format: effective_format(change.key.id.as_str(), Some(&new.format)),
+                exported: change.exported,
+            };
+            cautions.extend(writer.undone_decision(new));
         }
         if old.is_some_and(|old| cipher_text::is_dropped(change.key, old, new.content.as_bytes(), &new.data_key)) {
             cautions.push(Caution::DropsEncryption);

@@ -1,9 +1,9 @@
 //! Decides whether the import of a folder may replace a configuration. Pure.
 //!
 //! The invariant: it replaces only the version that was exported to the folder, or one that the same login has imported from the folder.
-//! So no import removes a change by somebody else, whatever the age of its copy of the folder.
+//! So no import removes a change by somebody else. Nor does an older copy of the folder replace what a newer one has published.
 
-use crate::options::mark_start;
+use crate::options::{commit_in, mark_start};
 use crate::{Cause, Effect, Entry, Version};
 
 /// What the `.baseline` of a folder says about one file.
@@ -19,6 +19,8 @@ pub struct FolderFile {
 pub(crate) struct Importer<'a> {
     /// The id of the folder.
     pub(crate) folder: &'a str,
+    /// See [`WriteOptions::committed`](crate::WriteOptions::committed).
+    pub(crate) committed: u64,
     pub(crate) login: &'a str,
 }
 
@@ -28,9 +30,16 @@ impl Importer<'_> {
         let stored = history.first().filter(|it| it.is_current).map(|it| &it.entry);
         let was_imported = |it: &Version| it.entry.md5 == md5 && self.is_from_folder(&it.entry);
         let is_edited = file.is_edited && !history.iter().any(was_imported);
+        let is_older_than = |stored: &Entry| match (self.committed, commit_in(&stored.note)) {
+            (0, _) | (_, None) => history.iter().any(|it| it.entry.md5 == md5),
+            (own, Some(imported)) => own < imported,
+        };
         match stored {
             Some(stored) if Some(stored.revision) == file.exported => Effect::Update,
-            Some(stored) if stored.author == self.login && self.is_from_folder(stored) => Effect::Update,
+            Some(stored) if stored.author == self.login && self.is_from_folder(stored) => match is_older_than(stored) {
+                true => Effect::Outdated,
+                false => Effect::Update,
+            },
             None if file.exported.is_none() && (is_edited || history.is_empty()) => Effect::Create,
             _ if is_edited => Effect::Conflict,
             _ => Effect::Outdated,

@@ -1,146 +1,171 @@
-//! Finds the decisions of other people that a publication would undo. Pure.
+//! Finds the changes of other people that a write would undo. Pure.
 //!
-//! The invariant: no content reaches clients again unasked after somebody else has taken it from them. A job that is rerun, or that goes on
-//! during an incident, would otherwise undo the repair.
+//! A publication replaces a whole content, and does not say which version it was made from. That is taken to be the version that it
+//! resembles most, its *source*. The invariant: no key goes back unasked to the value that somebody else has changed since that source.
+//! So a job that is rerun, or that goes on during an incident, does not undo a repair.
 
-use crate::reading::history::replaced_by;
+use crate::reading::history::{RECENT, replaced_by};
 use crate::writing::rollback_rule::current;
 use crate::{Cause, Caution, Entry, Operation, Rule, Version};
+use muster_config_files::Settings;
 
-/// `history` is sorted newest first. `writer` publishes `new`, as the main content or as a gray version.
-pub(crate) fn undone_decision(history: &[Version], new: &Entry, writer: &str) -> Option<Caution> {
-    let running = new.gray.as_ref().and_then(|gray| current(history, Some(&gray.name)));
-    let of_gray = running.and_then(|running| match running.entry.md5 == new.md5 {
-        true => hidden_change(history, running, new, writer),
-        false => replaced_gray(history, running, writer),
-    });
-    taken_back(history, new, writer).or(of_gray)
+/// One login's view of a configuration.
+pub(crate) struct Writer<'a> {
+    pub(crate) login: &'a str,
+    /// Newest first.
+    pub(crate) history: &'a [Version],
+    /// The format as which all versions are read.
+    pub(crate) format: &'a str,
+    /// The revision of the main content that the writer has certainly got, or 0.
+    pub(crate) exported: u64,
 }
 
-fn replaced_gray(history: &[Version], running: &Version, writer: &str) -> Option<Caution> {
-    let (gray, origin) = (running.gray_name()?, &origin_of(history, running).entry);
-    is_by_other(origin, writer).then(|| Caution::ReplacesGray {
-        gray: gray.to_owned(),
-        by: origin.author.clone(),
-    })
+/// What a write has changed for some clients.
+struct Decision<'h> {
+    write: &'h Version,
+    before: &'h Entry,
+    /// `None` if they get nothing since.
+    after: Option<&'h Entry>,
+    /// Whether it has gone back: a rollback, a deletion, or the end or a smaller share of a gray release.
+    is_withdrawal: bool,
 }
 
-/// A gray version lacks what the main content has got since. So the clients that join it lose that change.
-fn hidden_change(history: &[Version], running: &Version, new: &Entry, writer: &str) -> Option<Caution> {
-    let main = &origin_of(history, current(history, None)?).entry;
-    let is_newer = main.version > origin_of(history, running).entry.version;
-    (is_newer && gains_clients(history, new) && is_by_other(main, writer)).then(|| Caution::HidesChange {
-        version: main.version,
-        by: main.author.clone(),
-    })
-}
-
-/// Returns the write that has brought the content of `version`. Those after it have changed only the rule or the details.
-fn origin_of<'h>(history: &'h [Version], mut version: &'h Version) -> &'h Version {
-    while let Some(earlier) = replaced_by(history, version).filter(|it| it.entry.md5 == version.entry.md5) {
-        version = earlier;
+impl<'h> Writer<'h> {
+    /// Returns what speaks against the publication of `new`, as the main content or as a gray version.
+    pub(crate) fn undone_decision(&self, new: &Entry) -> Option<Caution> {
+        if !self.history.iter().any(|it| self.is_by_other(&it.entry)) {
+            return None;
+        }
+        let running = new
+            .gray
+            .as_ref()
+            .and_then(|gray| current(self.history, Some(&gray.name)));
+        let replaced = running.filter(|it| it.entry.md5 != new.md5);
+        let replaces_gray = replaced.and_then(|it| self.replaced_gray(it));
+        replaces_gray.or_else(|| self.undone_change(new, running.map(|it| &it.entry)))
     }
-    version
-}
 
-fn taken_back(history: &[Version], new: &Entry, writer: &str) -> Option<Caution> {
-    if !gains_clients(history, new) {
-        return None;
+    /// Returns the last change of the main content and the one before it, if somebody else may just have repaired the earlier one.
+    pub(crate) fn possible_repair(&self) -> Option<(&'h Entry, &'h Entry)> {
+        let last = self.history.iter().find(|it| it.gray_name().is_none())?;
+        let previous = replaced_by(self.history, last)?;
+        let (repair, repaired) = (&last.entry, &previous.entry);
+        let is_answer = self.is_by_other(repair)
+            && repair.author != repaired.author
+            && repair.modified_ms.saturating_sub(repaired.modified_ms) < RECENT.as_millis() as u64
+            && !matches!(repaired.cause, Cause::RolledBack(_));
+        let changes_same_key = |older: &Entry| {
+            let [older, repaired, repair] = [older, repaired, repair].map(|it| self.settings(Some(it)));
+            older.differences(&repaired).any(|key| !repair.agrees(&repaired, key))
+        };
+        let is_repair = is_answer
+            && (last.operation == Operation::Removed || previous.before.as_ref().is_some_and(changes_same_key));
+        is_repair.then_some((repair, repaired))
     }
-    let withdrawal = &withdrawal_of(history, new)?.entry;
-    is_by_other(withdrawal, writer).then(|| Caution::TakenBack {
-        version: withdrawal.version,
-        by: withdrawal.author.clone(),
-    })
-}
 
-/// Whether `new` can give its content to a client that does not get it now.
-fn gains_clients(history: &[Version], new: &Entry) -> bool {
-    let with_content = |gray| current(history, gray).filter(|it| it.entry.md5 == new.md5);
-    let running = new.gray.as_ref().and_then(|gray| with_content(Some(&gray.name)));
-    let has_them = with_content(None).is_some() || running.is_some_and(|it| covers(&it.entry, new));
-    !has_them && !is_paused(new)
-}
-
-/// Returns the write that has taken this content back, unless somebody has published it since.
-fn withdrawal_of<'h>(history: &'h [Version], content: &Entry) -> Option<&'h Version> {
-    let last = last_write_about(history, content).filter(|it| has_replaced(it, content))?;
-    if has_text_of(&last.entry, content) {
-        // It has changed only the rule or the details.
-        return stops_rollout(last).then_some(last);
+    fn replaced_gray(&self, running: &Version) -> Option<Caution> {
+        let mut origin = running;
+        // The later writes have changed only the rule or the details.
+        while let Some(earlier) = replaced_by(self.history, origin).filter(|it| it.entry.md5 == running.entry.md5) {
+            origin = earlier;
+        }
+        let (gray, by) = (running.gray_name()?.to_owned(), origin.entry.author.clone());
+        self.is_by_other(&origin.entry)
+            .then_some(Caution::ReplacesGray { gray, by })
     }
-    match (last.operation, last.gray_name()) {
-        (Operation::Removed, Some(_)) => match promotion_with(history, last) {
-            Some(promotion) => rollback_past(history, promotion.entry.version),
-            None => Some(last),
-        },
-        (Operation::Removed, None) => None,
-        _ if rolled_back_to(last).is_some() => Some(last),
-        // A newer content has followed it. That withdraws nothing, but a later rollback can have gone further back.
-        (_, None) => rollback_past(history, last.before.as_ref()?.version),
-        (_, Some(_)) => None,
+
+    /// `running` is the gray version that `new` replaces.
+    fn undone_change(&self, new: &Entry, running: Option<&Entry>) -> Option<Caution> {
+        let main = current(self.history, None).map(|it| &it.entry);
+        if !gives_content(new, if new.gray.is_some() { running } else { main }) {
+            return None;
+        }
+        let wanted = self.settings(Some(new));
+        let present = [main, running.or(main)].map(|it| self.settings(it));
+        let undoes = |decision: &Decision<'_>| {
+            let before = self.settings(Some(decision.before));
+            // A replaced version has the revision of the write that has replaced it.
+            let is_exported = decision.write.gray_name().is_none() && decision.before.revision <= self.exported;
+            let counts = match decision.is_withdrawal {
+                true => !is_exported || wanted == before,
+                // A promotion merges the other changes, or was forced not to.
+                false => !is_exported && new.cause.promoted().is_none(),
+            };
+            let goes_back = |key| wanted.agrees(&before, key) && present.iter().any(|it| !it.agrees(&wanted, key));
+            counts && before.differences(&self.settings(decision.after)).any(goes_back)
+        };
+        let of_others = self
+            .since_source(&wanted)
+            .iter()
+            .filter(|it| self.is_by_other(&it.entry));
+        let undone = of_others.filter_map(|it| self.decision_of(it)).find(undoes)?;
+        let (version, by) = (undone.write.entry.version, undone.write.entry.author.clone());
+        Some(match undone.is_withdrawal {
+            true => Caution::TakenBack { version, by },
+            false => Caution::UndoesChange { version, by },
+        })
+    }
+
+    /// Returns the writes after the source of a content. Of equally similar versions, the newest is the source.
+    fn since_source(&self, content: &Settings) -> &'h [Version] {
+        let is_publication =
+            |it: &Version| it.operation != Operation::Removed && gives_content(&it.entry, it.before.as_ref());
+        let distance = |it: &Version| content.differences(&self.settings(Some(&it.entry))).count();
+        let publications = self.history.iter().enumerate().filter(|(_, it)| is_publication(it));
+        let source = publications.min_by_key(|(_, it)| distance(it));
+        &self.history[..source.map_or(self.history.len(), |(place, _)| place)]
+    }
+
+    fn decision_of(&self, write: &'h Version) -> Option<Decision<'h>> {
+        let (entry, before) = (&write.entry, write.before.as_ref()?);
+        let is_rollback = matches!(entry.cause, Cause::RolledBack(_));
+        let (after, is_withdrawal) = match (write.operation, write.gray_name()) {
+            (Operation::Removed, None) => (None, true),
+            (Operation::Removed, Some(_)) if self.is_promoted(write) => return None,
+            (Operation::Removed, Some(_)) => (self.main_before(write), true),
+            _ if entry.md5 != before.md5 => (Some(entry), is_rollback),
+            (_, Some(_)) if !covers(entry, before) => (self.main_before(write), true),
+            _ => return None,
+        };
+        Some(Decision {
+            write,
+            before,
+            after,
+            is_withdrawal,
+        })
+    }
+
+    /// Whether the write that has ended a gray version has made it the main content.
+    fn is_promoted(&self, end: &Version) -> bool {
+        let mut promotions = self
+            .history
+            .iter()
+            .filter(|it| it.entry.cause.promoted() == end.gray_name());
+        promotions.any(|it| it.entry.modified_ms == end.entry.modified_ms)
+    }
+
+    fn main_before(&self, write: &Version) -> Option<&'h Entry> {
+        let is_earlier = |it: &&Version| it.gray_name().is_none() && it.entry.version < write.entry.version;
+        self.history.iter().find(is_earlier).map(|it| &it.entry)
+    }
+
+    fn settings(&self, entry: Option<&Entry>) -> Settings {
+        entry.map_or_default(|it| Settings::of(self.format, &it.content))
+    }
+
+    /// Without logins, nobody can tell two people apart.
+    fn is_by_other(&self, entry: &Entry) -> bool {
+        !entry.author.is_empty() && entry.author != self.login
     }
 }
 
-/// Returns the main content that was promoted in the write that has ended a gray version.
-fn promotion_with<'h>(history: &'h [Version], end: &Version) -> Option<&'h Version> {
-    let mut promotions = history.iter().filter(|it| it.entry.cause.promoted() == end.gray_name());
-    promotions.find(|it| it.entry.modified_ms == end.entry.modified_ms)
+/// Whether `new` has another content than the version that it replaces, or is a gray version that gets further clients.
+fn gives_content(new: &Entry, replaced: Option<&Entry>) -> bool {
+    replaced.is_none_or(|old| old.md5 != new.md5 || !covers(old, new))
 }
 
-/// Returns the last rollback of the main content, if it has returned to a state before this version.
-fn rollback_past(history: &[Version], version: u64) -> Option<&Version> {
-    let mut of_main = history.iter().filter(|it| it.gray_name().is_none());
-    let rollback = of_main.find(|it| rolled_back_to(it).is_some())?;
-    (rolled_back_to(rollback)? < version && version < rollback.entry.version).then_some(rollback)
-}
-
-/// Whether a new rule has paused a gray release, or a rollback has taken clients out of it.
-fn stops_rollout(write: &Version) -> bool {
-    let has_shrunk = write
-        .before
-        .as_ref()
-        .is_some_and(|before| before.gray.is_some() && !covers(&write.entry, before));
-    is_paused(&write.entry) || has_shrunk && rolled_back_to(write).is_some()
-}
-
-/// A shell drops the last line break, and Git on Windows converts all.
-fn has_text_of(one: &Entry, other: &Entry) -> bool {
-    one.content.trim_end().lines().eq(other.content.trim_end().lines())
-}
-
-fn rolled_back_to(write: &Version) -> Option<u64> {
-    match write.entry.cause {
-        Cause::RolledBack(version) => Some(version),
-        _ => None,
-    }
-}
-
-/// Returns the last write that has given this content to clients, or has replaced it at clients.
-fn last_write_about<'h>(history: &'h [Version], content: &Entry) -> Option<&'h Version> {
-    // A pipeline that starts at 0 %, or cleans up a paused release, must not erase the decision before that.
-    let has_no_clients = |it: &&Version| {
-        it.before.as_ref().is_none_or(is_paused) && (it.operation == Operation::Removed || is_paused(&it.entry))
-    };
-    let mut noticed = history.iter().filter(|it| !has_no_clients(it));
-    noticed.find(|it| has_text_of(&it.entry, content) || has_replaced(it, content))
-}
-
-fn has_replaced(write: &Version, content: &Entry) -> bool {
-    write.before.as_ref().is_some_and(|before| has_text_of(before, content))
-}
-
-/// Whether the gray version `old` has all clients of `new`.
-fn covers(old: &Entry, new: &Entry) -> bool {
-    let grays = old.gray.as_ref().zip(new.gray.as_ref());
-    grays.is_some_and(|(old, new)| old.rule.covers(&new.rule))
-}
-
-/// Without logins, nobody can tell two people apart.
-fn is_by_other(entry: &Entry, writer: &str) -> bool {
-    !entry.author.is_empty() && entry.author != writer
-}
-
-fn is_paused(entry: &Entry) -> bool {
-    entry.gray.as_ref().is_some_and(|gray| gray.rule == Rule::Share(0))
+/// Whether `one` has all clients of `other`.
+fn covers(one: &Entry, other: &Entry) -> bool {
+    let grays = one.gray.as_ref().zip(other.gray.as_ref());
+    grays.is_none_or(|(one, other)| other.rule == Rule::Share(0) || one.rule.covers(&other.rule))
 }

@@ -1,9 +1,12 @@
 //! Goes back to earlier versions. A content that only some clients had returns only to these clients, unless the caller says otherwise.
 
 use crate::content::change::{Change, Purpose};
+use crate::content::entry::effective_format;
 use crate::content::gray;
 use crate::reading::history::{last_write, versions};
 use crate::store::resource;
+use crate::writing::commit::author_of;
+use crate::writing::others_rule::Writer;
 use crate::writing::promotion::base_record;
 use crate::writing::rollback_rule::{RollbackError, RollbackStep, current, plan_rollback};
 use crate::{Cause, Entry, Error, Expect, Operation, Publication, RollbackTarget, Store};
@@ -42,7 +45,30 @@ impl Store {
     /// [`Error::Denied`], [`Error::NotFound`].
     pub fn rollback_plan(&self, context: &Context, key: &ConfigKey, target: RollbackTarget) -> Result<Rollback, Error> {
         self.check_read(context, resource(key))?;
-        self.plan_rollback(key, target)
+        self.plan_rollback_for(context, key, target)
+    }
+
+    /// The second person who answers an alert must not undo the repair of the first.
+    fn plan_rollback_for(&self, context: &Context, key: &ConfigKey, target: RollbackTarget) -> Result<Rollback, Error> {
+        let plan = self.plan_rollback(key, target)?;
+        let is_numbered = matches!(target, RollbackTarget::Version(_) | RollbackTarget::VersionToAll(_));
+        let Some(restored) = plan.main().and_then(|step| step.to.as_ref()).filter(|_| !is_numbered) else {
+            return Ok(plan);
+        };
+        let writer = Writer {
+            login: &author_of(&context.caller.principal, None),
+            history: &versions(&self.persistent().table(), &key.to_string()),
+            format: effective_format(key.id.as_str(), Some(&restored.format)),
+            exported: 0,
+        };
+        match writer.possible_repair() {
+            None => Ok(plan),
+            Some((repair, repaired)) => Err(Error::Invalid(ErrorKind::VersionNeeded.with(format!(
+                "configuration {key} was last changed by {}, who may have repaired version {} in that way; to bring that version back, or \
+                 to go further back, name a version",
+                repair.author, repaired.version
+            )))),
+        }
     }
 
     fn plan_rollback(&self, key: &ConfigKey, target: RollbackTarget) -> Result<Rollback, Error> {
@@ -85,7 +111,7 @@ impl Store {
     ) -> Result<Publication, Error> {
         self.check_write(context, key)?;
         self.persistent().read_barrier(context.deadline).await?;
-        let plan = self.plan_rollback(key, target)?;
+        let plan = self.plan_rollback_for(context, key, target)?;
         let is_main_expected = self
             .persistent()
             .table()

@@ -15,7 +15,7 @@ pub enum Effect {
     Unchanged,
     /// The policy of an import keeps the configuration, or a later item has the same key.
     Skip,
-    /// Others have changed the configuration since the export of a folder, and its file is not edited. The import goes on without it.
+    /// The file of a folder is older than the configuration. The import goes on without it.
     Outdated,
     /// An import may not replace the configuration, and so writes nothing.
     Conflict,

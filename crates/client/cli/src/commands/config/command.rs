@@ -94,7 +94,7 @@ pub enum ConfigCommand {
         /// 0 to 100
         #[arg(value_parser = clap::value_parser!(u8).range(0..=100))]
         percent: u8,
-        /// Also go on with a rollout that somebody else has stopped, or that lacks their later change of the main content
+        /// Also go on with a rollout that somebody else has stopped or reduced, or that lacks their later change of the main content
         #[arg(long)]
         overrule: bool,
         #[command(flatten)]
@@ -448,7 +448,7 @@ pub(crate) struct CheckArgs {
     /// Publish although a content has ****** in place of a secret
     #[arg(long)]
     allow_mask: bool,
-    /// Also replace the gray release of somebody else, or publish a content that they have taken back
+    /// Also undo what somebody else has changed or taken back, or replace their gray release
     #[arg(long)]
     pub(super) overrule: bool,
 }

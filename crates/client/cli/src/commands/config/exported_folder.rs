@@ -5,6 +5,7 @@ use muster_config_files::{BASELINE_FILE, Baseline, Bundle, Fingerprint, Item, Li
 use muster_model::{ErrorKind, NamespaceId};
 use muster_sdk::plans::FolderFile;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// Returns the export that `source` is, or of which it is a namespace or a group, and the path from there to `source`.
 fn enclosing_export(source: &Path) -> Option<(PathBuf, PathBuf)> {
@@ -68,6 +69,14 @@ pub(super) fn id_of(source: &Path, baseline: Option<&Baseline>) -> String {
         None if source.is_dir() => "unnamed".to_owned(),
         None => String::new(),
     }
+}
+
+/// The time of the commit that is checked out at `source`, if that is a folder in a clone and Git is installed.
+pub(super) fn commit_time(source: &Path) -> Option<u64> {
+    let mut git = Command::new("git");
+    git.args(["log", "-1", "--no-show-signature", "--format=%ct"]);
+    let answer = git.current_dir(source).output().ok()?;
+    String::from_utf8(answer.stdout).ok()?.trim().parse().ok()
 }
 
 /// Compares a file with the version that was exported from its configuration in the cluster with this id.

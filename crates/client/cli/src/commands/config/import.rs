@@ -28,6 +28,8 @@ pub(super) struct Safeguards {
     pub(super) baseline: Option<Baseline>,
     /// The id of the folder, or nothing.
     pub(super) folder: String,
+    /// The time of its commit in Git, or 0.
+    pub(super) committed: u64,
     pub(super) preview: Option<Preview>,
     /// Advised commands name it, or they would go to the cluster of the source.
     pub(super) to_context: Option<String>,
@@ -119,8 +121,8 @@ pub(super) async fn run(
     );
     ensure!(
         outdated == 0,
-        "files that are skipped, because others have changed their configurations: {outdated}; the `muster config export` that \
-         has made the folder brings these changes into it, and --revert replaces them"
+        "files that are skipped, because the cluster has newer changes: {outdated}; the `muster config export` that has made the \
+         folder brings these changes into it (after a deletion, remove the file), and --revert replaces them"
     );
     Ok(())
 }
@@ -151,6 +153,7 @@ fn planner_of<'c>(arguments: &ImportArgs, safeguards: &Safeguards, client: &'c C
         .consents
         .extend(arguments.keep_gray.then_some(Consent::KeepGray));
     options.folder.clone_from(&safeguards.folder);
+    options.committed = safeguards.committed;
     Planner {
         client,
         options,
@@ -265,7 +268,7 @@ fn words_of(step: &PlanStep, policy: Policy) -> (&'static str, Option<&str>) {
         ),
         PlanEffect::Outdated => (
             "skip",
-            Some("others have changed it in the cluster, and the file is not edited"),
+            Some("others have changed it in the cluster, or this copy of the folder is older than its last import"),
         ),
         PlanEffect::Conflict if policy == Policy::Overwrite => (
             "conflict",

@@ -154,6 +154,7 @@ pub(crate) async fn run(
                 keeps_changes_of_others: source.source.is_dir() && !revert,
                 is_of_other_cluster,
                 folder: exported_folder::id_of(&source.source, selected.baseline.as_ref()),
+                committed: exported_folder::commit_time(&source.source).unwrap_or(0),
                 baseline: selected.baseline,
                 ..Safeguards::default()
             };
