@@ -333,10 +333,7 @@ fn each_way_to_a_gray_release_keeps_that_of_a_colleague_and_their_smaller_share(
         ("command", "config set G/ID --content mine --percent 10"),
         ("command", "config rollout G/ID 50"),
         ("PUT", "/config?groupName=G&dataId=ID&rule=share&expression=10"),
-        (
-            "PUT",
-            "/config/gray/rule?groupName=G&dataId=ID&grayName=rollout&rule=share&expression=50",
-        ),
+        ("PUT", "/config/rollout?groupName=G&dataId=ID&percent=50"),
         (
             "edit-config",
             "group=G&id=ID&format=text&gray=rollout&kind=share&rule=10&basis=REVISION&content=mine",

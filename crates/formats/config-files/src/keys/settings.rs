@@ -63,8 +63,8 @@ mod tests {
     #[test]
     fn only_keys_and_values_make_a_difference() {
         for (format, one, other, count) in [
-            ("yaml", "a:\n  on: 1\nb:\n  on: 2", "# c\r\nb.on: 2\r\na.on: 1\r\n", 0),
-            ("yaml", "a:\n  on: 1\nb:\n  on: 2", "b:\n  on: 1\nc: 3", 3),
+            ("yaml", "a:\n  x: 1\nb:\n  x: 2", "# c\r\nb.x: 2\r\na.x: 1\r\n", 0),
+            ("yaml", "a:\n  x: 1\nb:\n  x: 2", "b:\n  x: 1\nc: 3", 3),
             ("properties", "a=1\nb=2", "b = 2\na=3", 1),
             ("json", "{\n\"a\": 1\n}", "{\n\"a\": 1,\n\"b\": 2\n}", 1),
             ("xml", "<a>1</a>\n<b>2</b>", "<c>0</c>\n<a>1</a>\n<b>3</b>", 2),
