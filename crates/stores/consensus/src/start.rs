@@ -222,7 +222,10 @@ impl Consensus {
             node.claim_at_start(identity.cluster).await;
         }
         node.set_cluster_id(ClusterId::at_start(mode, &identity));
-        let handler = Arc::new(RequestHandler(Arc::downgrade(&node)));
+        let handler = Arc::new(RequestHandler {
+            node: Arc::downgrade(&node),
+            tasks: tasks.clone(),
+        });
         node.transport.serve(Route::RaftForward, handler);
         spawn_batcher(&node, waiting, tasks);
         tasks.spawn("raft-status", TaskKind::Critical, status_task::run(node.clone()));

@@ -12,9 +12,11 @@ use crate::wire::{self, Commands, Hello, HelloResponse, Operation, Outcome, Requ
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use muster_model::MemberId;
+use muster_runtime::{TaskKind, Tasks};
 use muster_transport::{Boxed, Handler, HandlerError};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
+use tokio::sync::oneshot;
 
 /// Timeout for one attempt of an idempotent request. A leader that is cut off must not use up the whole deadline. A read index
 /// takes up to three round trips.
@@ -240,11 +242,14 @@ impl Node {
 }
 
 /// Serves [`Route::RaftForward`](muster_transport::Route::RaftForward).
-pub(crate) struct RequestHandler(pub(crate) Weak<Node>);
+pub(crate) struct RequestHandler {
+    pub(crate) node: Weak<Node>,
+    pub(crate) tasks: Tasks,
+}
 
 impl Handler for RequestHandler {
     fn handle(&self, from: MemberId, body: Bytes) -> Boxed<Result<Bytes, HandlerError>> {
-        let node = self.0.upgrade();
+        let (node, tasks) = (self.node.upgrade(), self.tasks.clone());
         Box::pin(async move {
             let node: Arc<Node> = node.ok_or(HandlerError::NotReady)?;
             let request: Request = wire::decode(body).map_err(|error| HandlerError::Failed(error.to_string()))?;
@@ -256,8 +261,19 @@ impl Handler for RequestHandler {
                 return Err(HandlerError::NotReady);
             }
             let within = Duration::from_millis(request.within_ms.min(WITHIN_MAX_MS));
-            let response = node.handle(from, operation, node.clock.now() + within).await;
-            Ok(wire::encode(&response))
+            let is_readmission = matches!(operation, Operation::Readmit(_));
+            let handling = async move { wire::encode(&node.handle(from, operation, node.clock.now() + within).await) };
+            if !is_readmission {
+                return Ok(handling.await);
+            }
+            // It removes the member before it adds it, and so must go on if the caller crashes in between.
+            let (sender, response) = oneshot::channel();
+            tasks.spawn_until_shutdown("raft-readmission", TaskKind::Contained, async move {
+                let _ = sender.send(handling.await);
+            });
+            response
+                .await
+                .map_err(|_| HandlerError::Failed("this member has stopped".into()))
         })
     }
 }

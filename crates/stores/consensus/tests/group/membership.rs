@@ -289,6 +289,25 @@ async fn an_emptied_member_is_taken_back_although_the_leader_loses_its_lease_mea
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_emptied_member_is_taken_back_although_it_crashes_meanwhile() {
+    for crashes_after_ms in (0..1_600).step_by(100) {
+        let mut cluster = Cluster::started(3).await;
+        let (leader, emptied) = (cluster.leader().await, cluster.follower().await);
+        cluster.crash(emptied).await;
+        cluster.replace_disk(emptied);
+        cluster.delay_all_links(Duration::from_millis(200));
+        cluster.start(emptied).await;
+        tokio::time::sleep(Duration::from_millis(crashes_after_ms)).await;
+        cluster.crash(emptied).await;
+        cluster.delay_all_links(Duration::ZERO);
+        cluster.start(emptied).await;
+        cluster.voters(emptied, &[1, 2, 3]).await;
+        cluster.voters(leader, &[1, 2, 3]).await;
+        cluster.stop().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_member_is_added_although_the_leader_changes_while_it_catches_up() {
     let mut cluster = Cluster::started(3).await;
     cluster.start(4).await;
