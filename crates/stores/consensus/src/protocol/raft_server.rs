@@ -321,8 +321,8 @@ impl RaftServer {
         })
     }
 
-    /// Saves the state that a snapshot is about to replace, if `leader` never had it. The position of the snapshot cannot show that, and
-    /// writes that only this member has would be gone without a word. A leader that names no hash for that time is trusted.
+    /// Saves the state that a snapshot is about to replace, unless `leader` has had it too. The position of the snapshot cannot show
+    /// that, and writes that only this member has would be gone without a word.
     ///
     /// This member keeps its log and its vote: the leader may need it for a majority.
     async fn keep_diverged_state(&self, leader: MemberId) -> io::Result<()> {
@@ -333,9 +333,11 @@ impl RaftServer {
         };
         let question = Operation::CompareState(StateHash { index, hash });
         match ask(&*transport, leader, question, 1, HASH_WITHIN).await[..] {
-            [Outcome::StateHash(theirs)] if theirs != hash => self.guard.keep_copy(index, self.clock.wall_ms()).await,
-            _ => Ok(()),
+            [Outcome::StateHash(theirs)] if theirs == hash => {}
+            [Outcome::StateHash(_)] => self.guard.keep_copy(index, self.clock.wall_ms()).await?,
+            _ => self.guard.keep_uncompared(self.clock.wall_ms()).await,
         }
+        Ok(())
     }
 
     /// Returns the complete snapshot after the last chunk.

@@ -16,6 +16,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 /// The folder for diverged states, below the folder of Raft.
 const FOLDER: &str = "diverged";
 const DRAFT: &str = "draft";
+/// The folder for the last state that a snapshot has replaced without a comparison, below the folder of Raft.
+const UNCOMPARED: &str = "replaced";
 /// The largest number of states in [`FOLDER`]. One more replaces the second oldest: the oldest is the only one that is certain to
 /// show the first fault.
 const KEPT_MAX: usize = 5;
@@ -143,9 +145,26 @@ impl StateGuard {
         Ok(())
     }
 
+    /// Writes the state to a file, because a snapshot will replace it, and nobody knows whether the leader ever had it. That is usual
+    /// after a long absence, so it raises no alarm, and a failure does not keep this member from catching up.
+    pub(crate) async fn keep_uncompared(&self, wall_ms: u64) {
+        let (disk, folder) = (self.disk.clone(), self.data_dir.join(UNCOMPARED));
+        let state = self.machine.freeze();
+        match blocking(move || write_state(&*disk, &folder, state, wall_ms, 1)).await {
+            Ok(path) => tracing::warn!(
+                file = %path.display(),
+                "a snapshot replaces data that the leader cannot compare, so it is kept aside; see \"A node had different data\" in \
+                 the runbook"
+            ),
+            Err(error) => {
+                tracing::error!(%error, "a snapshot replaces data that can neither be compared nor kept aside")
+            }
+        }
+    }
+
     async fn save(&self, state: Box<dyn Frozen>, wall_ms: u64) -> io::Result<()> {
         let (disk, folder) = (self.disk.clone(), self.data_dir.join(FOLDER));
-        let path = blocking(move || write_state(&*disk, &folder, state, wall_ms)).await?;
+        let path = blocking(move || write_state(&*disk, &folder, state, wall_ms, KEPT_MAX)).await?;
         tracing::error!(
             file = %path.display(),
             "the different data is kept aside, and may contain writes that the cluster has lost; see \"A node had different \
@@ -184,7 +203,13 @@ fn kept_in(disk: &dyn Disk, folder: &Path) -> io::Result<Vec<String>> {
     Ok(names)
 }
 
-fn write_state(disk: &dyn Disk, folder: &Path, state: Box<dyn Frozen>, wall_ms: u64) -> io::Result<PathBuf> {
+fn write_state(
+    disk: &dyn Disk,
+    folder: &Path,
+    state: Box<dyn Frozen>,
+    wall_ms: u64,
+    kept_max: usize,
+) -> io::Result<PathBuf> {
     disk.create_folder(folder)?;
     let (draft, path) = (folder.join(DRAFT), folder.join(format!("{wall_ms}.snapshot")));
     if disk.list(folder)?.iter().any(|name| name == DRAFT) {
@@ -201,8 +226,8 @@ fn write_state(disk: &dyn Disk, folder: &Path, state: Box<dyn Frozen>, wall_ms: 
         return disk.remove(&draft).and(Err(error));
     }
     let earlier = kept_in(disk, folder)?;
-    if earlier.len() >= KEPT_MAX {
-        disk.remove(&folder.join(&earlier[1]))?;
+    if earlier.len() >= kept_max {
+        disk.remove(&folder.join(earlier.get(1).unwrap_or(&earlier[0])))?;
     }
     disk.rename(&draft, &path)?;
     disk.sync_folder(folder)?;
@@ -236,7 +261,7 @@ mod tests {
     fn the_first_and_the_latest_diverged_states_are_kept() {
         let (disk, folder) = (FaultyDisk::new(1), Path::new("/raft/diverged"));
         for wall_ms in 1..=7 {
-            write_state(&disk, folder, Journal::new().freeze(), wall_ms).unwrap();
+            write_state(&disk, folder, Journal::new().freeze(), wall_ms, KEPT_MAX).unwrap();
         }
         disk.lose_power();
         let kept = kept_in(&disk.mount(), folder).unwrap();

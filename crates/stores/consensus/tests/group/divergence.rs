@@ -42,7 +42,11 @@ async fn reload(cluster: &mut Cluster, id: u64) -> String {
 /// Returns the only state that the member has kept aside.
 fn kept_state(cluster: &Cluster, id: u64) -> String {
     assert_eq!(cluster.status(id).diverged_states, 1);
-    let (disk, folder) = (cluster.disk(id), cluster.data_dir(id).join("diverged"));
+    state_in(cluster, id, "diverged")
+}
+
+fn state_in(cluster: &Cluster, id: u64, folder: &str) -> String {
+    let (disk, folder) = (cluster.disk(id), cluster.data_dir(id).join(folder));
     let kept = disk.open(&folder.join(&disk.list(&folder).unwrap()[0])).unwrap();
     let mut state = vec![0; kept.length().unwrap() as usize];
     kept.read_at(0, &mut state).unwrap();
@@ -167,6 +171,28 @@ async fn a_member_keeps_its_lost_writes_and_its_vote_when_a_snapshot_replaces_it
     cluster.settled().await;
     let [ours, theirs] = [holder, leader].map(|id| cluster.nodes[&id].journal.commands());
     assert_eq!(ours, theirs);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_keeps_a_state_that_a_restarted_leader_cannot_compare_and_raises_no_alarm() {
+    let mut cluster = Cluster::new(3);
+    cluster.configure = |config| config.snapshot_every_entries = 20;
+    cluster.start_all(3).await;
+    let [holder, behind, reverted] = lose_writes(&mut cluster, 0).await;
+    for _ in 0..60 {
+        cluster.propose(behind, "later").await.unwrap();
+    }
+    cluster.settled().await;
+    for id in [behind, reverted] {
+        cluster.crash(id).await;
+        cluster.start(id).await;
+    }
+    cluster.leader().await;
+    cluster.start(holder).await;
+    cluster.propose(holder, "last").await.unwrap();
+    assert!(state_in(&cluster, holder, "replaced").contains("lost"));
+    assert_eq!(cluster.status(holder).diverged_states, 0);
     cluster.stop().await;
 }
 

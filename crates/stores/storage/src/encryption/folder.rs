@@ -37,6 +37,7 @@ const SNAPSHOTS: Kind = ("raft/snapshots", ".snap");
 const WARM: Kind = ("warm", ".warm");
 const AUDIT: Kind = ("audit.segments", ".audit");
 const DIVERGED: Kind = ("raft/diverged", ".snapshot");
+const REPLACED: Kind = ("raft/replaced", ".snapshot");
 const DAMAGED_LOG: Kind = ("raft/log.damaged", ".log");
 const DAMAGED_SNAPSHOTS: Kind = ("raft/snapshots.damaged", "");
 
@@ -117,7 +118,7 @@ impl DataFolder {
             tracing::info!(key = name(current), "rewriting the data folder");
             self.store_list(&used)?;
             Identity::set_encrypted(&*self.raw, &raft, true)?;
-            for kind in [LOG, SNAPSHOTS, WARM, AUDIT, DIVERGED] {
+            for kind in [LOG, SNAPSHOTS, WARM, AUDIT, DIVERGED, REPLACED] {
                 self.convert_files(kind)?;
             }
             self.convert_table().map_err(io::Error::other)?;
@@ -141,7 +142,7 @@ impl DataFolder {
         if current.is_none() {
             return Ok(found);
         }
-        for kind in [DIVERGED, DAMAGED_LOG, DAMAGED_SNAPSHOTS] {
+        for kind in [DIVERGED, REPLACED, DAMAGED_LOG, DAMAGED_SNAPSHOTS] {
             found.extend(
                 self.files(kind)?
                     .iter()
@@ -180,7 +181,7 @@ impl DataFolder {
     /// Checks that a copy of the largest file fits, before the first change: the way back would need that space, too.
     fn check_space(&self) -> io::Result<()> {
         let mut bytes = 0;
-        for kind in [LOG, SNAPSHOTS, WARM, AUDIT, DIVERGED, (STATE, "db")] {
+        for kind in [LOG, SNAPSHOTS, WARM, AUDIT, DIVERGED, REPLACED, (STATE, "db")] {
             for (path, _) in self.files(kind)? {
                 bytes = self.raw.open(&path)?.length()?.max(bytes);
             }
