@@ -22,8 +22,18 @@ pub(super) fn judge(survey: &Survey, found: &mut Findings) {
             "there is a leader, but persistent writes fail at each member that answers: repair the problems above";
         found.add(Stage::Effect, problem.to_owned());
     }
+    let has_lost_member = found.has_cause_of(Stage::Machine);
     for told in &reports {
-        found.extend(Stage::Effect, not_serving(told, has_cause));
+        // A slow machine or network does not make a cluster wait for its restore, and does not keep it from that.
+        match told
+            .status
+            .reasons
+            .iter()
+            .any(|it| it.contains("`muster snapshot restore"))
+        {
+            true => found.extend(Stage::Process, not_serving(told, has_lost_member)),
+            false => found.extend(Stage::Effect, not_serving(told, has_cause)),
+        }
         if !has_cause && survey.has_leader() {
             found.extend(Stage::Effect, unexplained(told));
         }
