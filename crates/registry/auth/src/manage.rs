@@ -8,7 +8,7 @@ use crate::auth::Auth;
 use crate::authorizations::Authorization;
 use crate::people::NO_PASSWORD;
 use crate::records::{UserRecord, user_key};
-use crate::rotation::{NewPassword, OldLogins};
+use crate::rotation::{NewPassword, OldLogins, end_all_logins};
 use crate::{AccountError, AuditEvent, Outcome, table};
 use muster_model::{AuditAction, Caller, Principal};
 use std::net::IpAddr;
@@ -404,6 +404,9 @@ impl Auth {
                 if inner.seal_keys.signer(now_ms).is_some() {
                     let new = inner.seal_keys.rotate(draft, ends_others, now_ms)?;
                     self.hand_secrets_over(draft, &new.secret);
+                }
+                if ends_others {
+                    end_all_logins(draft, now_ms);
                 }
                 Ok(())
             })

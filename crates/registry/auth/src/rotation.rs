@@ -9,7 +9,7 @@ use crate::accounts::Accounts;
 use crate::auth::Auth;
 use crate::hashing::Busy;
 use crate::people::is_own_hash;
-use crate::records::{KeptPasswordRecord, PasswordRecord, UserRecord, password_key};
+use crate::records::{CLIENTS, ClientRecord, KeptPasswordRecord, PasswordRecord, USERS, UserRecord, password_key};
 use crate::table::Draft;
 use crate::{AccountError, password};
 use muster_model::NACOS_DEFAULT_PASSWORD;
@@ -73,6 +73,27 @@ pub(crate) fn find(sent: &str, valid: &[ValidPassword]) -> Option<u64> {
     let is_same = |held: &&ValidPassword| password::verify(sent, Some(&held.hash)) && !is_inherited_default(held);
     let same = valid.iter().find(is_same);
     same.map(|held| held.set_ms)
+}
+
+/// Ends the tokens and the open streams of all users and OAuth2 clients. Their passwords and secrets still log in.
+pub(crate) fn end_all_logins(draft: &mut Draft<'_>, now_ms: u64) {
+    for (key, _) in draft.persistent.values(USERS) {
+        let Some(mut user) = draft.read::<UserRecord>(&key) else {
+            continue;
+        };
+        let first_ms = user.next_set_ms(now_ms);
+        let times = user.kept.iter_mut().map(|kept| &mut kept.set_ms);
+        for (set_ms, next_ms) in times.chain([&mut user.password_set_ms]).zip(first_ms..) {
+            *set_ms = next_ms;
+        }
+        draft.put(key.to_string(), &user);
+    }
+    for (key, _) in draft.persistent.values(CLIENTS) {
+        if let Some(client) = draft.read::<ClientRecord>(&key) {
+            let epoch = now_ms.max(client.epoch + 1);
+            draft.put(key.to_string(), &ClientRecord { epoch, ..client });
+        }
+    }
 }
 
 impl Accounts {

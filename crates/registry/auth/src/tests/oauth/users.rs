@@ -571,8 +571,9 @@ async fn new_keys_can_end_all_others_with_everything_that_they_have_signed() {
     let secret = member.register("shop", false, &writer()).await.unwrap();
     let tokens = async || [member.token("ann", "pw").await, member.access_token(&secret).await];
     let old = tokens().await;
+    let mut streams = Vec::new();
     for token in &old {
-        assert!(member.identify(token).await.is_ok());
+        streams.push(member.identify(token).await.unwrap());
     }
     let mut changes = member.auth.changes();
     changes.mark_unchanged();
@@ -581,6 +582,11 @@ async fn new_keys_can_end_all_others_with_everything_that_they_have_signed() {
     for token in &old {
         assert_eq!(member.identify(token).await.unwrap_err(), LoginError::TokenInvalid);
     }
+    assert!(
+        streams
+            .iter()
+            .all(|it| member.auth.permissions(&it.principal).is_none())
+    );
     assert!(!portal.accepts(&issued).await);
     refused(portal.refresh(&issued, None).await, &OAuthError::InvalidGrant);
     for token in tokens().await {
