@@ -1,7 +1,7 @@
 //! A connection to one server, and the operations on it.
 
 use crate::config::{Config, Server};
-use crate::entry::{Entry, LOCKS, UID};
+use crate::entry::{Entry, IDS, LOCKS, UID};
 use crate::error::Error;
 use crate::filters::{self, Members};
 use futures_util::FutureExt;
@@ -102,7 +102,7 @@ impl<'d> Connection<'d> {
     pub async fn find(&mut self, name: &str) -> Result<Option<Entry>, Error> {
         let (config, mut ldap) = (self.config, self.ldap.clone());
         let filter = filters::person(&config.user_attribute, name, config.filter.as_deref());
-        let attributes = [&[config.user_attribute.as_str(), UID][..], &LOCKS].concat();
+        let attributes = [&[config.user_attribute.as_str(), UID][..], &LOCKS, &IDS].concat();
         self.run(async {
             ldap.with_search_options(SearchOptions::new().sizelimit(2));
             let SearchResult(mut found, result) = ldap

@@ -21,6 +21,9 @@ pub(crate) const UID: &str = "uid";
 /// The attributes by which servers say that an account is locked.
 pub(crate) const LOCKS: [&str; 5] = [FLAGS, COMPUTED_FLAGS, EXPIRES, LOCKED_SINCE, IS_LOCKED];
 
+/// The attributes that identify an entry for ever: in Active Directory, in 389 Directory Server, and in OpenLDAP.
+pub(crate) const IDS: [&str; 3] = ["objectGUID", "nsUniqueId", "entryUUID"];
+
 #[derive(Debug)]
 pub struct Entry {
     pub dn: String,
@@ -43,6 +46,16 @@ impl Entry {
             [only] => Some(only),
             all => all.iter().map(String::as_str).find(|uid| fold(uid) == fold(name)),
         }
+    }
+
+    /// What tells this entry from an earlier one with the same name. Empty if the server shows nothing like that.
+    pub fn id(&self) -> &[u8] {
+        // The library takes each value that is UTF-8 for a text.
+        let of = |attribute: &str| match values(&self.found, attribute).first() {
+            Some(text) => Some(text.as_bytes()),
+            None => self.found.bin_attrs.get(attribute)?.first().map(Vec::as_slice),
+        };
+        IDS.into_iter().find_map(of).unwrap_or_default()
     }
 
     /// Whether the account is disabled, locked or has expired. `now_ms` counts from the epoch.

@@ -198,7 +198,7 @@ impl Auth {
         let groups = connection.groups_of(&entry, person_of(user).unwrap_or(user)).await?;
         drop(connection);
         let roles = ldap.roles_of(&groups);
-        let entered = self.enter_person(user, others, roles, attempt.source, attempt.deadline);
+        let entered = self.enter_person(user, others, (entry.id(), roles), attempt.source, attempt.deadline);
         let Some(password_set_ms) = entered.await.map_err(LoginError::NoKey)? else {
             return Ok(Verdict::Wrong(account));
         };

@@ -34,11 +34,18 @@ enum CheckError {
 }
 
 /// `roles` is `None` for a person who was removed or locked.
-fn record_of(roles: Option<Vec<String>>) -> DirectoryRecord {
+fn record_of(entry_id: &[u8], roles: Option<Vec<String>>) -> DirectoryRecord {
     DirectoryRecord {
         has_ended: roles.is_none(),
         roles: roles.unwrap_or_default(),
+        entry_id: entry_id.to_vec(),
     }
+}
+
+/// Whether the directory has given the name of a former person to another one. A directory that was rebuilt has other ids too, but its
+/// people have not ended.
+fn is_successor(former: &DirectoryRecord, entry_id: &[u8]) -> bool {
+    former.has_ended && !former.entry_id.is_empty() && !entry_id.is_empty() && former.entry_id != entry_id
 }
 
 impl Auth {
@@ -111,8 +118,8 @@ impl Auth {
         roles
     }
 
-    /// Records that the directory has accepted a person who has `roles` from groups. Creates `user` if necessary. At its first login, it
-    /// also gets the roles of `others`, which are further spellings of its name.
+    /// Records that the directory has accepted a person with this entry and these roles from groups. Creates `user` if necessary.
+    /// At its first login, it also gets the roles of `others`, which are further spellings of its name.
     ///
     /// Returns the `password_set_ms` of the user, or `None` if the user has a password of its own. Usually nothing has changed, and then
     /// this needs no leader.
@@ -120,11 +127,11 @@ impl Auth {
         &self,
         user: &str,
         others: &[String],
-        roles: Vec<String>,
+        (entry_id, roles): (&[u8], Vec<String>),
         source: IpAddr,
         deadline: Instant,
     ) -> Result<Option<u64>, AccountError> {
-        let (accounts, directory) = (&self.inner.accounts, Some(record_of(Some(roles))));
+        let (accounts, directory) = (&self.inner.accounts, Some(record_of(entry_id, Some(roles))));
         let held = accounts.user(user);
         if let Some(held) = held.as_ref().filter(|held| held.directory == directory) {
             return Ok(Some(held.password_set_ms));
@@ -151,6 +158,9 @@ impl Auth {
                 more.retain(|role| !record.roles.contains(role));
                 record.roles.append(&mut more);
                 record.roles.truncate(ROLES_PER_USER_MAX);
+            }
+            if record.directory.as_ref().is_some_and(|it| is_successor(it, entry_id)) {
+                record.roles.clear();
             }
             record.directory.clone_from(&directory);
             draft.put(user_key(user), &record);
@@ -249,7 +259,8 @@ impl Auth {
         held: &UserRecord,
         roles: Option<Vec<String>>,
     ) -> Result<(), AccountError> {
-        let (has_ended, directory) = (roles.is_none(), Some(record_of(roles)));
+        let entry_id = held.directory.as_ref().map_or_default(|it| &it.entry_id[..]);
+        let (has_ended, directory) = (roles.is_none(), Some(record_of(entry_id, roles)));
         if held.directory == directory {
             return Ok(());
         }

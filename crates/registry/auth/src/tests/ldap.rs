@@ -38,11 +38,15 @@ async fn member() -> (Member, TcpListener) {
 impl Member {
     /// Does what follows after the directory has accepted the password of a person. Returns the token.
     async fn enter(&self, others: &[&str], roles: &[&str]) -> Option<String> {
+        self.enter_with(b"first", others, roles).await
+    }
+
+    async fn enter_with(&self, entry_id: &[u8], others: &[&str], roles: &[&str]) -> Option<String> {
         let owned = |texts: &[&str]| texts.iter().map(|&text| text.to_owned()).collect::<Vec<_>>();
         let (others, keyring, now_ms) = (owned(others), &self.auth.inner.keyring, self.clock.trusted_ms());
         let entered = self
             .auth
-            .enter_person(ANN, &others, owned(roles), source(), self.deadline());
+            .enter_person(ANN, &others, (entry_id, owned(roles)), source(), self.deadline());
         let password_set_ms = Some(entered.await.unwrap()?);
         keyring.ensure(now_ms, self.deadline()).await.unwrap();
         Some(keyring.signer(now_ms, None).unwrap().sign(&Claims {
@@ -108,6 +112,24 @@ async fn neither_tokens_nor_removed_roles_come_back_with_a_person_who_was_locked
     assert_eq!(member.rank(&old).await, None);
     let new = member.enter(&["LDAP_Ann"], &["dev"]).await.unwrap();
     assert_eq!([member.rank(&old).await, member.rank(&new).await], [None, Some(false)]);
+}
+
+#[tokio::test]
+async fn another_person_with_the_name_of_a_former_one_gets_none_of_their_roles() {
+    let (member, _directory) = member().await;
+    member.auth.add_role(&member.admin(), ADMIN_ROLE, ANN).await.unwrap();
+    for (has_ended, entry_id, is_admin) in [
+        (false, "a", true),
+        (false, "b", true),
+        (true, "b", true),
+        (true, "c", false),
+    ] {
+        if has_ended {
+            member.update(None).await;
+        }
+        let token = member.enter_with(entry_id.as_bytes(), &[], &["dev"]).await.unwrap();
+        assert_eq!(member.rank(&token).await, Some(is_admin), "{entry_id}");
+    }
 }
 
 #[tokio::test]
