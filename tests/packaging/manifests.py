@@ -322,9 +322,11 @@ def check_scaling(manifest):
                 sys.exit(f"with {spec} and {failures} failed requests, {pod} leaves: {leave.exists()}; its hook exits with {hook.returncode}")
             leave.unlink(missing_ok=True)
             Path(folder, "requests").unlink()
-        started = run_in("muster-3", node["command"] + node["args"], MUSTER_MEMBERS="1@a:1", NODE_NAMESPACE="shop").stdout
-        if started != "server --id 4 true 1@a:1,4@muster-3.muster-peers.shop.svc:8848\n":
+        started = run_in("muster-3", node["command"] + node["args"], MUSTER_MEMBERS="1@a:1,2@b:1", NODE_NAMESPACE="shop").stdout
+        if started != "server --id 4 true 1@a:1,2@b:1,4@muster-3.muster-peers.shop.svc:8848\n":
             sys.exit(f"muster-3 starts muster {started}")
+        refused = run_in("muster-1", node["command"] + node["args"], MUSTER_MEMBERS="1@a:1", NODE_NAMESPACE="shop")
+        expect("a second pod beside a list of one member", (refused.returncode, refused.stdout), (1, ""))
 
 
 def check_alerts():
