@@ -88,17 +88,17 @@ impl<F: Copy + Eq + Hash, T: ?Sized> Pieces<F, T> {
 }
 
 impl<F, T: ?Sized> Kept<F, T> {
-    /// Drops the pieces with an item that is gone, whenever the pieces have grown by half.
+    /// Drops the pieces with an item that is gone, and those beyond the limit, whenever the pieces have grown by half.
     fn sweep(&mut self) {
         if self.bytes <= self.bytes_after_sweep * 3 / 2 {
             return;
         }
-        self.pieces
-            .retain(|_, piece| piece.items.iter().all(|item| item.strong_count() > 0));
-        self.bytes = self.pieces.values().map(|piece| piece.size()).sum();
-        if self.bytes > KEPT_BYTES_MAX {
-            (self.pieces, self.bytes) = (HashMap::new(), 0);
-        }
+        self.bytes = 0;
+        self.pieces.retain(|_, piece| {
+            let is_kept = self.bytes < KEPT_BYTES_MAX && piece.items.iter().all(|item| item.strong_count() > 0);
+            self.bytes += if is_kept { piece.size() } else { 0 };
+            is_kept
+        });
         self.bytes_after_sweep = self.bytes;
     }
 }
