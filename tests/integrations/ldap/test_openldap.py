@@ -226,6 +226,15 @@ class OpenLdap(Slapd):
         self.until(401, lambda: self.eureka("alice"))
         self.assertEqual(self.eureka("alice", "new"), 200)
 
+    def test_another_person_with_the_name_of_a_removed_one_gets_none_of_their_roles(self) -> None:
+        self.cluster()
+        self.muster("role", "add", "ROLE_ADMIN", "LDAP_carol")
+        former = self.session("carol")
+        self.change(f"uid=carol,{PEOPLE}", "changetype: delete")
+        self.until(403, lambda: self.status(former))
+        self.change(f"uid=carol,{PEOPLE}", "changetype: add\n" + person("uid=carol", ["carol"]).partition("\n")[2])
+        self.assertEqual([former["globalAdmin"], self.session("carol")["globalAdmin"]], [True, False])
+
     def test_a_person_who_is_marked_as_locked_cannot_log_in_although_the_server_accepts_the_password(self) -> None:
         alice = f"uid=alice,{PEOPLE}"
         self.change(alice, "changetype: modify\nadd: objectClass\nobjectClass: extensibleObject\n-\nadd: nsAccountLock\nnsAccountLock: true")
