@@ -11,7 +11,7 @@ use crate::people::{NO_PASSWORD, is_own_hash, person_of, user_of};
 use crate::records::{DirectoryRecord, PasswordRecord, USERS, UserRecord, password_key, user_key};
 use crate::users::USERS_MAX;
 use crate::{AccountError, AuditEvent, Outcome, metrics, table};
-use muster_ldap::fold;
+use muster_ldap::{Entry, fold};
 use muster_model::{AuditAction, Principal};
 use muster_runtime::TaskKind;
 use std::net::IpAddr;
@@ -240,13 +240,15 @@ impl Auth {
             if held.directory.as_ref().is_none_or(|directory| directory.has_ended) {
                 continue;
             }
-            let roles = match connection.find(&name).await? {
+            let found = connection.find(&name).await?;
+            let roles = match &found {
                 Some(entry) if !entry.is_locked(self.inner.clock.trusted_ms()) => {
-                    Some(ldap.roles_of(&connection.groups_of(&entry, &name).await?))
+                    Some(ldap.roles_of(&connection.groups_of(entry, &name).await?))
                 }
                 _ => None,
             };
-            self.update_person(&user_of(&name), &held, roles).await?;
+            let entry_id = found.as_ref().map_or_default(Entry::id);
+            self.update_person(&user_of(&name), &held, (entry_id, roles)).await?;
         }
         Ok(())
     }
@@ -257,9 +259,11 @@ impl Auth {
         &self,
         user: &str,
         held: &UserRecord,
-        roles: Option<Vec<String>>,
+        (found_id, roles): (&[u8], Option<Vec<String>>),
     ) -> Result<(), AccountError> {
-        let entry_id = held.directory.as_ref().map_or_default(|it| &it.entry_id[..]);
+        // Only a login changes a known id. Servers that disagree about it would otherwise cause a write at each check.
+        let known_id = held.directory.as_ref().map(|it| &it.entry_id[..]);
+        let entry_id = known_id.filter(|id| !id.is_empty()).unwrap_or(found_id);
         let (has_ended, directory) = (roles.is_none(), Some(record_of(entry_id, roles)));
         if held.directory == directory {
             return Ok(());

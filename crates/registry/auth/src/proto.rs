@@ -36,7 +36,7 @@ pub(crate) struct DirectoryRecord {
     /// The person was removed or locked, and has not logged in since.
     #[prost(bool, tag = "2")]
     pub has_ended: bool,
-    /// The directory's id of the entry at the last login. Empty if it is unknown.
+    /// The directory's id of the entry. Empty if it is unknown.
     #[prost(bytes = "vec", tag = "3")]
     pub entry_id: ::prost::alloc::vec::Vec<u8>,
 }

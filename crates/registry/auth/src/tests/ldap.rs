@@ -61,7 +61,7 @@ impl Member {
     /// Does what follows after a periodic check has asked about the person.
     async fn update(&self, roles: Option<Vec<String>>) {
         let held = self.auth.inner.accounts.user(ANN).unwrap();
-        self.auth.update_person(ANN, &held, roles).await.unwrap();
+        self.auth.update_person(ANN, &held, (b"first", roles)).await.unwrap();
     }
 
     /// Whether the token is that of an administrator. `None` if it is refused.
@@ -133,6 +133,17 @@ async fn another_person_with_the_name_of_a_former_one_gets_none_of_their_roles()
 }
 
 #[tokio::test]
+async fn the_periodic_check_records_the_entry_of_a_person_who_has_logged_in_without_an_id() {
+    let (member, _directory) = member().await;
+    member.auth.add_role(&member.admin(), ADMIN_ROLE, ANN).await.unwrap();
+    member.enter_with(b"", &[], &[]).await.unwrap();
+    member.update(Some(Vec::new())).await;
+    member.update(None).await;
+    let token = member.enter_with(b"second", &[], &["dev"]).await.unwrap();
+    assert_eq!(member.rank(&token).await, Some(false));
+}
+
+#[tokio::test]
 async fn only_an_administrator_makes_a_person_a_local_user_and_the_directory_then_has_no_say() {
     let (member, _directory) = member().await;
     let token = member.enter(&[], &["dev"]).await.unwrap();
@@ -145,7 +156,11 @@ async fn only_an_administrator_makes_a_person_a_local_user_and_the_directory_the
     member.auth.set_password(&member.admin(), ANN, "own").await.unwrap();
     let local = member.token(ANN, "own").await;
     assert_eq!(member.enter(&[], &[ADMIN_ROLE]).await, None);
-    member.auth.update_person(ANN, &held.unwrap(), None).await.unwrap();
+    member
+        .auth
+        .update_person(ANN, &held.unwrap(), (b"", None))
+        .await
+        .unwrap();
     assert_eq!(
         [member.rank(&token).await, member.rank(&local).await],
         [None, Some(false)]
