@@ -13,7 +13,7 @@ fullnameOverride: ""
 nodes: 3
 
 # New pods join the cluster, and pods above a reduced number leave it. For this, the chart creates a role that lets the pods read the
-# number of replicas. With false, you add and remove nodes yourself, see docs/operations/runbook.md.
+# number of replicas. With false, you add and remove nodes yourself, see docs/operations/nodes.md.
 scaling: true
 
 # The image that deploy/Dockerfile builds.

@@ -31,7 +31,7 @@ impl Importer<'_> {
         let was_imported = |it: &Version| it.entry.md5 == md5 && self.is_from_folder(&it.entry);
         let is_edited = file.is_edited && !history.iter().any(was_imported);
         let is_older_than = |stored: &Entry| match (self.committed, commit_in(&stored.note)) {
-            (0, _) | (_, None) => history.iter().any(|it| it.entry.md5 == md5),
+            (0, _) | (_, None) => stored.md5 != md5 && history.iter().any(|it| it.entry.md5 == md5),
             (own, Some(imported)) => own < imported,
         };
         match stored {

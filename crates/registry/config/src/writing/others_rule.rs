@@ -51,7 +51,6 @@ impl<'h> Writer<'h> {
         let previous = replaced_by(self.history, last)?;
         let (repair, repaired) = (&last.entry, &previous.entry);
         let is_answer = self.is_by_other(repair)
-            && repair.author != repaired.author
             && repair.modified_ms.saturating_sub(repaired.modified_ms) < RECENT.as_millis() as u64
             && !matches!(repaired.cause, Cause::RolledBack(_));
         let changes_same_key = |older: &Entry| {

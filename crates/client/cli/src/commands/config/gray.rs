@@ -14,8 +14,8 @@ use muster_sdk::configs::ConfigVersion;
 use muster_sdk::plans::Intent;
 use serde_json::json;
 
-const FORCE_ADVICE: &str = "to keep both changes, publish the merged content as the gray version, and promote again; --force replaces the main \
-     content by the gray version as it is";
+const FORCE_ADVICE: &str = "--force replaces the main content by the gray version as it is; to keep both changes, first publish the \
+     merged content as the gray version";
 
 pub(super) async fn rollout(
     target: &Target<'_>,

@@ -30,8 +30,13 @@ pub(super) async fn run(
 ) -> anyhow::Result<()> {
     let Target { key, client } = target;
     let (name, cluster_option, mut waiting) = (shell_word(key), cluster_option(connection), arguments.waiting);
+    let end_option = if arguments.writing.options().end_gray {
+        " --end-gray"
+    } else {
+        ""
+    };
     let by_number = format!(
-        "see `muster config history {name}{cluster_option}`, and run `muster config rollback {name} VERSION{cluster_option}`"
+        "see `muster config history {name}{cluster_option}`, and run `muster config rollback {name} VERSION{end_option}{cluster_option}`"
     );
     let mut planner = Planner {
         client,
