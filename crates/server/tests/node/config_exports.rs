@@ -113,8 +113,11 @@ fn a_pipeline_imports_each_commit_and_undoes_no_rollback() {
         edit(&node, "orders", content);
         expect(&node, &[(IMPORT, succeeds, part)]);
     };
-    for content in ["first", "second", "exported", "first", "bad"] {
+    for content in ["first", "second", "third", "bad"] {
         import(content, true, "1 updated");
+    }
+    for earlier in ["exported", "first"] {
+        import(earlier, false, "without Git");
     }
     run(&node, "config rollback orders", true);
     import("bad", false, "1 skipped");
@@ -130,6 +133,33 @@ fn a_pipeline_imports_each_commit_and_undoes_no_rollback() {
     run(&node, "config export git", true);
     edit(&node, "orders", "merged");
     expect(&node, &[(IMPORT, true, "1 updated")]);
+}
+
+/// The tests need no Git, so a script tells the time of the commit.
+#[test]
+fn a_later_commit_brings_an_earlier_content_back_and_an_earlier_commit_publishes_nothing() {
+    use std::os::unix::fs::PermissionsExt;
+    let (node, programs) = (exported(), tempfile::tempdir().unwrap());
+    let git = programs.path().join("git");
+    for (committed, content, stored) in [
+        (20, "a", "a"),
+        (30, "b", "b"),
+        (20, "a", "b"),
+        (25, "c", "b"),
+        (40, "a", "a"),
+    ] {
+        fs::write(&git, format!("#!/bin/sh\necho {committed}\n")).unwrap();
+        fs::set_permissions(&git, fs::Permissions::from_mode(0o755)).unwrap();
+        edit(&node, "orders", content);
+        let mut import = crate::process::muster();
+        import.args(IMPORT.split(' ')).args(["--server", &node.http]);
+        let output = import
+            .env("PATH", programs.path())
+            .current_dir(node.data_dir())
+            .output();
+        assert_eq!(output.unwrap().status.success(), content == stored, "{committed}");
+        assert_eq!(run(&node, "config get orders", true), stored);
+    }
 }
 
 #[test]

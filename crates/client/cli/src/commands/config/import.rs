@@ -268,7 +268,9 @@ fn words_of(step: &PlanStep, policy: Policy) -> (&'static str, Option<&str>) {
         ),
         PlanEffect::Outdated => (
             "skip",
-            Some("others have changed it in the cluster, or this copy of the folder is older than its last import"),
+            Some(
+                "others have changed it in the cluster, or a later commit has (without Git, any earlier content counts as old)",
+            ),
         ),
         PlanEffect::Conflict if policy == Policy::Overwrite => (
             "conflict",
