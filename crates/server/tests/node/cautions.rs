@@ -290,8 +290,13 @@ fn each_way_in_refuses_each_doubtful_content_and_names_what_allows_it() {
             if consent == Consent::KeepGray {
                 write.api("PUT", "/config", "&rule=share&expression=100", r#"{"content": "gray"}"#);
             }
-            // A promotion merges a hotfix, and a folder has it or is skipped.
-            if id == "hotfixed" && matches!(way, Way::Promote | Way::ApiPromote | Way::PagePromote | Way::Folder) {
+            // A promotion merges a hotfix, an editor shows it, and a folder has it or is skipped.
+            if id == "hotfixed"
+                && matches!(
+                    way,
+                    Way::Promote | Way::ApiPromote | Way::PagePromote | Way::Edit | Way::Editor | Way::Folder
+                )
+            {
                 continue;
             }
             write.prepare(way);

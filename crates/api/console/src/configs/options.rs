@@ -225,6 +225,7 @@ pub(super) fn sentence_of(texts: Texts, caution: &Caution) -> String {
         Caution::Unreadable { count } => texts.some_unreadable(*count),
         Caution::TakenBack { version, by } => texts.taken_back(by, *version),
         Caution::ReplacesGray { gray, by } => texts.replaces_gray(gray, by),
+        Caution::ContinuesOtherGray { gray, by } => texts.continues_other_gray(gray, by),
         Caution::UndoesChange { version, by } => texts.undoes_change(by, *version),
         Caution::MaskedChange { line } => texts.proposes_masked_change(*line),
         Caution::TestAddress { line } => texts.test_address_in_line(*line),

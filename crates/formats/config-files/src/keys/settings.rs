@@ -3,10 +3,12 @@
 use super::error::Side;
 use super::listing::{Key, KeyFormat, Listing};
 use serde_json::Value;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-/// A hash of the value for a hash of each key. Each item of a list is a key too, so that two changes of one list can be told apart.
+/// A hash of the value for a hash of each key.
+///
+/// The items of a list can move. So each of their values is a key twice: with its place, and without it.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Settings(HashMap<u64, u64>);
 
@@ -17,7 +19,7 @@ impl Settings {
         if let Some(listing) = KeyFormat::named(format).and_then(|it| Listing::read(it, content, Side::Source).ok()) {
             listing.keys.iter().for_each(|key| settings.add_key(key));
         } else if let Ok(value @ (Value::Array(_) | Value::Object(_))) = serde_json::from_str(content) {
-            settings.add_json(0, &value);
+            settings.add_json([0; 2], &value);
         } else {
             settings.add_lines(content);
         }
@@ -28,29 +30,42 @@ impl Settings {
         self.0.insert(hash(key), hash(value));
     }
 
+    /// Counts how often a list has this value.
+    fn add_item(&mut self, list: impl Hash, value: impl Hash) {
+        *self.0.entry(hash(("item", list, value))).or_default() += 1;
+    }
+
     fn add_key(&mut self, key: &Key) {
-        self.add(&key.path, &key.values);
-        let mut items = BTreeMap::<&str, Vec<_>>::new();
         for (suffix, value) in &key.values {
+            self.add((&key.path, suffix), value);
             match suffix.split_once(']') {
-                Some((index, rest)) => items.entry(index).or_default().push((rest, value)),
+                Some((_, field)) => self.add_item((&key.path, field), value),
                 // Spring also takes a list that is written with commas.
-                None if value.contains(',') => value.split(',').for_each(|it| self.add((&key.path, it.trim()), ())),
+                None if value.contains(',') => value.split(',').for_each(|it| self.add_item(&key.path, it.trim())),
                 None => {}
             }
         }
-        items.values().for_each(|item| self.add((&key.path, item), ()));
     }
 
-    fn add_json(&mut self, path: u64, value: &Value) {
+    /// `paths` stand for the way to `value`, with the places in lists and without them.
+    fn add_json(&mut self, paths @ [placed, unplaced]: [u64; 2], value: &Value) {
         match value {
-            Value::Object(fields) => fields
-                .iter()
-                .for_each(|(name, it)| self.add_json(hash((path, name)), it)),
-            _ => self.add(path, value),
+            Value::Object(fields) => {
+                for (name, field) in fields {
+                    self.add_json(paths.map(|path| hash((path, name))), field);
+                }
+            }
+            Value::Array(items) => {
+                for (place, item) in items.iter().enumerate() {
+                    self.add_json([hash((placed, place)), unplaced], item);
+                }
+            }
+            _ if placed == unplaced => self.add(placed, value),
+            _ => {
+                self.add(placed, value);
+                self.add_item(unplaced, value);
+            }
         }
-        let items = value.as_array().into_iter().flatten();
-        items.for_each(|item| self.add((path, item), ()));
     }
 
     /// A line is named by what stands before its separator. Further lines with the same name are the items of a list.
@@ -61,7 +76,7 @@ impl Settings {
             let count = counts.entry(name.trim()).or_default();
             self.add((name.trim(), *count), value.trim());
             if *count > 0 {
-                self.add(line, ());
+                self.add_item(name.trim(), value.trim());
             }
             *count += 1;
         }
@@ -91,24 +106,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_with_a_further_item_resembles_the_list_without_the_item_of_another_edit() {
-        for (format, start, item, end) in [
-            ("yaml", "routes:\n- id: a\n  uri: u\n", "- id: §\n  uri: u\n", ""),
-            ("properties", "hosts=a,b", ",§", ""),
+    fn a_value_in_a_list_is_found_after_its_item_was_edited_and_moved() {
+        for (format, bad, good, edited) in [
+            (
+                "yaml",
+                "r: [{u: bad, t: 5}]",
+                "r: [{u: ok, t: 5}]",
+                "r: [{u: new}, {u: bad, t: 9}]",
+            ),
+            ("properties", "hosts=a,bad", "hosts=a,ok", "hosts=new,a,bad"),
             (
                 "json",
-                r#"[{"resource":"a","count":1}"#,
-                r#",{"resource":"§","count":1}"#,
-                "]",
+                r#"[{"u":0,"t":5}]"#,
+                r#"[{"u":1,"t":5}]"#,
+                r#"[{"u":2},{"u":0,"t":9}]"#,
             ),
-            ("text", "a\n", "§\n", ""),
+            ("text", "a\nbad", "a\nok", "a\nnew\nbad"),
         ] {
-            let with = |name| Settings::of(format, &[start, &item.replace('§', name), end].concat());
-            let (own, base) = (with("x"), Settings::of(format, &[start, end].concat()));
-            assert!(
-                own.differences(&base).count() < own.differences(&with("y")).count(),
-                "{format}"
-            );
+            let [bad, good, edited] = [bad, good, edited].map(|it| Settings::of(format, it));
+            let is_kept = |key| edited.agrees(&bad, key) && edited.0.contains_key(&key);
+            assert!(bad.differences(&good).any(is_kept), "{format}");
         }
     }
 

@@ -38,7 +38,12 @@ pub enum Caution {
         gray: String,
         by: String,
     },
-    /// The content resembles an earlier version, and lacks what somebody else has changed since.
+    /// The writer's own gray version was stopped, and this one is somebody else's.
+    ContinuesOtherGray {
+        gray: String,
+        by: String,
+    },
+    /// The content lacks a change of somebody else, which the writer may not know.
     UndoesChange {
         version: u64,
         by: String,
@@ -88,7 +93,10 @@ impl Caution {
             Self::ExceedsHistory { .. } => Some(Consent::ExceedHistory),
             Self::OtherNamespace => Some(Consent::AllNamespaces),
             Self::Unreadable { .. } => Some(Consent::SkipUnreadable),
-            Self::TakenBack { .. } | Self::ReplacesGray { .. } | Self::UndoesChange { .. } => Some(Consent::Overrule),
+            Self::TakenBack { .. }
+            | Self::ReplacesGray { .. }
+            | Self::ContinuesOtherGray { .. }
+            | Self::UndoesChange { .. } => Some(Consent::Overrule),
             Self::MaskedChange { .. }
             | Self::TestAddress { .. }
             | Self::OverriddenBy { .. }
@@ -140,10 +148,13 @@ impl fmt::Display for Caution {
             Self::ReplacesGray { gray, by } => {
                 write!(f, "this replaces the gray version {gray}, which {by} is running")
             }
-            Self::UndoesChange { version, by } => write!(
-                f,
-                "clients would lose what {by} has changed in version {version}, unless you add it to your content"
-            ),
+            Self::ContinuesOtherGray { gray, by } => {
+                write!(
+                    f,
+                    "your gray release was stopped, and the gray version {gray} is that of {by}"
+                )
+            }
+            Self::UndoesChange { version, by } => write!(f, "this undoes what {by} has changed in version {version}"),
             Self::MaskedChange { line } => write!(
                 f,
                 "a mask hides a part of the change, first in line {line}; --show-secrets shows it"

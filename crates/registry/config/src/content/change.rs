@@ -45,8 +45,8 @@ pub(crate) struct Change<'k> {
     pub(crate) key: &'k ConfigKey,
     pub(crate) stored: ConfigChange,
     pub(crate) purpose: Purpose,
-    /// The revision that was exported to the folder from which the content comes, or 0.
-    pub(crate) exported: u64,
+    /// The revision of the main content from which the writer has started, or 0.
+    pub(crate) seen: u64,
 }
 
 impl<'k> Change<'k> {
@@ -74,7 +74,7 @@ impl<'k> Change<'k> {
             key,
             stored,
             purpose: Purpose::Edit,
-            exported: 0,
+            seen: 0,
         }
     }
 
@@ -91,7 +91,7 @@ impl<'k> Change<'k> {
             key,
             stored,
             purpose: Purpose::Edit,
-            exported: 0,
+            seen: 0,
         }
     }
 

@@ -35,6 +35,10 @@ async fn carry_out(rig: &Rig, step: &str, format: &str, consents: &[Consent]) ->
             .publish(&by, &a, &draft(values, format), Expect::Any)
             .await
             .map(drop),
+        ["edit", values] => {
+            let opened = Expect::unchanged(store.query(&by, &a)?.as_ref());
+            store.publish(&by, &a, &draft(values, format), opened).await.map(drop)
+        }
         ["gray", values] => gray(10, values).await,
         ["stage", values] => gray(0, values).await,
         ["share", percent] => {
@@ -67,6 +71,7 @@ const REFUSED: &[(&str, &str)] = &[
     ("bob set 100", "ann set 000"),
     ("bob set 100", "ann set 010"),
     ("bob set 100", "cat gray 010"),
+    ("bob set 100, bob set 110", "cat set 010"),
     ("bob set 0001", "ann set 010"),
     ("bob set 100, ann set 110", "ann set 000"),
     ("ann set 100, bob set 000", "ann set 110"),
@@ -84,6 +89,9 @@ const REFUSED: &[(&str, &str)] = &[
     ("ann gray 100, bob set 010, ann promote, bob rollback", "ann gray 100"),
     ("ann gray 100, bob set 010, ann gray 110, bob back 1", "ann promote"),
     ("bob delete", "ann set 000"),
+    ("ann set 100, bob rollback, cat set 010", "ann set 110"),
+    ("ann set 100, ann rollback", "ann set 110"),
+    ("ann set 100, bob rollback", "ann edit 100"),
     // A gray release that was stopped.
     ("ann gray 100, ann share 100, bob rollback", "ann share 100"),
     ("ann gray 100, ann share 100, bob rollback", "ann promote"),
@@ -93,6 +101,10 @@ const REFUSED: &[(&str, &str)] = &[
     ("ann gray 100, bob share 0", "ann gray 110"),
     ("ann gray 100, bob share 5", "ann share 50"),
     ("ann gray 100, bob share 5", "ann promote"),
+    ("ann gray 100, bob share 0, bob share 5", "ann promote"),
+    ("ann gray 100, bob share 0, bob set 011", "ann promote"),
+    ("ann gray 100, bob end, bob gray 200", "ann promote"),
+    ("ann gray 100, bob gray 200", "ann share 50"),
     ("ann gray 100, bob share 0, ann end", "ann gray 100"),
 ];
 
@@ -117,7 +129,12 @@ const ALLOWED: &[(&str, &str)] = &[
     ("ann gray 100, bob share 0", "ann end"),
     ("ann gray 100, ann end", "ann set 100"),
     ("ann gray 100, bob promote", "ann gray 100"),
-    ("ann gray 100, bob share 0, bob share 5", "ann promote"),
+    ("ann gray 100, bob share 0", "bob share 5"),
+    ("ann gray 100, bob share 0, ann share 20", "ann promote"),
+    ("ann set 100, bob rollback, ann gray 100", "cat promote"),
+    ("ann set 100, ann rollback, ann gray 100", "ann promote"),
+    ("bob set 100", "ann edit 000"),
+    ("ann set 110, bob rollback", "ann edit 120"),
 ];
 
 #[tokio::test]
@@ -146,7 +163,7 @@ async fn the_undo_of_what_may_be_the_repair_of_a_colleague_needs_a_number() {
         ("ci set 100, ann set 200", false),
         ("ci set 100, ci set 200", true),
         ("ci set 100, ci set 110", false),
-        ("bob set 100, ci set 110", false),
+        ("ci set 100, bob set 110", true),
         ("ci set 100", false),
         ("ci set 100, bob rollback, ci set 200", false),
         ("ci set 100, ann delete", false),

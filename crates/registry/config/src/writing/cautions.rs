@@ -57,7 +57,7 @@ impl Store {
                 login: &author_of(&context.caller.principal, None),
                 history: &history,
                 format: effective_format(change.key.id.as_str(), Some(&new.format)),
-                exported: change.exported,
+                seen: change.seen,
             };
             cautions.extend(writer.undone_decision(new));
         }

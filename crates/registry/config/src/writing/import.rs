@@ -81,7 +81,7 @@ impl Store {
             // An unchanged item stores nothing itself, but the ends of the gray versions go with it.
             let has_grays = || !table.gray_configs(&change.stored.name).is_empty();
             if step.effect.writes() || step.effect == Effect::Unchanged && self.ends_grays() && has_grays() {
-                change.exported = import.files.get(index).and_then(|it| it.exported).unwrap_or(0);
+                change.seen = import.files.get(index).and_then(|it| it.exported).unwrap_or(0);
                 change.stored.expect = self.condition_of(import.policy, step.revision);
                 let (path, is_outside) = (
                     change.stored.key(),

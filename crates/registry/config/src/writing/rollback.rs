@@ -59,7 +59,7 @@ impl Store {
             login: &author_of(&context.caller.principal, None),
             history: &versions(&self.persistent().table(), &key.to_string()),
             format: effective_format(key.id.as_str(), Some(&restored.format)),
-            exported: 0,
+            seen: 0,
         };
         match writer.possible_repair() {
             None => Ok(plan),

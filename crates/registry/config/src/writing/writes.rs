@@ -44,7 +44,13 @@ impl Store {
     ) -> Result<Change<'k>, Error> {
         self.check_draft(context, key, draft)?;
         let Some(gray) = gray else {
-            return Ok(Change::new(AuditAction::PublishConfiguration, key, Some(draft), expect));
+            let seen = if let Expect::Revision(revision) = expect {
+                revision
+            } else {
+                0
+            };
+            let change = Change::new(AuditAction::PublishConfiguration, key, Some(draft), expect);
+            return Ok(Change { seen, ..change });
         };
         let held = self.read_current(key).grays();
         if held.len() >= GRAYS_MAX && !held.iter().any(|entry| entry.is_gray(&gray.name)) {

@@ -41,6 +41,8 @@ struct Change<'a> {
     base: Option<ConfigVersion>,
     /// That of the version that is replaced, or 0.
     revision: u64,
+    /// Whether the user has started from that version, and so knows the changes of others.
+    is_informed: bool,
     format: String,
 }
 
@@ -63,6 +65,7 @@ impl<'a> Change<'a> {
             gray,
             base,
             revision,
+            is_informed: options.if_version.is_some(),
         })
     }
 
@@ -91,16 +94,16 @@ impl<'a> Change<'a> {
             key: self.target.key.to_string(),
             value: Box::new(value),
             gray: self.gray.clone(),
-            revision: Some(self.revision),
+            revision: (self.is_informed || self.gray.is_some()).then_some(self.revision),
         }
     }
 
-    /// A promotion takes the main content at the start of a gray version as its base. So that must be the one that was edited.
+    /// The difference is shown against the main content, and a promotion takes it as the base of a new gray version. So the plan must have it too.
     fn check_base(&self, plan: &ChangePlan) -> anyhow::Result<()> {
         let begun = self.base.as_ref().map_or(0, |it| it.revision);
-        let starts_gray = self.gray.is_some() && self.revision == 0;
+        let replaces_gray = self.gray.is_some() && self.revision != 0;
         ensure!(
-            !starts_gray || plan.steps.iter().all(|step| step.revision == begun),
+            replaces_gray || plan.steps.iter().all(|step| step.revision == begun),
             "nothing is published; somebody else has changed {}",
             self.target.key
         );
@@ -230,7 +233,8 @@ pub(super) async fn edit(
         "the editor {} needs a terminal; in a script, use `muster config get` and `muster config set`",
         editor.display()
     );
-    let change = Change::begin(target, options).await?;
+    let mut change = Change::begin(target, options).await?;
+    change.is_informed = true;
     // Editors choose the highlighting by the extension. Only the owner can read the file.
     let suffix = format!(".{}", change.format);
     let mut file = tempfile::Builder::new().prefix("muster-").suffix(&suffix).tempfile()?;
