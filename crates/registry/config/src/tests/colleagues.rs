@@ -124,7 +124,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("ann set 100, bob rollback", "ann set 010"),
     ("ann set 100, ann rollback", "ann gray 100"),
     ("ann set 100, bob rollback, bob set 100, ann set 200", "ann set 100"),
-    ("ann set 100, ann set 200, ann set 210, bob rollback", "ann set 100"),
+    ("ann set 100, ann set 200, ann set 210, bob back 3", "ann set 100"),
     ("ann gray 100, bob share 0", "ann gray 200"),
     ("ann gray 100, bob share 0", "ann end"),
     ("ann gray 100, ann end", "ann set 100"),

@@ -7,8 +7,9 @@ use crate::content::entry::effective_format;
 use crate::protection::write_facts::result_of;
 use crate::reading::history::versions;
 use crate::writing::commit::author_of;
+use crate::writing::decisions::is_rollback;
 use crate::writing::others_rule::Writer;
-use crate::{Cause, Caution, Entry, Error, Rule, Store};
+use crate::{Caution, Entry, Error, Rule, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigKey};
 use std::collections::BTreeSet;
@@ -49,8 +50,7 @@ impl Store {
         };
         let mut cautions = Vec::new();
         // Clients have had the content of a rollback, and an incident cannot wait for an option.
-        let is_rollback = matches!(new.cause, Cause::RolledBack(_));
-        if !is_rollback {
+        if !is_rollback(new) {
             cautions.extend(cautions_of_content(change.key, old, new));
             let history = versions(&self.persistent().table(), &change.stored.name);
             let writer = Writer {

@@ -30,19 +30,25 @@ impl Importer<'_> {
         let stored = history.first().filter(|it| it.is_current).map(|it| &it.entry);
         let was_imported = |it: &Version| it.entry.md5 == md5 && self.is_from_folder(&it.entry);
         let is_edited = file.is_edited && !history.iter().any(was_imported);
-        let is_older_than = |stored: &Entry| match (self.committed, commit_in(&stored.note)) {
-            (0, _) | (_, None) => stored.md5 != md5 && history.iter().any(|it| it.entry.md5 == md5),
-            (own, Some(imported)) => own < imported,
-        };
         match stored {
             Some(stored) if Some(stored.revision) == file.exported => Effect::Update,
-            Some(stored) if stored.author == self.login && self.is_from_folder(stored) => match is_older_than(stored) {
-                true => Effect::Outdated,
-                false => Effect::Update,
-            },
+            Some(stored) if stored.author == self.login && self.is_from_folder(stored) => {
+                match self.is_older(md5, stored, history) {
+                    true => Effect::Outdated,
+                    false => Effect::Update,
+                }
+            }
             None if file.exported.is_none() && (is_edited || history.is_empty()) => Effect::Create,
             _ if is_edited => Effect::Conflict,
             _ => Effect::Outdated,
+        }
+    }
+
+    /// Whether a file with the content `md5` is older than the import that has published `stored`. Without two commits, each earlier content is.
+    fn is_older(&self, md5: &str, stored: &Entry, history: &[Version]) -> bool {
+        match (self.committed, commit_in(&stored.note)) {
+            (0, _) | (_, None) => stored.md5 != md5 && history.iter().any(|it| it.entry.md5 == md5),
+            (own, Some(imported)) => own < imported,
         }
     }
 

@@ -2,6 +2,7 @@
 
 pub(crate) mod cautions;
 pub(crate) mod commit;
+pub(crate) mod decisions;
 pub(crate) mod folder_rule;
 pub(crate) mod import;
 pub(crate) mod others_rule;
