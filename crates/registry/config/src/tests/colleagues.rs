@@ -1,7 +1,7 @@
 //! What a write may undo of the decisions of others.
 
 use super::{Rig, key};
-use crate::{Error, Expect, Gray, Limits, ROLLOUT, RollbackTarget, Rule, WriteOptions};
+use crate::{Error, Expect, Gray, Intent, Limits, ROLLOUT, RollbackTarget, Rule, WriteOptions};
 use muster_model::{ConfigDraft, Consent, ErrorKind, HasKind};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -21,6 +21,7 @@ fn draft(values: &str, format: &str) -> ConfigDraft {
 async fn carry_out(rig: &Rig, step: &str, format: &str, consents: &[Consent]) -> Result<(), Error> {
     let options = WriteOptions {
         consents: consents.iter().copied().collect(),
+        ends_grays: step.ends_with("-all"),
         ..WriteOptions::default()
     };
     let words = Vec::from_iter(step.split(' '));
@@ -49,7 +50,7 @@ async fn carry_out(rig: &Rig, step: &str, format: &str, consents: &[Consent]) ->
         ["promote"] => store.promote(&by, &a, ROLLOUT).await.map(drop),
         ["end"] => store.end_gray(&by, &a, ROLLOUT).await.map(drop),
         ["delete"] => store.remove(&by, &a).await,
-        ["rollback"] => back(RollbackTarget::LastChange).await,
+        ["rollback" | "rollback-all"] => back(RollbackTarget::LastChange).await,
         ["back", version] => back(RollbackTarget::Version(version.parse().unwrap())).await,
         _ => panic!("{step}"),
     }
@@ -72,6 +73,7 @@ const REFUSED: &[(&str, &str)] = &[
     ("bob set 100", "ann set 010"),
     ("bob set 100", "cat gray 010"),
     ("bob set 100, bob set 110", "cat set 010"),
+    ("ann set 100, bob edit 200, ann edit 210", "ann set 110"),
     ("bob set 0001", "ann set 010"),
     ("bob set 100, ann set 110", "ann set 000"),
     ("ann set 100, bob set 000", "ann set 110"),
@@ -115,7 +117,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("bob gray 100", "ann set 010"),
     ("bob set 100", "ann set 110"),
     ("bob set 100", "ann set 200"),
-    ("bob set 100, ann set 111", "ann set 011"),
+    ("bob set 100, ann set 000, ann set 100", "ann set 000"),
     ("bob set 100, ann set 010", "ann set 011"),
     ("ann gray 100, bob set 010", "ann share 5"),
     ("ann gray 100, bob set 010", "ann promote"),
@@ -160,12 +162,16 @@ async fn the_undo_of_what_may_be_the_repair_of_a_colleague_needs_a_number() {
         ("ann set 100, bob set 210", true),
         ("bob delete", true),
         ("ci set 100, bob delete", true),
-        ("ci set 100, ann set 200", false),
+        ("ci set 100, ann set 200", true),
+        ("ci set 100, ann set 110", false),
+        ("ann set 100, ann set 200", false),
+        ("ci gray 100, bob gray 200", true),
+        ("ci gray 100, bob share 50", false),
         ("ci set 100, ci set 200", true),
         ("ci set 100, ci set 110", false),
         ("ci set 100, bob set 110", true),
         ("ci set 100", false),
-        ("ci set 100, bob rollback, ci set 200", false),
+        ("ci set 100, ann rollback, bob set 010", true),
         ("ci set 100, ann delete", false),
     ] {
         let rig = after(earlier, "properties").await;
@@ -173,6 +179,42 @@ async fn the_undo_of_what_may_be_the_repair_of_a_colleague_needs_a_number() {
         assert_eq!(refusal, needs_number.then_some(ErrorKind::VersionNeeded), "{earlier}");
         carry_out(&rig, "ann back 1", "", &[]).await.unwrap();
     }
+}
+
+#[tokio::test]
+async fn the_end_of_all_gray_releases_is_no_answer_if_the_main_content_has_changed_during_one() {
+    for (earlier, needs_number) in [
+        ("ci gray 100, ci set 010, bob share 0", true),
+        ("ci gray 100, ci set 010, bob end", true),
+        ("ci set 010, ci gray 110, bob share 0", false),
+        ("ci gray 100, ci set 010, bob rollback-all", false),
+    ] {
+        let rig = after(earlier, "properties").await;
+        let refusal = carry_out(&rig, "ann rollback-all", "", &[])
+            .await
+            .err()
+            .map(|it| it.kind());
+        assert_eq!(refusal, needs_number.then_some(ErrorKind::VersionNeeded), "{earlier}");
+    }
+}
+
+#[tokio::test]
+async fn a_publication_does_not_replace_a_rollback_that_overtakes_its_plan() {
+    let rig = after("ci set 100", "properties").await;
+    let (store, ci, a) = (
+        rig.store.with_options(WriteOptions::default()).unwrap(),
+        rig.by("ci"),
+        key("a"),
+    );
+    let intent = Intent::Publish {
+        key: &a,
+        draft: &draft("110", "properties"),
+        gray: None,
+        expect: Expect::Any,
+    };
+    let (_, changes) = store.prepare(&ci, &intent).await.unwrap();
+    carry_out(&rig, "ann rollback", "", &[]).await.unwrap();
+    assert_eq!(store.write_batches(&ci, None, changes).await, Err(Error::Changed));
 }
 
 /// Three people keep a file each. A step fetches the content into it, or else gives a key a new value and publishes the file.

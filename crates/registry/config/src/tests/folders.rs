@@ -94,7 +94,8 @@ async fn check(ops: Vec<Op>) {
                 let copy = &copies[copy];
                 let is_own =
                     matches!(writer, Writer::Import(by, committed) if by == login && committed <= copy.committed);
-                let may_replace = before.is_some() && (before == copy.exported || is_own);
+                let is_old = matches!(writer, Writer::Import(by, _) if by == login) && !is_own;
+                let may_replace = before.is_some() && !is_old && (before == copy.exported || is_own);
                 let is_equal = before.as_ref().is_some_and(|it| *it.content == copy.file);
                 let is_exported = copy.exported.as_ref().is_some_and(|it| *it.content == copy.file);
                 match import(&rig, copy, login).await {
@@ -184,6 +185,31 @@ async fn an_earlier_content_comes_back_only_from_a_later_commit() {
             );
         }
         assert_eq!(effects, [Effect::Update, Effect::Update, effect], "{times:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_older_commit_publishes_nothing_after_a_later_one_has_published_any_file() {
+    let rig = Rig::team("first").await;
+    let exported = Some(rig.main_of("a").revision);
+    let files = [exported, None].map(|exported| FolderFile {
+        exported,
+        is_edited: true,
+    });
+    for (committed, contents) in [(20, ["first", "new"]), (10, ["reverted since", "new"])] {
+        let options = WriteOptions {
+            folder: "5d41".to_owned(),
+            committed,
+            ..WriteOptions::default()
+        };
+        let items = [(key("a"), draft(contents[0])), (key("b"), draft(contents[1]))];
+        let intent = Intent::Import(Import {
+            files: &files,
+            ..Import::of(&items, Policy::Overwrite)
+        });
+        let store = rig.store.with_options(options).unwrap();
+        store.apply(&rig.by("ci"), &intent, &[]).await.unwrap();
+        assert_eq!(rig.content("a").unwrap(), "first");
     }
 }
 

@@ -126,7 +126,8 @@ const EVENTS: [(Event, Option<bool>); 13] = [
 async fn happen(rig: &Rig, event: Event) {
     let (root, a, share) = (rig.by("root"), key("a"), rig.share());
     let urgent = rig.in_mode(WriteMode::Emergency);
-    // The undo of a content that the configuration has had before would need a number.
+    // A change soon after another one can be a repair, so its undo needs a number.
+    let undo = RollbackTarget::Version(rig.main_of("a").version);
     let other = format!("other {}", rig.store.history(&root, &a).unwrap().len());
     let larger_share =
         async |store: &Store, ann: &Context| store.set_rule(ann, &a, ROLLOUT, Rule::Share(share + 2)).await;
@@ -145,7 +146,7 @@ async fn happen(rig: &Rig, event: Event) {
         Event::OtherContentRejected => rig.bob_rejects(&rig.propose("ann", "a", "other").await.unwrap()).await,
         Event::MainChangedAndUndone => {
             rig.review(&other, None).await;
-            rig.app_rolls_back(UNDO).await.unwrap();
+            rig.app_rolls_back(undo).await.unwrap();
         }
         Event::PromotionRejected => rig.bob_rejects(&rig.proposed_promotion().await).await,
         Event::OutdatedPromotionRejected => {
@@ -159,7 +160,7 @@ async fn happen(rig: &Rig, event: Event) {
         Event::EmergencyWithSameShare => urgent.set_rule(&root, &a, ROLLOUT, Rule::Share(share)).await.unwrap(),
         Event::EmergencyOfMainUndone => {
             urgent.publish(&root, &a, &draft(&other), Expect::Any).await.unwrap();
-            rig.app_rolls_back(UNDO).await.unwrap();
+            rig.app_rolls_back(undo).await.unwrap();
         }
         Event::DeletedAndUndone => {
             let id = rig.proposal_of(async |store, ann| store.remove(ann, &a).await).await;

@@ -1,7 +1,7 @@
 //! Reads from the history of a configuration what each write has changed for clients. Pure. `history` is sorted newest first.
 
 use crate::reading::history::replaced_by;
-use crate::{Cause, Entry, Operation, Rule, Version};
+use crate::{Cause, Caution, Entry, Operation, Rule, Version};
 
 /// What a write has changed for some clients.
 pub(crate) struct Decision<'h> {
@@ -11,6 +11,17 @@ pub(crate) struct Decision<'h> {
     pub(crate) after: Option<&'h Entry>,
     /// Whether it has gone back: a rollback, a deletion, or the end or a smaller share of a gray release.
     pub(crate) is_withdrawal: bool,
+}
+
+impl Decision<'_> {
+    /// What a writer is told who would undo it.
+    pub(crate) fn caution(&self) -> Caution {
+        let (version, by) = (self.write.entry.version, self.write.entry.author.clone());
+        match self.is_withdrawal {
+            true => Caution::TakenBack { version, by },
+            false => Caution::UndoesChange { version, by },
+        }
+    }
 }
 
 /// Returns the decisions of the writes after this version, newest first.
@@ -60,8 +71,9 @@ pub(crate) fn is_rollback(entry: &Entry) -> bool {
     matches!(entry.cause, Cause::RolledBack(_))
 }
 
-pub(crate) fn has_new_content(write: &Version) -> bool {
-    write.operation != Operation::Removed && write.before.as_ref().is_none_or(|old| old.md5 != write.entry.md5)
+/// Without logins, nobody can tell two people apart.
+pub(crate) fn is_by_other(entry: &Entry, login: &str) -> bool {
+    !entry.author.is_empty() && entry.author != login
 }
 
 /// Whether `new` has another content than the version that it replaces, or is a gray version that gets further clients.

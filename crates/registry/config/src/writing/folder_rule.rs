@@ -21,6 +21,8 @@ pub(crate) struct Importer<'a> {
     pub(crate) folder: &'a str,
     /// See [`WriteOptions::committed`](crate::WriteOptions::committed).
     pub(crate) committed: u64,
+    /// The time of the latest commit that has published one of the configurations, or 0.
+    pub(crate) imported: u64,
     pub(crate) login: &'a str,
 }
 
@@ -31,6 +33,7 @@ impl Importer<'_> {
         let was_imported = |it: &Version| it.entry.md5 == md5 && self.is_from_folder(&it.entry);
         let is_edited = file.is_edited && !history.iter().any(was_imported);
         match stored {
+            _ if (1..self.imported).contains(&self.committed) => Effect::Outdated,
             Some(stored) if Some(stored.revision) == file.exported => Effect::Update,
             Some(stored) if stored.author == self.login && self.is_from_folder(stored) => {
                 match self.is_older(md5, stored, history) {
@@ -44,12 +47,15 @@ impl Importer<'_> {
         }
     }
 
-    /// Whether a file with the content `md5` is older than the import that has published `stored`. Without two commits, each earlier content is.
+    /// Returns the time of the commit from which this login has imported a version.
+    pub(crate) fn commit_of(&self, entry: &Entry) -> Option<u64> {
+        commit_in(&entry.note).filter(|_| entry.author == self.login && self.is_from_folder(entry))
+    }
+
+    /// Without two commits to compare, each earlier content may come from an older copy of the folder.
     fn is_older(&self, md5: &str, stored: &Entry, history: &[Version]) -> bool {
-        match (self.committed, commit_in(&stored.note)) {
-            (0, _) | (_, None) => stored.md5 != md5 && history.iter().any(|it| it.entry.md5 == md5),
-            (own, Some(imported)) => own < imported,
-        }
+        let lacks_commit = self.committed == 0 || self.commit_of(stored).is_none();
+        lacks_commit && stored.md5 != md5 && history.iter().any(|it| it.entry.md5 == md5)
     }
 
     fn is_from_folder(&self, entry: &Entry) -> bool {

@@ -4,7 +4,7 @@ use crate::content::change::Change;
 use crate::reading::history::versions;
 use crate::writing::commit::author_of;
 use crate::writing::folder_rule::Importer;
-use crate::{Caution, Effect, Error, Expect, FolderFile, Plan, Store};
+use crate::{Caution, Effect, Entry, Error, Expect, FolderFile, Plan, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigDraft, ConfigKey, HasKind, NamespaceId};
 use muster_persistent::{ConfigExpect, KeyValues};
@@ -57,12 +57,14 @@ impl Store {
         let table = self.persistent().table();
         let protections = self.protections_in(&table);
         let last_index: HashMap<_, _> = import.items.iter().enumerate().map(|(at, it)| (&it.0, at)).collect();
+        let login = author_of(&context.caller.principal, None);
+        let importer = self.importer(&table, &login, import);
         let (mut plan, mut changes) = (Plan::default(), Vec::new());
         for (index, (key, draft)) in import.items.iter().enumerate() {
             let mut change = Change::new(AuditAction::ImportConfiguration, key, Some(draft), Expect::Any);
             let mut step = self.step_of(context, &table, key, std::slice::from_ref(&change));
             step.effect = match last_index[key] == index {
-                true => self.effect_of_item(context, &table, import, index, &change),
+                true => self.effect_of_item(context, &table, (import, &importer), index, &change),
                 false => Effect::Skip,
             };
             let made_from = import.revisions.get(index).copied().flatten();
@@ -100,6 +102,24 @@ impl Store {
         Ok((plan, changes))
     }
 
+    fn importer<'a>(&'a self, table: &KeyValues, login: &'a str, import: Import<'_>) -> Importer<'a> {
+        let (folder, committed) = self.options().map_or_default(|it| (&*it.folder, it.committed));
+        let mut importer = Importer {
+            folder,
+            committed,
+            imported: 0,
+            login,
+        };
+        let names = import
+            .items
+            .iter()
+            .take(import.files.len())
+            .map(|(key, _)| key.to_string());
+        let stored = names.filter_map(|name| Some(Entry::new(&name, table.config(&name)?)));
+        importer.imported = stored.filter_map(|it| importer.commit_of(&it)).max().unwrap_or(0);
+        importer
+    }
+
     fn cautions_of_whole(&self, import: Import<'_>, plan: &Plan) -> impl Iterator<Item = Caution> + use<> {
         let updates = plan.steps.iter().filter(|step| step.effect == Effect::Update);
         let namespaces: BTreeSet<_> = updates.map(|step| step.key.namespace.as_str()).collect();
@@ -125,7 +145,7 @@ impl Store {
         &self,
         context: &Context,
         table: &KeyValues,
-        import: Import<'_>,
+        (import, importer): (Import<'_>, &Importer<'_>),
         index: usize,
         change: &Change<'_>,
     ) -> Effect {
@@ -142,11 +162,6 @@ impl Store {
             (Policy::Overwrite, Some(file), _) => {
                 let mut history = versions(table, &change.stored.name);
                 history.retain(|it| it.gray_name().is_none());
-                let importer = Importer {
-                    folder: self.options().map_or("", |options| &options.folder),
-                    committed: self.options().map_or(0, |options| options.committed),
-                    login: &author_of(&context.caller.principal, None),
-                };
                 importer.effect(*file, &new.md5, &history)
             }
             // Somebody has deleted it after the export.

@@ -8,6 +8,7 @@ pub(crate) mod import;
 pub(crate) mod others_rule;
 pub(crate) mod plan;
 pub(crate) mod promotion;
+pub(crate) mod repair_rule;
 pub(crate) mod restore;
 pub(crate) mod rollback;
 pub(crate) mod rollback_rule;

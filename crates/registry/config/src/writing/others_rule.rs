@@ -1,14 +1,14 @@
 //! Finds the changes of other people that a write would undo. Pure.
 //!
 //! A publication replaces a whole content, and often does not say which version it was made from. The invariant: no key goes back unasked to
-//! a value that somebody else has changed, if the writer may not know that change. So a job that is rerun, or that goes on during an incident,
-//! does not undo a repair.
+//! a value that somebody else was the last to take away, unless the writer has certainly seen that. So an outdated file, or a job that is rerun
+//! or goes on during an incident, does not undo a repair.
 
-use crate::reading::history::{RECENT, replaced_by};
-use crate::writing::decisions::{Decision, decisions_since, gives_content, has_new_content, is_rollback, origin_of};
+use crate::writing::decisions::{Decision, decisions_since, gives_content, is_by_other, is_rollback, origin_of};
 use crate::writing::rollback_rule::current;
 use crate::{Cause, Caution, Entry, Operation, Version};
 use muster_config_files::Settings;
+use std::collections::HashSet;
 
 /// One login's view of a configuration.
 pub(crate) struct Writer<'a> {
@@ -33,7 +33,7 @@ impl<'h> Writer<'h> {
             .or(new.cause.promoted())
             .and_then(|name| current(self.history, Some(name)))
         {
-            None => self.undone_change(new, self.known_to_file(new)),
+            None => self.undone_change(new, 0),
             Some(running) if name.is_some() && running.entry.md5 != new.md5 => self.replacing(running, new),
             Some(running) => self.continuing(running, new),
         }
@@ -45,7 +45,7 @@ impl<'h> Writer<'h> {
         let (gray, by) = (running.gray_name()?.to_owned(), origin.author.clone());
         match self.is_by_other(origin) {
             true => Some(Caution::ReplacesGray { gray, by }),
-            false => self.undone_change(new, self.known_to_file(new)),
+            false => self.undone_change(new, 0),
         }
     }
 
@@ -71,18 +71,6 @@ impl<'h> Writer<'h> {
         later.any(|it| it.before.md5 == own.md5 && self.is_by_other(&it.write.entry))
     }
 
-    /// Returns the number of the version after which a file may lack changes: that of the writer's last content, or that of the version which
-    /// the file resembles most, if that is older. The second finds an old job, and a file that has not followed its owner's other writes.
-    fn known_to_file(&self, new: &Entry) -> u64 {
-        let Some(own) = self.last_own(|it| it.entry.cause == Cause::Published && has_new_content(it)) else {
-            return 0;
-        };
-        let wanted = self.settings(Some(new));
-        let contents = self.history.iter().filter(|it| has_new_content(it)).map(|it| &it.entry);
-        let similar = contents.min_by_key(|it| wanted.differences(&self.settings(Some(it))).count());
-        own.version.min(similar.unwrap_or(own).version)
-    }
-
     /// Returns the writer's last write of a kind that has given a content to clients.
     fn last_own(&self, is_of_kind: impl Fn(&Version) -> bool) -> Option<&'h Entry> {
         let gives = |it: &Version| it.operation != Operation::Removed && gives_content(&it.entry, it.before.as_ref());
@@ -94,20 +82,25 @@ impl<'h> Writer<'h> {
     fn undone_change(&self, new: &Entry, known: u64) -> Option<Caution> {
         let served = |gray| current(self.history, gray).map(|it| &it.entry);
         let (main, replaced) = (served(None), served(new.gray.as_ref().map(|gray| &*gray.name)));
-        let present = [main, replaced.or(main)].map(|it| self.settings(it));
-        let wanted = self.settings(Some(new));
-        let undoes = |decision: &Decision<'_>| {
+        let (wanted, present) = (
+            self.settings(Some(new)),
+            [main, replaced.or(main)].map(|it| self.settings(it)),
+        );
+        let mut changed: HashSet<_> = present.iter().flat_map(|it| it.differences(&wanted)).collect();
+        for decision in decisions_since(self.history, known) {
             let (before, after) = (self.settings(Some(decision.before)), self.settings(decision.after));
-            let goes_back = |key| wanted.agrees(&before, key) && present.iter().any(|it| !it.agrees(&wanted, key));
-            !self.is_deliberate(decision, new, wanted == before) && before.differences(&after).any(goes_back)
-        };
-        let mut binding = decisions_since(self.history, known).filter(|it| self.is_binding(&it.write.entry, new));
-        let undone = binding.find(undoes)?;
-        let (version, by) = (undone.write.entry.version, undone.write.entry.author.clone());
-        Some(match undone.is_withdrawal {
-            true => Caution::TakenBack { version, by },
-            false => Caution::UndoesChange { version, by },
-        })
+            let goes_back = |key: &u64| wanted.agrees(&before, *key) && !after.agrees(&before, *key);
+            let written = &decision.write.entry;
+            let counts = self.is_binding(written, new) && !self.is_deliberate(&decision, new, wanted == before);
+            if counts && changed.iter().any(goes_back) {
+                return Some(decision.caution());
+            }
+            // All clients have had these values since the earlier decisions.
+            if written.gray.is_none() {
+                changed.retain(|key| !goes_back(key));
+            }
+        }
+        None
     }
 
     /// Whether the writer knows of a decision. `is_whole` says that `new` brings back exactly what that has replaced.
@@ -127,34 +120,11 @@ impl<'h> Writer<'h> {
         self.is_by_other(written) || is_for_all && is_rollback(written) && !written.author.is_empty()
     }
 
-    /// Returns the last change of the main content and the one before it, if somebody else may just have repaired the earlier one.
-    pub(crate) fn possible_repair(&self) -> Option<(&'h Entry, &'h Entry)> {
-        let last = self.history.iter().find(|it| it.gray_name().is_none())?;
-        let previous = replaced_by(self.history, last)?;
-        let (repair, repaired) = (&last.entry, &previous.entry);
-        let is_soon = repair.modified_ms.saturating_sub(repaired.modified_ms) < RECENT.as_millis() as u64;
-        if !self.is_by_other(repair) || !is_soon || is_rollback(repaired) {
-            return None;
-        }
-        let is_repair = match (last.operation, &previous.before) {
-            (Operation::Removed, _) => true,
-            (_, None) => false,
-            (_, Some(older)) => repair.author != repaired.author || self.changes_key_twice([older, repaired, repair]),
-        };
-        is_repair.then_some((repair, repaired))
-    }
-
-    fn changes_key_twice(&self, versions: [&Entry; 3]) -> bool {
-        let [first, second, third] = versions.map(|it| self.settings(Some(it)));
-        first.differences(&second).any(|key| !third.agrees(&second, key))
-    }
-
     fn settings(&self, entry: Option<&Entry>) -> Settings {
         entry.map_or_default(|it| Settings::of(self.format, &it.content))
     }
 
-    /// Without logins, nobody can tell two people apart.
     fn is_by_other(&self, entry: &Entry) -> bool {
-        !entry.author.is_empty() && entry.author != self.login
+        is_by_other(entry, self.login)
     }
 }

@@ -7,7 +7,7 @@ use crate::content::change::Change;
 use crate::{Effect, Error, Expect, Gray, Import, Plan, Policy, RollbackTarget, Step, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigDraft, ConfigKey, HasKind};
-use muster_persistent::KeyValues;
+use muster_persistent::{ConfigExpect, KeyValues};
 use muster_runtime::long_work;
 
 /// What an operator wants.
@@ -108,7 +108,11 @@ impl Store {
     }
 
     /// Returns the plan, and the changes that carry it out.
-    async fn prepare<'i>(&self, context: &Context, intent: &Intent<'i>) -> Result<(Plan, Vec<Change<'i>>), Error> {
+    pub(crate) async fn prepare<'i>(
+        &self,
+        context: &Context,
+        intent: &Intent<'i>,
+    ) -> Result<(Plan, Vec<Change<'i>>), Error> {
         match intent {
             Intent::Publish { key, .. } | Intent::Rollback(key, _) | Intent::Promote(key, _) => {
                 self.check_write(context, key)?;
@@ -139,10 +143,14 @@ impl Store {
                 gray,
                 ref expect,
             } => {
-                let change = self.publication(context, key, gray, draft, expect.clone())?;
+                let mut change = self.publication(context, key, gray, draft, expect.clone())?;
                 if !table.allows(&change.stored) {
                     return Err(Error::Changed);
                 }
+                // The cautions hold only for the version that is there now.
+                let replaced = table.get(&change.stored.key());
+                let unchanged = replaced.map_or(ConfigExpect::Absent(true), |it| ConfigExpect::Revision(it.revision));
+                change.stored.expect = Some(unchanged);
                 vec![(key, vec![change])]
             }
             Intent::Rollback(key, target) => {

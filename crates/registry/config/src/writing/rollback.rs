@@ -6,8 +6,8 @@ use crate::content::gray;
 use crate::reading::history::{last_write, versions};
 use crate::store::resource;
 use crate::writing::commit::author_of;
-use crate::writing::others_rule::Writer;
 use crate::writing::promotion::base_record;
+use crate::writing::repair_rule::Responder;
 use crate::writing::rollback_rule::{RollbackError, RollbackStep, current, plan_rollback};
 use crate::{Cause, Entry, Error, Expect, Operation, Publication, RollbackTarget, Store};
 use muster_access::Context;
@@ -51,23 +51,21 @@ impl Store {
     /// The second person who answers an alert must not undo the repair of the first.
     fn plan_rollback_for(&self, context: &Context, key: &ConfigKey, target: RollbackTarget) -> Result<Rollback, Error> {
         let plan = self.plan_rollback(key, target)?;
-        let is_numbered = matches!(target, RollbackTarget::Version(_) | RollbackTarget::VersionToAll(_));
-        let Some(restored) = plan.main().and_then(|step| step.to.as_ref()).filter(|_| !is_numbered) else {
+        if let RollbackTarget::Version(_) | RollbackTarget::VersionToAll(_) = target {
             return Ok(plan);
-        };
-        let writer = Writer {
+        }
+        let history = &versions(&self.persistent().table(), &key.to_string());
+        let responder = Responder {
             login: &author_of(&context.caller.principal, None),
-            history: &versions(&self.persistent().table(), &key.to_string()),
-            format: effective_format(key.id.as_str(), Some(&restored.format)),
-            seen: 0,
+            history,
+            format: effective_format(key.id.as_str(), history.first().map(|it| &*it.entry.format)),
+            ends_grays: self.ends_grays(),
         };
-        match writer.possible_repair() {
+        match responder.doubt_about(&plan) {
             None => Ok(plan),
-            Some((repair, repaired)) => Err(Error::Invalid(ErrorKind::VersionNeeded.with(format!(
-                "configuration {key} was last changed by {}, who may have repaired version {} in that way; to bring that version back, or \
-                 to go further back, name a version",
-                repair.author, repaired.version
-            )))),
+            Some(doubt) => Err(Error::Invalid(
+                ErrorKind::VersionNeeded.with(format!("configuration {key} {doubt}")),
+            )),
         }
     }
 

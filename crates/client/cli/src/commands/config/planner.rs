@@ -82,7 +82,7 @@ impl Planner<'_> {
     async fn explained(&self, error: Error) -> anyhow::Error {
         if error.kind() == Some(ErrorKind::ConfigChanged) {
             return anyhow!(error)
-                .context("nothing is published; `muster config diff` shows what somebody else has changed");
+                .context("nothing is published; `muster config diff` shows what somebody else has just changed, and you can run the command again");
         }
         if error.is_not_found()
             && let Ok(version) = self.client.server_version().await
