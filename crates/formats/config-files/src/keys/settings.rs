@@ -3,12 +3,12 @@
 use super::error::Side;
 use super::listing::{Key, KeyFormat, Listing};
 use serde_json::Value;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// A hash of the value for a hash of each key.
 ///
-/// The items of a list can move. So each of their values is a key twice: with its place, and without it.
+/// The items of a list can move and be edited. So beside the whole list, each value in it is a key, whatever its place.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Settings(HashMap<u64, u64>);
 
@@ -19,7 +19,7 @@ impl Settings {
         if let Some(listing) = KeyFormat::named(format).and_then(|it| Listing::read(it, content, Side::Source).ok()) {
             listing.keys.iter().for_each(|key| settings.add_key(key));
         } else if let Ok(value @ (Value::Array(_) | Value::Object(_))) = serde_json::from_str(content) {
-            settings.add_json([0; 2], &value);
+            settings.add_json(0, &value);
         } else {
             settings.add_lines(content);
         }
@@ -36,8 +36,8 @@ impl Settings {
     }
 
     fn add_key(&mut self, key: &Key) {
+        self.add(&key.path, &key.values);
         for (suffix, value) in &key.values {
-            self.add((&key.path, suffix), value);
             match suffix.split_once(']') {
                 Some((_, field)) => self.add_item((&key.path, field), value),
                 // Spring also takes a list that is written with commas.
@@ -47,38 +47,38 @@ impl Settings {
         }
     }
 
-    /// `paths` stand for the way to `value`, with the places in lists and without them.
-    fn add_json(&mut self, paths @ [placed, unplaced]: [u64; 2], value: &Value) {
+    fn add_json(&mut self, path: u64, value: &Value) {
         match value {
-            Value::Object(fields) => {
-                for (name, field) in fields {
-                    self.add_json(paths.map(|path| hash((path, name))), field);
-                }
+            Value::Object(fields) => fields
+                .iter()
+                .for_each(|(name, it)| self.add_json(hash((path, name)), it)),
+            Value::Array(_) => {
+                self.add(path, value);
+                self.add_json_items(path, value);
             }
-            Value::Array(items) => {
-                for (place, item) in items.iter().enumerate() {
-                    self.add_json([hash((placed, place)), unplaced], item);
-                }
-            }
-            _ if placed == unplaced => self.add(placed, value),
-            _ => {
-                self.add(placed, value);
-                self.add_item(unplaced, value);
-            }
+            _ => self.add(path, value),
+        }
+    }
+
+    fn add_json_items(&mut self, path: u64, value: &Value) {
+        match value {
+            Value::Object(fields) => fields
+                .iter()
+                .for_each(|(name, it)| self.add_json_items(hash((path, name)), it)),
+            Value::Array(items) => items.iter().for_each(|it| self.add_json_items(path, it)),
+            _ => self.add_item(path, value),
         }
     }
 
     /// A line is named by what stands before its separator. Further lines with the same name are the items of a list.
     fn add_lines(&mut self, content: &str) {
-        let mut counts = HashMap::<&str, usize>::new();
+        let mut names = HashSet::new();
         for line in content.lines().map(str::trim).filter(|line| !line.is_empty()) {
             let (name, value) = line.split_once(['=', ':', '>']).unwrap_or(("", line));
-            let count = counts.entry(name.trim()).or_default();
-            self.add((name.trim(), *count), value.trim());
-            if *count > 0 {
-                self.add_item(name.trim(), value.trim());
+            match names.insert(name.trim()) {
+                true => self.add(name.trim(), value.trim()),
+                false => self.add_item(name.trim(), value.trim()),
             }
-            *count += 1;
         }
     }
 
@@ -126,6 +126,18 @@ mod tests {
             let [bad, good, edited] = [bad, good, edited].map(|it| Settings::of(format, it));
             let is_kept = |key| edited.agrees(&bad, key) && edited.0.contains_key(&key);
             assert!(bad.differences(&good).any(is_kept), "{format}");
+        }
+    }
+
+    #[test]
+    fn the_removal_of_an_item_does_not_look_like_the_undo_of_an_added_one() {
+        for format in ["yaml", "json"] {
+            let lists = [r#"{"r": [1, 2]}"#, r#"{"r": [1, 2, 3]}"#, r#"{"r": [2, 3]}"#];
+            let [before, added, removed] = lists.map(|it| Settings::of(format, it));
+            assert!(
+                !before.differences(&added).any(|key| removed.agrees(&before, key)),
+                "{format}"
+            );
         }
     }
 

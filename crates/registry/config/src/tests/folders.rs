@@ -196,13 +196,18 @@ async fn an_older_commit_publishes_nothing_after_a_later_one_has_published_any_f
         exported,
         is_edited: true,
     });
-    for (committed, contents) in [(20, ["first", "new"]), (10, ["reverted since", "new"])] {
+    for (committed, contents) in [(20, &["first", "new"][..]), (10, &["reverted since"])] {
         let options = WriteOptions {
             folder: "5d41".to_owned(),
             committed,
             ..WriteOptions::default()
         };
-        let items = [(key("a"), draft(contents[0])), (key("b"), draft(contents[1]))];
+        let items = Vec::from_iter(
+            ["a", "b"]
+                .into_iter()
+                .zip(contents)
+                .map(|(id, it)| (key(id), draft(it))),
+        );
         let intent = Intent::Import(Import {
             files: &files,
             ..Import::of(&items, Policy::Overwrite)

@@ -21,7 +21,7 @@ pub(crate) struct Importer<'a> {
     pub(crate) folder: &'a str,
     /// See [`WriteOptions::committed`](crate::WriteOptions::committed).
     pub(crate) committed: u64,
-    /// The time of the latest commit that has published one of the configurations, or 0.
+    /// The time of the latest commit that has published in one of the groups of the import, or 0.
     pub(crate) imported: u64,
     pub(crate) login: &'a str,
 }

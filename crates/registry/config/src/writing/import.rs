@@ -110,13 +110,19 @@ impl Store {
             imported: 0,
             login,
         };
-        let names = import
-            .items
-            .iter()
-            .take(import.files.len())
-            .map(|(key, _)| key.to_string());
-        let stored = names.filter_map(|name| Some(Entry::new(&name, table.config(&name)?)));
-        importer.imported = stored.filter_map(|it| importer.commit_of(&it)).max().unwrap_or(0);
+        let files = import.items.iter().take(import.files.len());
+        let groups: BTreeSet<_> = files
+            .map(|(key, _)| format!("{}/{}/", key.namespace, key.group))
+            .collect();
+        let names = groups.iter().flat_map(|group| table.config_names(group));
+        let stored = names.filter_map(|name| Some(Entry::new(name, table.config(name)?)));
+        // A commit with a wrong date must not stop all later ones.
+        let is_past = |time: &u64| *time <= self.clock().wall_ms() / 1_000;
+        importer.imported = stored
+            .filter_map(|it| importer.commit_of(&it))
+            .filter(is_past)
+            .max()
+            .unwrap_or(0);
         importer
     }
 

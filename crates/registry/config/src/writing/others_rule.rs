@@ -68,7 +68,7 @@ impl<'h> Writer<'h> {
             return false;
         };
         let mut later = decisions_since(self.history, own.version);
-        later.any(|it| it.before.md5 == own.md5 && self.is_by_other(&it.write.entry))
+        later.any(|it| it.before.gray.is_some() && it.before.md5 == own.md5 && self.is_by_other(&it.write.entry))
     }
 
     /// Returns the writer's last write of a kind that has given a content to clients.
@@ -80,6 +80,11 @@ impl<'h> Writer<'h> {
 
     /// Checks the decisions after the version `known`.
     fn undone_change(&self, new: &Entry, known: u64) -> Option<Caution> {
+        let mut decisions = Vec::from_iter(decisions_since(self.history, known));
+        let may_count =
+            |it: &Decision<'_>| self.is_binding(&it.write.entry, new) && (it.is_withdrawal || !self.knows(it, new));
+        decisions.truncate(decisions.iter().rposition(may_count)? + 1);
+
         let served = |gray| current(self.history, gray).map(|it| &it.entry);
         let (main, replaced) = (served(None), served(new.gray.as_ref().map(|gray| &*gray.name)));
         let (wanted, present) = (
@@ -87,31 +92,27 @@ impl<'h> Writer<'h> {
             [main, replaced.or(main)].map(|it| self.settings(it)),
         );
         let mut changed: HashSet<_> = present.iter().flat_map(|it| it.differences(&wanted)).collect();
-        for decision in decisions_since(self.history, known) {
+        for decision in decisions {
             let (before, after) = (self.settings(Some(decision.before)), self.settings(decision.after));
             let goes_back = |key: &u64| wanted.agrees(&before, *key) && !after.agrees(&before, *key);
-            let written = &decision.write.entry;
-            let counts = self.is_binding(written, new) && !self.is_deliberate(&decision, new, wanted == before);
+            // Who knows of a withdrawal can bring a part of the content back, but hardly means all of it.
+            let counts = may_count(&decision) && (!self.knows(&decision, new) || wanted == before);
             if counts && changed.iter().any(goes_back) {
                 return Some(decision.caution());
             }
             // All clients have had these values since the earlier decisions.
-            if written.gray.is_none() {
+            if decision.write.gray_name().is_none() {
                 changed.retain(|key| !goes_back(key));
             }
         }
         None
     }
 
-    /// Whether the writer knows of a decision. `is_whole` says that `new` brings back exactly what that has replaced.
-    fn is_deliberate(&self, decision: &Decision<'_>, new: &Entry, is_whole: bool) -> bool {
+    fn knows(&self, decision: &Decision<'_>, new: &Entry) -> bool {
         // A replaced version has the revision of the write that has replaced it.
         let is_seen = decision.write.gray_name().is_none() && decision.before.revision <= self.seen;
-        match decision.is_withdrawal {
-            true => is_seen && !is_whole,
-            // A promotion merges the other changes, or was forced not to.
-            false => is_seen || new.cause.promoted().is_some(),
-        }
+        // A promotion merges the other changes, or was forced not to.
+        is_seen || new.cause.promoted().is_some() && !decision.is_withdrawal
     }
 
     /// People can share a login, and forget to mend their file. So the writer's own rollback counts too, unless a gray release tries again.

@@ -38,8 +38,10 @@ impl<'h> Responder<'h> {
     pub(crate) fn doubt_about(&self, plan: &Rollback) -> Option<Doubt<'h>> {
         match plan.steps.iter().find_map(|step| step.to.as_ref()) {
             Some(restored) => self.repair_of(restored),
-            None if self.ends_grays && plan.main().is_none() => self.main_during_gray(),
-            None => None,
+            None if plan.main().is_some() => None,
+            None => self
+                .gray_repair()
+                .or_else(|| self.main_during_gray().filter(|_| self.ends_grays)),
         }
     }
 
@@ -80,11 +82,31 @@ impl<'h> Responder<'h> {
         match (is_by_other(third, self.login), is_by_other(second, &third.author)) {
             (true, true) => true,
             (false, false) => false,
-            _ => {
-                let [first, second, third] = [first, second, third].map(|it| Settings::of(self.format, &it.content));
-                first.differences(&second).any(|key| !third.agrees(&second, key))
-            }
+            _ => self.changes_key_twice([first, second, third]),
         }
+    }
+
+    fn changes_key_twice(&self, versions: [&Entry; 3]) -> bool {
+        let [first, second, third] = versions.map(|it| Settings::of(self.format, &it.content));
+        first.differences(&second).any(|key| !third.agrees(&second, key))
+    }
+
+    /// The rollback would end a gray version in which somebody else tries another value than the main content has just got.
+    fn gray_repair(&self) -> Option<Doubt<'h>> {
+        let running = self
+            .history
+            .first()
+            .filter(|it| it.is_current && it.gray_name().is_some())?;
+        let (repair, main) = (
+            &origin_of(self.history, running).entry,
+            origin_of(self.history, current(self.history, None)?),
+        );
+        let repaired = &main.entry;
+        let may_answer = is_by_other(repair, self.login) && repair.version > repaired.version && !is_rollback(repaired);
+        let is_repair = may_answer
+            && follows_soon(repair, repaired)
+            && self.changes_key_twice([main.before.as_ref()?, repaired, repair]);
+        is_repair.then_some(Doubt::Repair { repair, repaired })
     }
 
     /// The last write has changed only a gray version, and the rollback would do no more than end that.
