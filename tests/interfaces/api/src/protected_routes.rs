@@ -14,7 +14,7 @@ const REFUSED: &[&str] = &[
     "POST /v1/cs/configs?$A content=new",
     "POST /v1/cs/configs?$A content=new&betaIps=192.0.2.1",
     "POST /v1/cs/configs?$A content=new&tag=blue",
-    "POST /v1/cs/configs?$A content=two&desc=details",
+    "POST /v1/cs/configs?$A content=a%3D1%0Ab%3D1&desc=details",
     "POST /v1/cs/configs?import=true&policy=OVERWRITE $ZIP",
     r#"POST /v1/cs/configs?clone=true&tenant=public&policy=OVERWRITE [{"cfgId":"$DEV"}]"#,
     "DELETE /v1/cs/configs?$A",
@@ -189,11 +189,11 @@ impl Stage {
         let exempt = rig.token_of("robot", &all).await;
         let reviewer = rig.token_of("lead", &all).await;
         for (target, content) in [
-            ("config?dataId=a", "zero"),
-            ("config?dataId=a", "one"),
-            ("config?dataId=a", "two"),
-            ("config?dataId=a&rule=share&expression=10", "rollout"),
-            ("config?dataId=a&rule=beta&expression=192.0.2.1", "beta"),
+            ("config?dataId=a", r"a=0\nb=0"),
+            ("config?dataId=a", r"a=1\nb=0"),
+            ("config?dataId=a", r"a=1\nb=1"),
+            ("config?dataId=a&rule=share&expression=10", r"a=1\nb=1\nrollout"),
+            ("config?dataId=a&rule=beta&expression=192.0.2.1", r"a=1\nb=1\nbeta"),
             ("config?dataId=a&namespaceId=dev", "new"),
             ("protections?pattern=public:*:config/*&reviewers=lead&exempt=robot", ""),
         ] {

@@ -153,7 +153,7 @@ sentences! {
     others_keep(version: u64) "All other clients keep what they have. The main version stays version {version}." "其他客户端不受影响，正式版本仍为版本 {version}。"
     gray_runs(clients: &str) "A gray release runs for {clients}. You are editing the main version, which these clients do not get." "正在对 {clients} 进行灰度发布。您编辑的是正式版本，这些客户端不会收到它。"
     replaces_gray(gray: &str, by: &str) "This replaces the gray release {gray}, which {by} is running." "这将替换 {by} 正在进行的灰度发布 {gray}。"
-    continues_other_gray(gray: &str, by: &str) "Your gray release was stopped, and {gray} is that of {by}." "您的灰度发布已被停止，{gray} 是 {by} 的灰度发布。"
+    continues_other_gray(gray: &str, by: &str) "The gray release {gray} is not the one that you have published, but that of {by}." "灰度发布 {gray} 不是您发布的那个，而是 {by} 的。"
     undoes_change(by: &str, version: u64) "This undoes what {by} has changed in version {version}." "这将撤销 {by} 在版本 {version} 中所做的修改。"
     taken_back(by: &str, version: u64) "This brings back what {by} has taken from clients in version {version}." "这将恢复 {by} 在版本 {version} 中撤回的内容。"
     restore_title(id: &str) "Restore {id}?" "恢复 {id}？"

@@ -38,7 +38,7 @@ pub enum Caution {
         gray: String,
         by: String,
     },
-    /// The writer's own gray version was stopped, and this one is somebody else's.
+    /// The writer has begun a gray release, but this one is somebody else's.
     ContinuesOtherGray {
         gray: String,
         by: String,
@@ -151,7 +151,7 @@ impl fmt::Display for Caution {
             Self::ContinuesOtherGray { gray, by } => {
                 write!(
                     f,
-                    "your gray release was stopped, and the gray version {gray} is that of {by}"
+                    "the gray version {gray} is not the one that you have published, but that of {by}"
                 )
             }
             Self::UndoesChange { version, by } => write!(f, "this undoes what {by} has changed in version {version}"),

@@ -107,6 +107,8 @@ const REFUSED: &[(&str, &str)] = &[
     ("ann gray 100, bob share 0, bob set 011", "ann promote"),
     ("ann gray 100, bob end, bob gray 200", "ann promote"),
     ("ann gray 100, bob gray 200", "ann share 50"),
+    ("ann gray 100, ann promote, bob gray 110", "ann promote"),
+    ("ann set 100, bob rollback", "ann edit 110"),
     ("ann gray 100, bob share 0, ann end", "ann gray 100"),
 ];
 
@@ -114,7 +116,8 @@ const ALLOWED: &[(&str, &str)] = &[
     ("ann gray 100", "ann gray 200"),
     ("ann gray 100", "bob share 50"),
     ("ann gray 100", "bob promote"),
-    ("ann gray 100, bob promote, bob set 110, bob gray 111", "ann share 50"),
+    ("bob gray 100, ann promote, bob gray 110", "ann promote"),
+    ("ann gray 100, bob gray 200, ann share 20", "ann promote"),
     ("bob gray 100", "ann set 010"),
     ("bob set 100", "ann set 110"),
     ("bob set 100", "ann set 200"),
@@ -189,6 +192,8 @@ async fn the_end_of_all_gray_releases_is_no_answer_if_the_main_content_has_chang
     for (earlier, needs_number) in [
         ("ci gray 100, ci set 010, bob share 0", true),
         ("ci gray 100, ci set 010, bob end", true),
+        ("ci gray 100, bob set 010", true),
+        ("ci gray 100, ci set 010", false),
         ("ci set 010, ci gray 110, bob share 0", false),
         ("ci gray 100, ci set 010, bob rollback-all", false),
     ] {

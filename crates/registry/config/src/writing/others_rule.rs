@@ -52,23 +52,20 @@ impl<'h> Writer<'h> {
     /// `new` gives the gray version `running` more clients, or promotes it.
     fn continuing(&self, running: &'h Version, new: &Entry) -> Option<Caution> {
         let origin = &origin_of(self.history, running).entry;
-        if self.is_by_other(origin) && self.has_lost_own_gray(origin) {
+        // The content was checked at its origin, and again when the writer last raised its share.
+        let raised = self.last_own(|it| it.gray_name() == running.gray_name());
+        let known = origin.version.max(raised.unwrap_or(origin).version);
+        if self.is_by_other(origin) && known == origin.version && self.has_begun_gray_release() {
             let (gray, by) = (running.gray_name()?.to_owned(), origin.author.clone());
             return Some(Caution::ContinuesOtherGray { gray, by });
         }
-        // The content was checked at its origin, and again when the writer last raised its share.
-        let raised = self.last_own(|it| it.gray_name() == running.gray_name());
-        self.undone_change(new, origin.version.max(raised.unwrap_or(origin).version))
+        self.undone_change(new, known)
     }
 
-    /// Whether somebody else has ended or replaced the writer's last gray version, so that a job takes `origin` for its own.
-    fn has_lost_own_gray(&self, origin: &Entry) -> bool {
-        let own = self.last_own(|_| true);
-        let Some(own) = own.filter(|it| it.gray.is_some() && it.md5 != origin.md5) else {
-            return false;
-        };
-        let mut later = decisions_since(self.history, own.version);
-        later.any(|it| it.before.gray.is_some() && it.before.md5 == own.md5 && self.is_by_other(&it.write.entry))
+    /// Whether the writer's last content was a gray version. A job that goes on, or is rerun, takes any running one for that.
+    fn has_begun_gray_release(&self) -> bool {
+        let is_origin = |it: &Version| it.entry.cause == Cause::Published && origin_of(self.history, it) == it;
+        self.last_own(is_origin).is_some_and(|it| it.gray.is_some())
     }
 
     /// Returns the writer's last write of a kind that has given a content to clients.
@@ -81,31 +78,41 @@ impl<'h> Writer<'h> {
     /// Checks the decisions after the version `known`.
     fn undone_change(&self, new: &Entry, known: u64) -> Option<Caution> {
         let mut decisions = Vec::from_iter(decisions_since(self.history, known));
-        let may_count =
-            |it: &Decision<'_>| self.is_binding(&it.write.entry, new) && (it.is_withdrawal || !self.knows(it, new));
-        decisions.truncate(decisions.iter().rposition(may_count)? + 1);
-
-        let served = |gray| current(self.history, gray).map(|it| &it.entry);
-        let (main, replaced) = (served(None), served(new.gray.as_ref().map(|gray| &*gray.name)));
-        let (wanted, present) = (
-            self.settings(Some(new)),
-            [main, replaced.or(main)].map(|it| self.settings(it)),
-        );
-        let mut changed: HashSet<_> = present.iter().flat_map(|it| it.differences(&wanted)).collect();
+        // Each decision costs the reading of two contents.
+        decisions.truncate(decisions.iter().rposition(|it| self.may_count(it, new))? + 1);
+        let wanted = self.settings(Some(new));
+        let mut changed = self.changed_keys(new, &wanted);
         for decision in decisions {
             let (before, after) = (self.settings(Some(decision.before)), self.settings(decision.after));
-            let goes_back = |key: &u64| wanted.agrees(&before, *key) && !after.agrees(&before, *key);
-            // Who knows of a withdrawal can bring a part of the content back, but hardly means all of it.
-            let counts = may_count(&decision) && (!self.knows(&decision, new) || wanted == before);
-            if counts && changed.iter().any(goes_back) {
+            let taken = Vec::from_iter(before.differences(&after));
+            let returning: HashSet<_> = taken
+                .iter()
+                .copied()
+                .filter(|key| wanted.agrees(&before, *key))
+                .collect();
+            // Who knows of a withdrawal can bring a part of it back, but hardly means all of it.
+            let is_meant = self.knows(&decision, new) && returning.len() < taken.len();
+            if self.may_count(&decision, new) && !is_meant && !changed.is_disjoint(&returning) {
                 return Some(decision.caution());
             }
             // All clients have had these values since the earlier decisions.
             if decision.write.gray_name().is_none() {
-                changed.retain(|key| !goes_back(key));
+                changed = &changed - &returning;
             }
         }
         None
+    }
+
+    /// Returns the keys that `new` changes for any of its clients.
+    fn changed_keys(&self, new: &Entry, wanted: &Settings) -> HashSet<u64> {
+        let served = |gray| current(self.history, gray).map(|it| &it.entry);
+        let (main, replaced) = (served(None), served(new.gray.as_ref().map(|gray| &*gray.name)));
+        let present = [main, replaced.or(main)].map(|it| self.settings(it));
+        present.iter().flat_map(|it| it.differences(wanted)).collect()
+    }
+
+    fn may_count(&self, decision: &Decision<'_>, new: &Entry) -> bool {
+        self.is_binding(&decision.write.entry, new) && (decision.is_withdrawal || !self.knows(decision, new))
     }
 
     fn knows(&self, decision: &Decision<'_>, new: &Entry) -> bool {

@@ -37,7 +37,9 @@ pub(crate) struct Responder<'a> {
 impl<'h> Responder<'h> {
     pub(crate) fn doubt_about(&self, plan: &Rollback) -> Option<Doubt<'h>> {
         match plan.steps.iter().find_map(|step| step.to.as_ref()) {
-            Some(restored) => self.repair_of(restored),
+            Some(restored) => self
+                .repair_of(restored)
+                .or_else(|| self.hotfix_during_gray().filter(|_| self.ends_grays)),
             None if plan.main().is_some() => None,
             None => self
                 .gray_repair()
@@ -107,6 +109,23 @@ impl<'h> Responder<'h> {
             && follows_soon(repair, repaired)
             && self.changes_key_twice([main.before.as_ref()?, repaired, repair]);
         is_repair.then_some(Doubt::Repair { repair, repaired })
+    }
+
+    /// Somebody else has changed the main content last, while the gray release of a third login was running.
+    fn hotfix_during_gray(&self) -> Option<Doubt<'h>> {
+        let main = &self
+            .history
+            .first()
+            .filter(|it| it.is_current && it.gray_name().is_none())?
+            .entry;
+        let running = self
+            .history
+            .iter()
+            .filter(|it| it.is_current && it.gray_name().is_some());
+        let mut origins = running.map(|it| &origin_of(self.history, it).entry);
+        let is_hotfix = is_by_other(main, self.login)
+            && origins.any(|gray| is_by_other(gray, &main.author) && follows_soon(main, gray));
+        is_hotfix.then_some(Doubt::MainDuringGray(main))
     }
 
     /// The last write has changed only a gray version, and the rollback would do no more than end that.
