@@ -34,12 +34,14 @@ for kind in full shallow plain; do
   edit bad b
   pipeline
   git -C $kind revert --no-edit HEAD
-  check "$kind: a revert is published" "0 a b" "$(pipeline)"
+  check "$kind: a revert is published if Git shows that it is new" "$([ $kind = plain ] && echo 1 bad b || echo 0 a b)" "$(pipeline)"
   edit one b
   pipeline
   edit two b
   pipeline
-  check "$kind: an old job can serve as a rollback" "0 one b" "$(HOME=/dev/null pipeline HEAD~)"
+  check "$kind: an old job publishes nothing" "1 two b" "$(HOME=/dev/null pipeline HEAD~)"
+  muster config import job --policy overwrite --revert
+  check "$kind: with --revert it serves as a rollback" "one b" "$(served $kind | xargs)"
 
   edit worse b
   pipeline

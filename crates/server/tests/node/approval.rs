@@ -277,7 +277,7 @@ fn each_command_that_writes_is_refused_and_can_be_proposed() {
         ),
         (
             None,
-            "config clone --namespace test --to-namespace public --policy overwrite",
+            "config clone --namespace test --to-namespace public --policy overwrite --overrule",
         ),
         (
             None,

@@ -125,7 +125,7 @@ fn a_pipeline_imports_each_commit_and_undoes_no_rollback() {
     run(&node, "config export git --overwrite", true);
     import("fixed", true, "1 updated");
     set(&node, "orders", "rotated");
-    import("exported", false, "1 skipped");
+    import("first", false, "1 skipped");
     import("both", false, "conflict");
     run(&node, "config set orders git/DEFAULT_GROUP/orders", true);
     import("both", true, "2 unchanged");
