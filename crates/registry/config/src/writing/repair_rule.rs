@@ -6,7 +6,7 @@
 use crate::reading::history::{RECENT, replaced_by};
 use crate::writing::decisions::{is_by_other, is_rollback, origin_of};
 use crate::writing::rollback_rule::current;
-use crate::{Entry, Operation, Rollback, Version};
+use crate::{Cause, Entry, Operation, Rollback, Version};
 use muster_config_files::Settings;
 
 /// The text follows the name of the configuration.
@@ -123,7 +123,8 @@ impl<'h> Responder<'h> {
             .iter()
             .filter(|it| it.is_current && it.gray_name().is_some());
         let mut origins = running.map(|it| &origin_of(self.history, it).entry);
-        let is_hotfix = is_by_other(main, self.login)
+        let is_hotfix = main.cause == Cause::Published
+            && is_by_other(main, self.login)
             && origins.any(|gray| is_by_other(gray, &main.author) && follows_soon(main, gray));
         is_hotfix.then_some(Doubt::MainDuringGray(main))
     }
