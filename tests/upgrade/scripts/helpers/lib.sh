@@ -65,6 +65,8 @@ register() {
 commit() {
   git -C "$1" add --all
   git -C "$1" commit --quiet --allow-empty --message change
+  # An import tells commits apart by their times, which have whole seconds.
+  sleep 1
 }
 
 printf '[user]\nname = test\nemail = test@example.com\n[init]\ndefaultBranch = main\n' > "$HOME/.gitconfig"
