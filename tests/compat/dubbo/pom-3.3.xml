@@ -16,6 +16,12 @@
       <artifactId>dubbo</artifactId>
       <version>3.3.8</version>
     </dependency>
+    <!-- This Dubbo does not start without it, and does not declare it. -->
+    <dependency>
+      <groupId>io.modelcontextprotocol.sdk</groupId>
+      <artifactId>mcp-core</artifactId>
+      <version>2.2.0</version>
+    </dependency>
     <!-- The Nacos client that Dubbo's own starter for Nacos brings. -->
     <dependency>
       <groupId>com.alibaba.nacos</groupId>
