@@ -31,6 +31,8 @@ WAIT_S = 20
 # No node serves until the restore, so requests to the registry fail, and lists cannot follow changes.
 # Java 2.x returns the answer to a repeated subscription to its caller, also if the provider has not registered again yet.
 OUTAGE = Limits(calls=None, writes=None, stale_s=None, short_s=1)
+# So does Go's library, with this error. One lookup may have it.
+EMPTY_ANSWER = "failed: instance list is empty!"
 
 
 def install() -> None:
@@ -149,5 +151,7 @@ def recovery(stage: Stage) -> None:
         # Python's library raises an error instead of using its copy while it has no connection.
         contents = [read for read in reads if not read.startswith("failed")]
         print(f"{stage.name}: {app.name} has made {len(lookups)} lookups, and {len(reads) - len(contents)} of {len(reads)} reads have failed", flush=True)
+        if app.name == "go-2" and EMPTY_ANSWER in lookups:
+            lookups.remove(EMPTY_ANSWER)
         assert set(lookups) == {"1"} and len(lookups) > WAIT_S, f"the lookups of {app.name} have found {set(lookups)} instances"
         assert set(contents) == {reads[-1]} == {tls.CONTENT}, f"{app.name} has read {set(reads)}"
