@@ -40,17 +40,24 @@ async fn a_leader_that_loses_packets_hands_over() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_without_free_files_hands_over() -> anyhow::Result<()> {
-    let cluster = cluster(3).await?;
+async fn a_leader_without_free_files_hands_over_only_when_a_follower_has_restarted() -> anyhow::Result<()> {
+    let mut cluster = cluster(3).await?;
     cluster.voters(PATIENCE).await?;
+    // The members have made all their connections by then.
+    sleep(Duration::from_secs(3)).await;
     let old = cluster.leader(PATIENCE).await?;
     let pid = cluster.node(old).pid().context("the leader runs")?;
     let limited = Command::new("prlimit")
         .args([&format!("--pid={pid}"), "--nofile=3:"])
         .status()?;
     ensure!(limited.success(), "prlimit: {limited}");
-    cluster
-        .leader_among(&[old % 3 + 1, (old + 1) % 3 + 1], PATIENCE)
-        .await?;
+    let followers = [old % 3 + 1, (old + 1) % 3 + 1];
+    sleep(Duration::from_secs(3)).await;
+    let leader = cluster.status(followers[0]).await?["leader"].as_u64();
+    ensure!(leader == Some(old), "{leader:?} leads");
+    cluster.kill(followers[0]).await?;
+    cluster.start(followers[0])?;
+    cluster.ready(followers[0]).await?;
+    cluster.leader_among(&followers, PATIENCE).await?;
     Ok(())
 }

@@ -88,6 +88,13 @@ impl Node {
         choice(&metrics).map_err(TransferError::NoSuccessor)
     }
 
+    /// Whether a voter does not answer this leader, although the others are a majority without it.
+    pub(crate) fn misses_running_voter(&self) -> bool {
+        let voters = self.other_voters(&current(&self.raft));
+        voters.iter().any(|it| it.answered_ago.is_none())
+            && voters.iter().any(|it| it.answered_ago.is_some() && it.can_take_over)
+    }
+
     fn other_voters(&self, metrics: &Metrics) -> Vec<Voter> {
         let last_index = metrics.last_log_index.unwrap_or(0);
         let describe = |id| Voter {

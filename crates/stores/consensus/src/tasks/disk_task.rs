@@ -1,5 +1,5 @@
 //! Keeps the log within its limits, replaces a damaged snapshot, and moves the leadership away from a member whose disk is almost full, or
-//! that can open no more files.
+//! that lacks the files to connect to a voter.
 
 use crate::disk_space::{Free, Refusal};
 use crate::leadership::successor::Cause;
@@ -33,7 +33,9 @@ pub(crate) async fn run(node: Arc<Node>, snapshots: Arc<Snapshots>) {
         if node.leads() && node.folder.space.refusal(|| current(&node.raft)) == Some(Refusal::HandOver) {
             node.hand_over_for_fault(Cause::FullDisk).await;
         }
-        if node.leads() && node.clock.now() >= files_count_from && muster_runtime::system::has_no_free_files() {
+        let may_hand_over = node.leads() && node.clock.now() >= files_count_from;
+        // Its open connections keep working. As a follower, it would need new ones.
+        if may_hand_over && node.misses_running_voter() && muster_runtime::system::has_no_free_files() {
             tracing::warn!("this node has reached its limit of open files; handing over the raft leadership");
             files_count_from = node.clock.now() + FILES_PAUSE;
             node.hand_over_for_fault(Cause::NoFreeFiles).await;
