@@ -184,6 +184,8 @@ async fn the_undo_of_what_may_be_the_repair_of_a_colleague_needs_a_number() {
         let refusal = carry_out(&rig, "ann rollback", "", &[]).await.err().map(|it| it.kind());
         assert_eq!(refusal, needs_number.then_some(ErrorKind::VersionNeeded), "{earlier}");
         carry_out(&rig, "ann back 1", "", &[]).await.unwrap();
+        let rig = after(earlier, "properties").await;
+        carry_out(&rig, "ann rollback", "", &[Consent::Overrule]).await.unwrap();
     }
 }
 

@@ -155,6 +155,8 @@ impl Store {
             }
             Intent::Rollback(key, target) => {
                 let rollback = plan.rollback.insert(self.rollback_plan(context, key, target)?);
+                plan.cautions
+                    .extend(rollback.caution.clone().map(|it| (Some(key.clone()), it)));
                 vec![(key, self.changes_of_rollback(context, key, target, rollback)?)]
             }
             Intent::Promote(key, name) => {

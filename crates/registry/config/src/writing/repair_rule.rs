@@ -6,7 +6,7 @@
 use crate::reading::history::{RECENT, replaced_by};
 use crate::writing::decisions::{is_by_other, is_rollback, origin_of};
 use crate::writing::rollback_rule::current;
-use crate::{Cause, Entry, Operation, Rollback, Version};
+use crate::{Cause, Caution, Entry, Operation, Rollback, Version};
 use muster_config_files::Settings;
 
 /// The text follows the name of the configuration.
@@ -22,6 +22,17 @@ pub(crate) enum Doubt<'h> {
         .0.version
     )]
     MainDuringGray(&'h Entry),
+}
+
+impl Doubt<'_> {
+    /// For a page, which shows the difference and asks.
+    pub(crate) fn caution(&self) -> Caution {
+        let (Self::Repair { repair: entry, .. } | Self::MainDuringGray(entry)) = self;
+        Caution::UndoesChange {
+            version: entry.version,
+            by: entry.author.clone(),
+        }
+    }
 }
 
 /// One login's view of a configuration.

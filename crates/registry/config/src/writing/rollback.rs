@@ -9,7 +9,7 @@ use crate::writing::commit::author_of;
 use crate::writing::promotion::base_record;
 use crate::writing::repair_rule::Responder;
 use crate::writing::rollback_rule::{RollbackError, RollbackStep, current, plan_rollback};
-use crate::{Cause, Entry, Error, Expect, Operation, Publication, RollbackTarget, Store};
+use crate::{Cause, Caution, Entry, Error, Expect, Operation, Publication, RollbackTarget, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigKey, ErrorKind};
 
@@ -19,6 +19,8 @@ pub struct Rollback {
     pub steps: Vec<RollbackChange>,
     /// The number of the newest version. Each write makes it grow.
     pub newest: u64,
+    /// It may undo a repair, and the options have accepted that.
+    pub(crate) caution: Option<Caution>,
 }
 
 /// A change of the main content or of one gray version.
@@ -63,6 +65,10 @@ impl Store {
         };
         match responder.doubt_about(&plan) {
             None => Ok(plan),
+            Some(doubt) if self.options().is_some() && self.accepts(&doubt.caution()) => Ok(Rollback {
+                caution: Some(doubt.caution()),
+                ..plan
+            }),
             Some(doubt) => Err(Error::Invalid(
                 ErrorKind::VersionNeeded.with(format!("configuration {key} {doubt}")),
             )),
@@ -91,6 +97,7 @@ impl Store {
         Ok(Rollback {
             steps: steps.into_iter().map(change).collect(),
             newest: history[0].entry.version,
+            caution: None,
         })
     }
 
