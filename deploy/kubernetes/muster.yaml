@@ -151,13 +151,15 @@ spec:
           command: ["/bin/sh", "-c"]
           # A node that kubectl has added is not in the list of members, and appends itself. A new node joins the running cluster. The names
           # get the namespace, so that they resolve in all others. exec replaces the shell, so that the node receives SIGTERM.
+          # A first node whose list has only itself would found a second cluster after the loss of its disk, so kubectl cannot grow such a list.
           # [::] accepts IPv4 too, but a kernel without IPv6 refuses it. So a node listens there only if its pod has an IPv6 address.
           args:
             - |
               id=$(( ${HOSTNAME##*-} + 1 ))
               case ",$MUSTER_MEMBERS" in
                 *",$id@"*) ;;
-                *) MUSTER_MEMBERS=$MUSTER_MEMBERS,$id@$HOSTNAME.muster-peers:8848 ;;
+                ,*,*) MUSTER_MEMBERS=$MUSTER_MEMBERS,$id@$HOSTNAME.muster-peers:8848 ;;
+                *) echo "a cluster of one node grows only with a longer MUSTER_MEMBERS; with Helm, set the value nodes" >&2; exit 1 ;;
               esac
               MUSTER_MEMBERS=$(echo "$MUSTER_MEMBERS" | sed "s/\.muster-peers:/.muster-peers.$NODE_NAMESPACE.svc:/g")
               case $MUSTER_MEMBERS in

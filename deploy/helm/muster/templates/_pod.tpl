@@ -53,7 +53,7 @@ containers:
         case ",$MUSTER_MEMBERS" in
           *",$id@"*) ;;
           ,*,*) MUSTER_MEMBERS=$MUSTER_MEMBERS,$id@$HOSTNAME.{{ $name }}-peers:8848 ;;
-          *) echo "a cluster of one node grows only with Helm: upgrade it with --set nodes=3" >&2; exit 1 ;;
+          *) echo "a cluster of one node grows only with a longer MUSTER_MEMBERS; with Helm, set the value nodes" >&2; exit 1 ;;
         esac
         MUSTER_MEMBERS=$(echo "$MUSTER_MEMBERS" | sed "s/\.{{ $name }}-peers:/.{{ $name }}-peers.$NODE_NAMESPACE.svc:/g")
         {{- if .Values.scaling }}
