@@ -269,7 +269,7 @@ def check_ip_versions() -> None:
         with tempfile.TemporaryDirectory() as folder:
             Path(folder, "muster").write_text('#!/bin/sh\necho "$MUSTER_LISTEN"\n')
             Path(folder, "muster").chmod(0o755)
-            variables |= {"PATH": f"{folder}:{os.environ['PATH']}", "HOSTNAME": "muster-0", "NODE_ADDRESSES": addresses}
+            variables |= {"PATH": f"{folder}:{os.environ['PATH']}", "HOSTNAME": "muster-0", "MUSTER_MEMBERS": "1@a:1", "NODE_ADDRESSES": addresses}
             listen = subprocess.check_output(node["command"] + node["args"], env=variables, text=True)
         expect(f"the listener of a pod at {addresses}", listen.strip(), expected)
     service = rendered("--set=service.ipFamilyPolicy=PreferDualStack,service.ipFamilies={IPv6,IPv4}")["Service", "muster"]["spec"]
