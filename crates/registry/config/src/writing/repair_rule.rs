@@ -6,7 +6,7 @@
 use crate::reading::history::{RECENT, replaced_by};
 use crate::writing::decisions::{is_by_other, is_rollback, origin_of};
 use crate::writing::rollback_rule::current;
-use crate::{Cause, Caution, Entry, Operation, Rollback, Version};
+use crate::{Cause, Caution, Entry, Operation, Version};
 use muster_config_files::Settings;
 
 /// The text follows the name of the configuration.
@@ -46,12 +46,13 @@ pub(crate) struct Responder<'a> {
 }
 
 impl<'h> Responder<'h> {
-    pub(crate) fn doubt_about(&self, plan: &Rollback) -> Option<Doubt<'h>> {
-        match plan.steps.iter().find_map(|step| step.to.as_ref()) {
+    /// `restored` is the first version that the rollback would publish again.
+    pub(crate) fn doubt_about(&self, restored: Option<&Entry>, changes_main: bool) -> Option<Doubt<'h>> {
+        match restored {
             Some(restored) => self
                 .repair_of(restored)
                 .or_else(|| self.hotfix_during_gray().filter(|_| self.ends_grays)),
-            None if plan.main().is_some() => None,
+            None if changes_main => None,
             None => self
                 .gray_repair()
                 .or_else(|| self.main_during_gray().filter(|_| self.ends_grays)),

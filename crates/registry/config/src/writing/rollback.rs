@@ -63,7 +63,8 @@ impl Store {
             format: effective_format(key.id.as_str(), history.first().map(|it| &*it.entry.format)),
             ends_grays: self.ends_grays(),
         };
-        match responder.doubt_about(&plan) {
+        let restored = plan.steps.iter().find_map(|step| step.to.as_ref());
+        match responder.doubt_about(restored, plan.main().is_some()) {
             None => Ok(plan),
             Some(doubt) if self.options().is_some() && self.accepts(&doubt.caution()) => Ok(Rollback {
                 caution: Some(doubt.caution()),
