@@ -1,4 +1,4 @@
-// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: bc296ec07b60039c
+// Generated from proto/disk/auth.proto by `cargo xtask proto`. Hash: c7113f8cf10e197c
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
