@@ -85,7 +85,7 @@ impl Series {
         let newest = self.check_newest(&mut names, key)?;
         let saved_hash = newest.map(|(hash, _)| hash);
         self.saved = newest.map(|(_, amounts)| amounts).unwrap_or_default();
-        let amounts = Amounts::of(state);
+        let amounts = Amounts::in_summary(&state.summary());
         self.newest_ms = saved_hash.and(names.last()).map(|newest| newest.at_ms);
         // Otherwise a node that restarts often would soon have only backups of the last minutes.
         let age_ms = self.newest_ms.and_then(|at_ms| now_ms.checked_sub(at_ms));

@@ -108,6 +108,22 @@ fn a_new_cluster_with_the_same_settings_keeps_the_backup_of_the_lost_one_and_res
 }
 
 #[test]
+fn new_keys_for_tokens_are_saved_before_the_next_backup_is_due() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut node = Process::start(&[format!("--set=backup.dir={}", folder.path().display())]);
+    node.line("backup written");
+    // The second time, the number of keys stays the same.
+    for _ in 0..2 {
+        run(&node, "access rotate-key --end-others", true);
+        let file = node.line("backup written")["file"].as_str().unwrap().to_owned();
+        expect(
+            &node,
+            &[(&format!("snapshot diff {file}"), true, "the cluster has everything")],
+        );
+    }
+}
+
+#[test]
 fn a_restore_names_the_newer_backup_beside_its_file() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();

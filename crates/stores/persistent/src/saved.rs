@@ -5,7 +5,7 @@ use crate::record::DecodeError;
 use crate::snapshot::Item;
 use crate::state::ReplicatedState;
 use crate::state_hash::{self, Sum};
-use crate::{Persistent, level, snapshot, unfinished};
+use crate::{KeyValues, Persistent, level, snapshot, unfinished};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -17,6 +17,7 @@ use std::io::{self, BufRead, BufReader, Read};
 const STATE_BYTES_MAX: u64 = 4 << 30;
 /// The start of the keys of access control.
 pub(crate) const ACCOUNTS: &str = "auth/";
+const TOKEN_KEYS: &str = "auth/key/";
 
 /// The replicated state at one position of the log: services, persistent instances, switches, and the records of other crates,
 /// such as users and configurations.
@@ -33,6 +34,8 @@ pub struct Summary {
     pub switches: usize,
     /// The number of records of other crates, by the first part of their keys. For keys of access control, by the first two.
     pub records: BTreeMap<String, usize>,
+    /// See [`KeyValues::keys_revision`].
+    pub keys_revision: u64,
 }
 
 impl SavedState {
@@ -78,6 +81,7 @@ impl SavedState {
     /// It is damaged, incomplete or of a later version.
     pub fn verify(bytes: &[u8]) -> io::Result<(u64, Summary)> {
         let (mut hash, mut services, mut instances, mut records) = (Sum::default(), 0, 0, BTreeMap::new());
+        let mut keys_revision = 0;
         let mut count = |_: &mut ReplicatedState, item: Item| -> Result<(), DecodeError> {
             match item {
                 Item::Service(key, service) => {
@@ -88,6 +92,9 @@ impl SavedState {
                 Item::KeyValue(key, held) => {
                     hash += state_hash::of_key_value(&key, &held.value, held.revision);
                     *records.entry(kind_of(&key)).or_default() += 1;
+                    if key.starts_with(TOKEN_KEYS) {
+                        keys_revision = held.revision.max(keys_revision);
+                    }
                 }
             }
             Ok(())
@@ -99,6 +106,7 @@ impl SavedState {
             instances,
             switches: rest.switches.len(),
             records,
+            keys_revision,
         };
         Ok((hash.0.wrapping_add(rest.hash()), summary))
     }
@@ -146,6 +154,7 @@ impl SavedState {
             instances: self.0.instances_count(),
             switches: self.0.switches.len(),
             records,
+            keys_revision: self.0.key_values.keys_revision(),
         }
     }
 }
@@ -160,6 +169,14 @@ fn read_decompressed<T>(mut input: impl BufRead, read: impl FnOnce(&mut dyn Read
 fn kind_of(key: &str) -> String {
     let parts = if key.starts_with(ACCOUNTS) { 2 } else { 1 };
     key.split('/').take(parts).collect::<Vec<_>>().join("/")
+}
+
+impl KeyValues {
+    /// The revision of the newest key that signs tokens, or 0.
+    pub fn keys_revision(&self) -> u64 {
+        let keys = self.starting_with(TOKEN_KEYS);
+        keys.map(|(_, held)| held.revision).max().unwrap_or(0)
+    }
 }
 
 impl Persistent {
