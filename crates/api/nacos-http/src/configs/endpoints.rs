@@ -121,7 +121,10 @@ fn counts() -> Value {
         ("skipData?", names()),
         ("failData?", names()),
         ("unrecognizedCount?", count()),
-        ("unrecognizedData?", list(object([("itemName", text())]))),
+        (
+            "unrecognizedData?",
+            list(object([("itemName", text()), ("reason", text())])),
+        ),
     ])
 }
 

@@ -112,7 +112,10 @@ pub(super) async fn import(call: &Call<'_>, version: Version) -> Result<Reply, F
     let mut counts = write(call, items.collect()).await?;
     if !bundle.skipped.is_empty() {
         counts["unrecognizedCount"] = json!(bundle.skipped.len());
-        let names = bundle.skipped.iter().map(|skipped| json!({ "itemName": skipped.name }));
+        let names = bundle
+            .skipped
+            .iter()
+            .map(|skipped| json!({ "itemName": skipped.name, "reason": skipped.reason.text }));
         counts["unrecognizedData"] = names.collect();
     }
     Ok(version.wrapped(&counts))
