@@ -102,7 +102,7 @@ pub struct PlanStep {
     /// NAMESPACE/GROUP/ID.
     pub key: String,
     pub effect: PlanEffect,
-    /// Why it is invalid.
+    /// Why it is invalid or outdated.
     pub reason: Option<String>,
     /// That of the main content, or 0 if there is none.
     pub revision: u64,
@@ -121,7 +121,7 @@ pub enum PlanEffect {
     Delete,
     Unchanged,
     Skip,
-    /// Others have changed the configuration since the export, and its file is not edited. It is skipped.
+    /// The file of a folder is older than the configuration. It is skipped.
     Outdated,
     Conflict,
     Invalid,

@@ -74,5 +74,5 @@ pub use writing::plan::Intent;
 pub use writing::promotion::Promotion;
 pub use writing::rollback::{Rollback, RollbackChange};
 pub use writing::rollback_rule::RollbackTarget;
-pub use writing::steps::{Effect, Plan, Step};
+pub use writing::steps::{Effect, Outdated, Plan, Step};
 pub use writing::writes::Publication;

@@ -217,7 +217,7 @@ fn step_of(step: Step) -> PlanStep {
         Effect::Delete => (PlanEffect::Delete, None),
         Effect::Unchanged => (PlanEffect::Unchanged, None),
         Effect::Skip => (PlanEffect::Skip, None),
-        Effect::Outdated => (PlanEffect::Outdated, None),
+        Effect::Outdated(reason) => (PlanEffect::Outdated, Some(reason.to_string())),
         Effect::Conflict => (PlanEffect::Conflict, None),
         Effect::Invalid(reason) => (PlanEffect::Invalid, Some(reason.text)),
     };

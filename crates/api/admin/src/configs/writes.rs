@@ -485,7 +485,7 @@ fn step_of(step: Step) -> ImportStep {
         Effect::Create => (ImportEffect::Create, None),
         Effect::Update | Effect::Delete => (ImportEffect::Update, None),
         Effect::Unchanged => (ImportEffect::Unchanged, None),
-        Effect::Skip | Effect::Outdated => (ImportEffect::Skip, None),
+        Effect::Skip | Effect::Outdated(_) => (ImportEffect::Skip, None),
         Effect::Conflict => (ImportEffect::Conflict, None),
         Effect::Invalid(reason) => (ImportEffect::Invalid, Some(reason.text)),
     };

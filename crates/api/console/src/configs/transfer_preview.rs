@@ -127,7 +127,7 @@ fn look(texts: Texts, effect: &Effect) -> (u8, &'static str, &'static str) {
     match effect {
         Effect::Invalid(_) | Effect::Conflict => (0, "ill", texts.is_invalid()),
         Effect::Update | Effect::Delete => (1, "warn", texts.will_update()),
-        Effect::Skip | Effect::Outdated => (2, "off", texts.will_keep()),
+        Effect::Skip | Effect::Outdated(_) => (2, "off", texts.will_keep()),
         Effect::Create => (3, "well", texts.will_create()),
         Effect::Unchanged => (4, "off", texts.will_stay()),
     }

@@ -190,6 +190,14 @@ async fn the_undo_of_what_may_be_the_repair_of_a_colleague_needs_a_number() {
 }
 
 #[tokio::test]
+async fn a_third_person_needs_a_number_to_bring_a_first_publication_back() {
+    let rig = after("bob set 100", "properties").await;
+    let refusal = carry_out(&rig, "cat rollback", "", &[]).await.map_err(|it| it.kind());
+    assert_eq!(refusal, Err(ErrorKind::VersionNeeded));
+    carry_out(&rig, "cat back 1", "", &[]).await.unwrap();
+}
+
+#[tokio::test]
 async fn the_end_of_all_gray_releases_is_no_answer_if_the_main_content_has_changed_during_one() {
     for (earlier, needs_number) in [
         ("ci gray 100, ci set 010, bob share 0", true),

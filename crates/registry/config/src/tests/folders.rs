@@ -1,7 +1,7 @@
 //! Random imports of old and new copies of one folder, beside changes in the cluster.
 
 use super::{Rig, draft, key};
-use crate::{Effect, Entry, Expect, FolderFile, Import, Intent, Policy, RollbackTarget, WriteOptions};
+use crate::{Effect, Entry, Expect, FolderFile, Import, Intent, Outdated, Policy, RollbackTarget, WriteOptions};
 use muster_model::Consent;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -102,7 +102,7 @@ async fn check(ops: Vec<Op>) {
                     Effect::Unchanged => assert!(is_equal),
                     Effect::Update => assert!(may_replace && rig.content("a").as_ref() == Some(&copy.file)),
                     Effect::Conflict => assert!(!may_replace && !is_exported && stored() == before),
-                    Effect::Outdated => assert!(!may_replace && stored() == before),
+                    Effect::Outdated(_) => assert!(!may_replace && stored() == before),
                     other => panic!("{other:?}"),
                 }
             }
@@ -162,8 +162,8 @@ async fn a_pipeline_goes_on_after_an_import_with_a_longer_mark() {
 #[tokio::test]
 async fn an_earlier_content_comes_back_only_from_a_later_commit() {
     for (times, effect) in [
-        ([10, 20, 10], Effect::Outdated),
-        ([0, 0, 0], Effect::Outdated),
+        ([10, 20, 10], Effect::Outdated(Outdated::OlderCommit)),
+        ([0, 0, 0], Effect::Outdated(Outdated::EarlierContent)),
         ([10, 20, 30], Effect::Update),
     ] {
         let rig = Rig::team("first").await;

@@ -4,7 +4,7 @@
 //! So no import removes a change by somebody else. Nor does an older copy of the folder replace what a newer one has published.
 
 use crate::options::{commit_in, mark_start};
-use crate::{Cause, Effect, Entry, Version};
+use crate::{Cause, Effect, Entry, Outdated, Version};
 
 /// What the `.baseline` of a folder says about one file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,17 +33,17 @@ impl Importer<'_> {
         let was_imported = |it: &Version| it.entry.md5 == md5 && self.is_from_folder(&it.entry);
         let is_edited = file.is_edited && !history.iter().any(was_imported);
         match stored {
-            _ if (1..self.imported).contains(&self.committed) => Effect::Outdated,
+            _ if (1..self.imported).contains(&self.committed) => Effect::Outdated(Outdated::OlderCommit),
             Some(stored) if Some(stored.revision) == file.exported => Effect::Update,
             Some(stored) if stored.author == self.login && self.is_from_folder(stored) => {
                 match self.is_older(md5, stored, history) {
-                    true => Effect::Outdated,
+                    true => Effect::Outdated(Outdated::EarlierContent),
                     false => Effect::Update,
                 }
             }
             None if file.exported.is_none() && (is_edited || history.is_empty()) => Effect::Create,
             _ if is_edited => Effect::Conflict,
-            _ => Effect::Outdated,
+            _ => Effect::Outdated(Outdated::ChangedByOthers),
         }
     }
 

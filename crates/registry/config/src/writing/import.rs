@@ -4,7 +4,7 @@ use crate::content::change::Change;
 use crate::reading::history::versions;
 use crate::writing::commit::author_of;
 use crate::writing::folder_rule::Importer;
-use crate::{Caution, Effect, Entry, Error, Expect, FolderFile, Plan, Store};
+use crate::{Caution, Effect, Entry, Error, Expect, FolderFile, Outdated, Plan, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigDraft, ConfigKey, HasKind, NamespaceId};
 use muster_persistent::{ConfigExpect, KeyValues};
@@ -171,7 +171,7 @@ impl Store {
                 importer.effect(*file, &new.md5, &history)
             }
             // Somebody has deleted it after the export.
-            (Policy::Abort, Some(file), None) if file.exported.is_some() => Effect::Outdated,
+            (Policy::Abort, Some(file), None) if file.exported.is_some() => Effect::Outdated(Outdated::Deleted),
             (_, _, None) => Effect::Create,
             (Policy::Overwrite, None, Some(_)) => Effect::Update,
             (Policy::Abort, _, Some(_)) => Effect::Conflict,

@@ -75,8 +75,11 @@ impl<'h> Responder<'h> {
         let main = current(self.history, None).filter(|_| gray.is_some());
         let is_repair = match (last.operation, origin.before.as_ref().or(main.map(|it| &it.entry))) {
             (Operation::Removed, _) => is_by_other(repair, self.login),
-            // The first publication has changed nothing that clients had.
-            (_, None) => false,
+            // The author of a first publication knows what comes back.
+            (_, None) => {
+                let first = &origin.entry;
+                is_by_other(first, self.login) && is_by_other(repair, self.login) && is_by_other(first, &repair.author)
+            }
             (_, Some(older)) => self.is_answer(older, &origin.entry, repair),
         };
         is_repair.then_some(Doubt::Repair { repair, repaired })

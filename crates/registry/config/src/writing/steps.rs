@@ -16,11 +16,24 @@ pub enum Effect {
     /// The policy of an import keeps the configuration, or a later item has the same key.
     Skip,
     /// The file of a folder is older than the configuration. The import goes on without it.
-    Outdated,
+    Outdated(Outdated),
     /// An import may not replace the configuration, and so writes nothing.
     Conflict,
     /// The rule that the change breaks.
     Invalid(ErrorMessage),
+}
+
+/// Why the file of a folder is older than its configuration.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum Outdated {
+    #[error("others have changed it in the cluster")]
+    ChangedByOthers,
+    #[error("it was deleted after the export; --policy skip creates it again")]
+    Deleted,
+    #[error("a later commit has been imported")]
+    OlderCommit,
+    #[error("it has had this content before, and without Git an import cannot tell a revert from an old job")]
+    EarlierContent,
 }
 
 impl Effect {

@@ -253,5 +253,7 @@ impl Store {
 }
 
 pub(crate) fn no_gray(key: &ConfigKey) -> Error {
-    Error::NotFound(format!("configuration {key} has no gray version of this name"))
+    Error::NotFound(format!(
+        "configuration {key} has no gray version of this name; if it was promoted, a rollback takes it back"
+    ))
 }

@@ -261,17 +261,7 @@ fn words_of(step: &PlanStep, policy: Policy) -> (&'static str, Option<&str>) {
         PlanEffect::Create => ("create", None),
         PlanEffect::Update | PlanEffect::Delete => ("update", None),
         PlanEffect::Unchanged => ("unchanged", None),
-        PlanEffect::Skip => ("skip", None),
-        PlanEffect::Outdated if policy == Policy::Abort => (
-            "skip",
-            Some("it was deleted after the export; --policy skip creates it again"),
-        ),
-        PlanEffect::Outdated => (
-            "skip",
-            Some(
-                "others have changed it in the cluster, or a later commit has (without Git, any earlier content counts as old)",
-            ),
-        ),
+        PlanEffect::Skip | PlanEffect::Outdated => ("skip", step.reason.as_deref()),
         PlanEffect::Conflict if policy == Policy::Overwrite => (
             "conflict",
             Some("the file differs, and the cluster has a version that is not from this folder and login"),
