@@ -1,5 +1,6 @@
 //! Scheduled backups, and what is restored from them.
 
+use crate::access::Operator;
 use crate::configs::{expect, run};
 use crate::process::{Process, muster};
 use muster_testkit::Random;
@@ -110,16 +111,28 @@ fn a_new_cluster_with_the_same_settings_keeps_the_backup_of_the_lost_one_and_res
 #[test]
 fn new_keys_for_tokens_are_saved_before_the_next_backup_is_due() {
     let folder = tempfile::tempdir().unwrap();
-    let mut node = Process::start(&[format!("--set=backup.dir={}", folder.path().display())]);
-    node.line("backup written");
+    let mut node = Process::start(&[
+        format!("--set=backup.dir={}", folder.path().display()),
+        "--set=access.mode=enforced".to_owned(),
+    ]);
+    let as_admin = |node: &Process, command: &str| {
+        let admin = Operator::of(node);
+        assert_eq!(admin.runs("login nacos").0, Some(0));
+        admin.runs(command)
+    };
+    assert_eq!(Operator::of(&node).runs("user first-admin").0, Some(0));
     // The second time, the number of keys stays the same.
     for _ in 0..2 {
-        run(&node, "access rotate-key --end-others", true);
-        let file = node.line("backup written")["file"].as_str().unwrap().to_owned();
-        expect(
-            &node,
-            &[(&format!("snapshot diff {file}"), true, "the cluster has everything")],
-        );
+        assert_eq!(as_admin(&node, "access rotate-key --end-others").0, Some(0));
+        // Earlier backups have no key, or one that the cluster lacks.
+        loop {
+            let file = node.line("backup written")["file"].as_str().unwrap().to_owned();
+            let [held, compared] =
+                ["inspect", "diff"].map(|it| as_admin(&node, &format!("snapshot {it} {file} -o json")));
+            if held.1.contains("auth/key") && compared.0 == Some(0) {
+                break;
+            }
+        }
     }
 }
 
