@@ -89,7 +89,6 @@ const REFUSED: &[(&str, &str)] = &[
     ("ann set 100, bob rollback, ann set 010", "ann set 100"),
     ("ann set 100, ann set 110, bob back 1", "ann set 100"),
     ("ann gray 100, bob set 010, ann promote, bob rollback", "ann gray 100"),
-    ("ann gray 100, bob set 010, ann gray 110, bob back 1", "ann promote"),
     ("bob delete", "ann set 000"),
     ("ann set 100, bob rollback, cat set 010", "ann set 110"),
     ("ann set 100, ann rollback", "ann set 110"),
@@ -156,6 +155,19 @@ async fn only_a_write_that_undoes_the_decision_of_somebody_else_needs_a_consent(
             let rig = after(earlier, format).await;
             assert_eq!(carry_out(&rig, last, format, &[]).await, Ok(()), "{earlier}; {last}");
         }
+    }
+}
+
+#[tokio::test]
+async fn a_promotion_merges_what_has_followed_a_hotfix_that_the_gray_version_has_taken_over() {
+    for (last, promoted) in [("bob back 1", "100"), ("ann edit 000", "100"), ("bob set 020", "120")] {
+        let rig = after(
+            &format!("ann gray 100, bob set 010, ann gray 110, {last}"),
+            "properties",
+        )
+        .await;
+        carry_out(&rig, "ann promote", "", &[]).await.unwrap();
+        assert_eq!(rig.content("a"), Some(draft(promoted, "").content), "{last}");
     }
 }
 

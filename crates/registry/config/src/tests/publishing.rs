@@ -65,7 +65,8 @@ fn encrypted(content: &str, data_key: &str) -> ConfigDraft {
     }
 }
 
-/// The invariant: a promotion keeps each setting that either side has changed. It refuses exactly if both have changed one.
+/// The invariant: a promotion keeps each setting that either side has changed since the gray version last had all
+/// changes of the main content. It refuses exactly if both have changed one.
 #[tokio::test]
 async fn a_promotion_loses_no_change_of_either_side() {
     let rig = Rig::start(Limits::default());
@@ -85,14 +86,18 @@ async fn a_promotion_loses_no_change_of_either_side() {
             main[below(6)] = below(3);
             rig.publish(&id, &text(&main), None).await.unwrap();
         }
-        let (base, mut gray, is_old) = (main, main, below(2) == 0);
+        let (mut base, mut gray, is_old) = (main, main, below(2) == 0);
         for step in 0..=below(8) {
             if step > 0 && below(2) == 0 {
                 main[below(6)] = below(3);
                 rig.publish(&id, &text(&main), None).await.unwrap();
                 continue;
             }
+            let before = gray;
             gray[below(6)] = below(3);
+            if gray != before && (0..6).all(|it| main[it] == base[it] || main[it] == gray[it]) {
+                base = main;
+            }
             match is_old {
                 true => rig.roll_out_at_level_3(&id, &text(&gray)).await,
                 false => rig.roll_out(&id, &draft(&text(&gray))).await,

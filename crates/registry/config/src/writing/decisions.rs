@@ -54,7 +54,7 @@ fn is_promoted(history: &[Version], end: &Version) -> bool {
     promotions.any(|it| it.entry.modified_ms == end.entry.modified_ms)
 }
 
-fn main_before<'h>(history: &'h [Version], write: &Version) -> Option<&'h Entry> {
+pub(crate) fn main_before<'h>(history: &'h [Version], write: &Version) -> Option<&'h Entry> {
     let is_earlier = |it: &&Version| it.gray_name().is_none() && it.entry.version < write.entry.version;
     history.iter().find(is_earlier).map(|it| &it.entry)
 }

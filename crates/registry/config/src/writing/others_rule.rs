@@ -91,7 +91,7 @@ impl<'h> Writer<'h> {
                 .filter(|key| wanted.agrees(&before, *key))
                 .collect();
             // Who knows of a withdrawal can bring a part of it back, but hardly means all of it.
-            let is_meant = self.knows(&decision, new) && returning.len() < taken.len();
+            let is_meant = self.knows(&decision) && returning.len() < taken.len();
             if self.may_count(&decision, new) && !is_meant && !changed.is_disjoint(&returning) {
                 return Some(decision.caution());
             }
@@ -112,14 +112,12 @@ impl<'h> Writer<'h> {
     }
 
     fn may_count(&self, decision: &Decision<'_>, new: &Entry) -> bool {
-        self.is_binding(&decision.write.entry, new) && (decision.is_withdrawal || !self.knows(decision, new))
+        self.is_binding(&decision.write.entry, new) && (decision.is_withdrawal || !self.knows(decision))
     }
 
-    fn knows(&self, decision: &Decision<'_>, new: &Entry) -> bool {
+    fn knows(&self, decision: &Decision<'_>) -> bool {
         // A replaced version has the revision of the write that has replaced it.
-        let is_seen = decision.write.gray_name().is_none() && decision.before.revision <= self.seen;
-        // A promotion merges the other changes, or was forced not to.
-        is_seen || new.cause.promoted().is_some() && !decision.is_withdrawal
+        decision.write.gray_name().is_none() && decision.before.revision <= self.seen
     }
 
     /// People can share a login, and forget to mend their file. So the writer's own rollback counts too, unless a gray release tries again.

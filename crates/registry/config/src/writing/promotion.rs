@@ -4,8 +4,9 @@ use crate::content::change::{Change, Purpose};
 use crate::content::cipher_text::is_encrypted;
 use crate::content::entry::effective_format;
 use crate::content::rules;
-use crate::reading::history::versions;
+use crate::reading::history::{replaced_by, versions};
 use crate::store::resource;
+use crate::writing::decisions::{main_before, origin_of};
 use crate::writing::writes::no_gray;
 use crate::{Cause, Entry, Error, Expect, MergeObstacle, Publication, Store, Version};
 use muster_access::Context;
@@ -19,7 +20,7 @@ use muster_runtime::long_work;
 pub struct Promotion {
     pub gray: Entry,
     pub main: Option<Entry>,
-    /// The main content at the start of the gray release. `None` if there was none, or if it is unknown.
+    /// The main content that the gray version was made from. `None` if there was none, or if it is unknown.
     pub base: Option<Entry>,
     /// The new main content. With an obstacle, it is the gray version as it is.
     pub draft: ConfigDraft,
@@ -97,6 +98,19 @@ fn predecessor<'h>(history: &'h [Version], entry: &Entry) -> Result<Option<&'h E
         Some(found) if entry.replaces < entry.version => Ok(Some(&found.entry)),
         _ => Err(MergeObstacle::BaseUnknown),
     }
+}
+
+/// Moves `base` on to each later main content whose changes the gray version has taken over when it was published again.
+fn caught_up<'h>(key: &ConfigKey, history: &'h [Version], base: &'h Entry, gray: &Entry) -> &'h Entry {
+    let last = history.iter().find(|it| it.entry.version == gray.version);
+    let writes = std::iter::successors(last, |it| replaced_by(history, it));
+    let origins = Vec::from_iter(writes.filter(|it| origin_of(history, it) == *it));
+    origins.into_iter().rfold(base, |base, write| {
+        let is_taken_over = |main: &&Entry| {
+            main.version > base.version && merged(key, Some(base), main, &write.entry) == Ok(write.entry.draft())
+        };
+        main_before(history, write).filter(is_taken_over).unwrap_or(base)
+    })
 }
 
 /// Returns the base that a gray version keeps if a rollback publishes it again.
@@ -183,6 +197,7 @@ impl Store {
         let current = || history.iter().filter(|it| it.is_current).map(|it| &it.entry);
         let gray = current().find(|it| it.is_gray(name)).ok_or_else(|| no_gray(key))?;
         let (main, base) = (current().find(|it| it.gray.is_none()), base_of(&history, gray));
+        let base = base.map(|base| base.map(|it| caught_up(key, &history, it, gray)));
         let draft = match main.filter(|main| main.draft() != gray.draft()) {
             None => Ok(gray.draft()),
             Some(main) => base.clone().and_then(|base| merged(key, base, main, gray)),
@@ -267,6 +282,8 @@ impl Store {
             Purpose::Edit
         };
         let publish = publish.caused_by(Cause::Promoted(name)).meant_as(purpose);
-        Ok(vec![self.end_of(context, key, gray)?, publish])
+        // It is refused unless it is forced, and that says to drop the other changes.
+        let seen = if promotion.obstacle.is_some() { u64::MAX } else { 0 };
+        Ok(vec![self.end_of(context, key, gray)?, Change { seen, ..publish }])
     }
 }
