@@ -62,6 +62,8 @@ pub struct ConfigWriteOptions {
     pub folder: String,
     /// The time of that folder's commit in Git, in seconds since 1970, or 0.
     pub committed: u64,
+    /// The newest revision in that folder's `.baseline`, if the import skips none of its files. Otherwise 0.
+    pub exported: u64,
     /// Makes each write a proposal, and publishes nothing. The result has its id.
     pub propose: bool,
     /// Writes in spite of protections. It needs an administrator and a note.
@@ -160,6 +162,7 @@ impl Client {
             ("note", options.note.clone()),
             ("folder", options.folder.clone()),
             ("committed", number(options.committed)),
+            ("exported", number(options.exported)),
             ("historyBytesUsed", number(options.history_bytes_used)),
         ];
         let values = values.into_iter().filter(|(_, value)| !value.is_empty());

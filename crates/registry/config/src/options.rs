@@ -39,6 +39,8 @@ pub struct WriteOptions {
     pub folder: String,
     /// The time of that folder's commit in Git, in seconds since 1970, or 0.
     pub committed: u64,
+    /// The newest revision in that folder's `.baseline`, if the import skips none of its files. Otherwise 0.
+    pub exported: u64,
 }
 
 impl WriteOptions {
@@ -54,7 +56,7 @@ impl WriteOptions {
         if self.mode == WriteMode::Emergency && note.is_empty() {
             return Err(ApprovalError::EmergencyWithoutNote.into());
         }
-        let note = marked(note, &self.folder, self.committed)?;
+        let note = marked(note, &self.folder)?;
         Ok(Self { note, ..self })
     }
 }
@@ -64,14 +66,8 @@ pub(crate) fn mark_start(folder: &str) -> String {
     format!("[folder {folder}")
 }
 
-/// Returns the time of the commit that the mark of a note names.
-pub(crate) fn commit_in(note: &str) -> Option<u64> {
-    let (_, mark) = note.rsplit_once(&mark_start(""))?;
-    mark.strip_suffix(']')?.split_once('@')?.1.parse().ok()
-}
-
 /// Shortens a note that leaves no room for the mark.
-fn marked(note: String, folder: &str, committed: u64) -> Result<String, Error> {
+fn marked(note: String, folder: &str) -> Result<String, Error> {
     if folder.is_empty() {
         return Ok(note);
     }
@@ -79,10 +75,7 @@ fn marked(note: String, folder: &str, committed: u64) -> Result<String, Error> {
         let rule = format!("the id of a folder has at most {FOLDER_BYTES_MAX} letters and digits");
         return Err(Error::Invalid(ErrorKind::InvalidNote.with(rule)));
     }
-    let mark = match committed {
-        0 => mark_start(folder) + "]",
-        _ => format!("{}@{committed}]", mark_start(folder)),
-    };
+    let mark = mark_start(folder) + "]";
     let kept: String = note.chars().take(NOTE_CHARS_MAX - mark.len() - 1).collect();
     Ok(format!("{kept} {mark}").trim_start().to_owned())
 }

@@ -57,13 +57,14 @@ const WAYS: [Way; 17] = {
 };
 
 /// The consent that a write needs, the id, the stored content, and the new one. All have the type `text`.
-const CASES: [(Consent, &str, Option<&str>, &str); 8] = [
+const CASES: [(Consent, &str, Option<&str>, &str); 9] = [
     (Consent::SyntaxError, "a.yaml", Some("a: 1"), "a: ["),
     (Consent::Mask, "a.properties", Some("password=real"), "password=******"),
     (Consent::Mask, "new.properties", None, "mail.password=******"),
     (Consent::PlainText, "cipher-a", Some(CIPHER_TEXT), "plain text"),
     (Consent::KeepGray, "hidden", Some("old"), "repaired"),
     (Consent::SyntaxError, "a.yml", Some("timeout: 30s"), "timeout:10s"),
+    (Consent::SyntaxError, "other.yml", Some("a: 1\nb: 1\nc: 1"), "d: 1"),
     (Consent::Overrule, "stopped", Some("good"), "bad"),
     (Consent::Overrule, "hotfixed", Some("a=0\nb=0"), "a=0\nb=1"),
 ];
@@ -290,8 +291,8 @@ fn each_way_in_refuses_each_doubtful_content_and_names_what_allows_it() {
             if consent == Consent::KeepGray {
                 write.api("PUT", "/config", "&rule=share&expression=100", r#"{"content": "gray"}"#);
             }
-            // A promotion merges a hotfix, an editor shows it, and a folder has it or is skipped.
-            if id == "hotfixed"
+            // A promotion merges what is stored, an editor shows it, and a folder has it or is skipped.
+            if matches!(id, "hotfixed" | "other.yml")
                 && matches!(
                     way,
                     Way::Promote | Way::ApiPromote | Way::PagePromote | Way::Edit | Way::Editor | Way::Folder

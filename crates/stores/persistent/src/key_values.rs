@@ -26,6 +26,8 @@ const TABLE_BYTES_MAX: u64 = 256 * 1024 * 1024;
 pub(crate) const CONFIGS: &str = "config/";
 pub(crate) const GRAYS: &str = "config-gray/";
 pub(crate) const HISTORY: &str = "config-history/";
+/// The start of the keys of [`ImportRecord`](crate::ImportRecord).
+pub const IMPORTS: &str = "config-import/";
 /// The memory for a row of the history besides its key and value. All members must use the same number.
 const ROW_BYTES: u64 = 400;
 

@@ -66,12 +66,12 @@ pub use conflicts::Conflicts;
 pub use errors::{Lagged, Rejection, WriteError};
 pub use handle::{Config, Persistent};
 pub use instances::Instances;
-pub use key_values::{Condition, KEY_BYTES_MAX, KeyValue, KeyValues, Transaction, VALUE_BYTES_MAX, Write};
+pub use key_values::{Condition, IMPORTS, KEY_BYTES_MAX, KeyValue, KeyValues, Transaction, VALUE_BYTES_MAX, Write};
 pub use level::CLUSTER_ID_KEY;
 pub use proto::{
     ConfigAnnotation, ConfigBase, ConfigChange, ConfigGuard, ConfigPut, ConfigRecord, ConfigReview, ConfigWrite,
-    GrayRecord, ProposalBase, ProposalBody, ProposalEndRecord, ProposalRecord, ProtectionRecord, VersionMark,
-    config_change::Expect as ConfigExpect,
+    GrayRecord, ImportRecord, ProposalBase, ProposalBody, ProposalEndRecord, ProposalRecord, ProtectionRecord,
+    VersionMark, config_change::Expect as ConfigExpect,
 };
 pub use restore::{RestoreError, RestorePolicy};
 pub use saved::{SavedState, Summary};

@@ -1,4 +1,4 @@
-// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 5e685b42c12443e4
+// Generated from proto/disk/persistent.proto by `cargo xtask proto`. Hash: 33aa66b7a4995399
 
 #![allow(dead_code, unreachable_pub, clippy::all, reason = "generated code")]
 
@@ -554,6 +554,16 @@ pub struct ProtectionRecord {
     pub reviewers: ::prost::alloc::string::String,
     #[prost(string, repeated, tag = "3")]
     pub exempt: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+}
+/// The value of config-import/NAMESPACE/GROUP/FOLDER/MD5_OF_LOGIN. 0 stands for unknown.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct ImportRecord {
+    /// The time of the latest commit in Git that was imported, in seconds since 1970.
+    #[prost(uint64, tag = "1")]
+    pub committed: u64,
+    /// The newest revision in the .baseline of the last import that has skipped no file.
+    #[prost(uint64, tag = "2")]
+    pub exported: u64,
 }
 /// The value of config-proposal/ID.
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -5,7 +5,7 @@ use crate::record::DecodeError;
 use crate::snapshot::Item;
 use crate::state::ReplicatedState;
 use crate::state_hash::{self, Sum};
-use crate::{KeyValues, Persistent, level, snapshot, unfinished};
+use crate::{IMPORTS, KeyValues, Persistent, level, snapshot, unfinished};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
@@ -42,20 +42,15 @@ impl SavedState {
     pub(crate) fn of(mut state: ReplicatedState) -> Self {
         // The level belongs to the cluster that the state comes from, not to the one that it is restored into.
         state.key_values.remove(level::KEY);
-        // So do the numbers that it has used up, its restores, and a link with Nacos. A second cluster with the same link would write its
-        // configurations to Nacos, too. Other sites must notice that a rebuilt cluster is a new one.
-        let own = [NUMBERS, unfinished::RESTORES, "link/", "site/"]
+        // So do the numbers that it has used up, its imports and restores, and a link with Nacos. A second cluster with the same link would
+        // write its configurations to Nacos, too. Other sites must notice that a rebuilt cluster is a new one.
+        let own = [NUMBERS, IMPORTS, unfinished::RESTORES, "link/", "site/"]
             .into_iter()
             .flat_map(|start| state.key_values.starting_with(start));
         for key in own.map(|(key, _)| key.clone()).collect::<Vec<_>>() {
             state.key_values.remove(&key);
         }
         Self(state)
-    }
-
-    /// Returns the values of the records whose keys start with `prefix`.
-    pub fn values<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a [u8]> {
-        self.0.key_values.starting_with(prefix).map(|(_, held)| &*held.value)
     }
 
     /// Reads a saved state and checks it completely. A state that a diverged member has kept aside is not compressed.

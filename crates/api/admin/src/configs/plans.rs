@@ -41,6 +41,8 @@ pub(crate) struct PlanOptions {
     folder: String,
     /// the time of that folder's commit in Git, in seconds since 1970
     committed: u64,
+    /// the newest revision in that folder's `.baseline`, unless its plan skips a file
+    exported: u64,
 }
 
 /// What a request does with its intent.
@@ -67,6 +69,7 @@ pub(crate) async fn change<const PROPOSES: bool, const APPLIES: bool>(
         history_bytes_used: more.history_bytes_used,
         folder: more.folder,
         committed: more.committed,
+        exported: more.exported,
         ..options
     };
     let options = options

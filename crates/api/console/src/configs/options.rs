@@ -218,6 +218,7 @@ pub(super) fn sentence_of(texts: Texts, caution: &Caution) -> String {
     match caution {
         Caution::SyntaxError { error, .. } => texts.syntax_error(error.line, error.column, &texts.mistake_of(error)),
         Caution::PastedMask { line } => texts.pasted_mask(*line),
+        Caution::KeepsNoKey => texts.keeps_no_key().to_owned(),
         Caution::DropsEncryption => texts.is_encrypted().to_owned(),
         Caution::ReachesNobody { .. } => texts.reaches_nobody().to_owned(),
         Caution::ExceedsHistory { .. } => texts.history_too_small().to_owned(),

@@ -17,6 +17,8 @@ pub enum Caution {
         line: usize,
     },
     DropsEncryption,
+    /// The content may be the file of another configuration.
+    KeepsNoKey,
     /// This gray version has all clients.
     ReachesNobody {
         gray: String,
@@ -86,7 +88,7 @@ impl Caution {
     /// What a writer must say to go ahead. `None` if the caution only informs the reviewer of a proposal.
     pub fn consent(&self) -> Option<Consent> {
         match self {
-            Self::SyntaxError { .. } => Some(Consent::SyntaxError),
+            Self::SyntaxError { .. } | Self::KeepsNoKey => Some(Consent::SyntaxError),
             Self::PastedMask { .. } => Some(Consent::Mask),
             Self::DropsEncryption => Some(Consent::PlainText),
             Self::ReachesNobody { .. } => Some(Consent::KeepGray),
@@ -128,6 +130,7 @@ impl fmt::Display for Caution {
             Self::SyntaxError { format, error } => write!(f, "the content is not valid {format}: {error}"),
             Self::PastedMask { line } => write!(f, "line {line} has the mask ****** in place of a secret"),
             Self::DropsEncryption => f.write_str("it is encrypted, and this would replace it by plain text"),
+            Self::KeepsNoKey => f.write_str("the content has none of the present keys, so it may be the wrong file"),
             Self::ReachesNobody { gray } => write!(
                 f,
                 "no client would get this, because the gray version {gray} has a share of 100 % (--end-gray ends it)"

@@ -2,11 +2,14 @@
 
 use super::{Rig, draft, key};
 use crate::{Effect, Entry, Expect, FolderFile, Import, Intent, Outdated, Policy, RollbackTarget, WriteOptions};
-use muster_model::Consent;
+use muster_model::{Consent, ErrorKind, HasKind};
+use muster_persistent::ImportRecord;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
+use prost::Message;
+use std::collections::HashMap;
 
 const LOGINS: [&str; 2] = ["ann", "bob"];
 
@@ -34,8 +37,7 @@ struct Checkout {
 /// Who has written what the cluster has, by the knowledge of the test.
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Writer {
-    /// With the time of the commit.
-    Import(&'static str, u64),
+    Import(&'static str),
     Other,
 }
 
@@ -74,6 +76,8 @@ async fn check(ops: Vec<Op>) {
         committed: 1,
     };
     let (mut copies, mut writer) = ([first.clone(), first], Writer::Other);
+    // The latest commit that each login has imported.
+    let mut latest = HashMap::new();
     for (turn, op) in ops.into_iter().enumerate() {
         let (before, new) = (stored(), format!("content {turn}"));
         match op {
@@ -92,13 +96,17 @@ async fn check(ops: Vec<Op>) {
             Op::Delete => rig.store.remove(&rig.by("ann"), &a).await.unwrap(),
             Op::Import(copy, login) => {
                 let copy = &copies[copy];
-                let is_own =
-                    matches!(writer, Writer::Import(by, committed) if by == login && committed <= copy.committed);
-                let is_old = matches!(writer, Writer::Import(by, _) if by == login) && !is_own;
+                let is_own = writer == Writer::Import(login);
+                let latest = latest.entry(login).or_insert(0);
+                let is_old = copy.committed < *latest;
                 let may_replace = before.is_some() && !is_old && (before == copy.exported || is_own);
                 let is_equal = before.as_ref().is_some_and(|it| *it.content == copy.file);
                 let is_exported = copy.exported.as_ref().is_some_and(|it| *it.content == copy.file);
-                match import(&rig, copy, login).await {
+                let effect = import(&rig, copy, login).await;
+                if effect != Effect::Conflict {
+                    *latest = copy.committed.max(*latest);
+                }
+                match effect {
                     Effect::Unchanged => assert!(is_equal),
                     Effect::Update => assert!(may_replace && rig.content("a").as_ref() == Some(&copy.file)),
                     Effect::Conflict => assert!(!may_replace && !is_exported && stored() == before),
@@ -109,7 +117,7 @@ async fn check(ops: Vec<Op>) {
         }
         if stored() != before {
             writer = match op {
-                Op::Import(copy, login) => Writer::Import(login, copies[copy].committed),
+                Op::Import(_, login) => Writer::Import(login),
                 _ => Writer::Other,
             };
         }
@@ -188,68 +196,91 @@ async fn an_earlier_content_comes_back_only_from_a_later_commit() {
     }
 }
 
-#[tokio::test]
-async fn an_older_commit_publishes_nothing_after_a_later_one_has_published_any_file() {
-    let rig = Rig::team("first").await;
-    let exported = Some(rig.main_of("a").revision);
-    let files = [exported, None].map(|exported| FolderFile {
-        exported,
-        is_edited: true,
+/// Runs the job of a commit without any consent. `exported` is the version in its baseline.
+async fn job(rig: &Rig, committed: u64, exported: &Entry, content: &str) -> Result<Effect, ErrorKind> {
+    let items = [(key("a"), draft(content))];
+    let files = [FolderFile {
+        exported: Some(exported.revision),
+        is_edited: *exported.content != *content,
+    }];
+    let intent = Intent::Import(Import {
+        files: &files,
+        ..Import::of(&items, Policy::Overwrite)
     });
-    for (committed, contents) in [(20, &["first", "new"][..]), (10, &["reverted since"])] {
-        let options = WriteOptions {
-            folder: "5d41".to_owned(),
-            committed,
-            ..WriteOptions::default()
-        };
-        let items = Vec::from_iter(
-            ["a", "b"]
-                .into_iter()
-                .zip(contents)
-                .map(|(id, it)| (key(id), draft(it))),
-        );
-        let intent = Intent::Import(Import {
-            files: &files,
-            ..Import::of(&items, Policy::Overwrite)
-        });
-        let store = rig.store.with_options(options).unwrap();
-        store.apply(&rig.by("ci"), &intent, &[]).await.unwrap();
-        assert_eq!(rig.content("a").unwrap(), "first");
+    let mut options = WriteOptions {
+        folder: "5d41".to_owned(),
+        committed,
+        ..WriteOptions::default()
+    };
+    let plan = rig
+        .store
+        .with_options(options.clone())
+        .unwrap()
+        .plan(&rig.by("ci"), &intent)
+        .await;
+    if !matches!(plan.unwrap().steps[0].effect, Effect::Outdated(_)) {
+        options.exported = exported.revision;
+    }
+    let done = rig
+        .store
+        .with_options(options)
+        .unwrap()
+        .apply(&rig.by("ci"), &intent, &[])
+        .await;
+    done.map(|mut plan| plan.steps.remove(0).effect).map_err(|it| it.kind())
+}
+
+#[tokio::test]
+async fn a_late_job_publishes_nothing_although_the_job_of_its_revert_has_changed_nothing() {
+    let rig = Rig::team("good").await;
+    let exported = rig.main_of("a");
+    assert_eq!(job(&rig, 20, &exported, "good").await, Ok(Effect::Unchanged));
+    assert_eq!(
+        job(&rig, 10, &exported, "bad").await,
+        Ok(Effect::Outdated(Outdated::OlderCommit))
+    );
+    assert_eq!(job(&rig, 30, &exported, "next").await, Ok(Effect::Update));
+}
+
+#[tokio::test]
+async fn a_commit_from_the_future_stops_no_later_job() {
+    let rig = Rig::team("first").await;
+    let exported = rig.main_of("a");
+    for (committed, content) in [(u64::MAX, "second"), (10, "third")] {
+        assert_eq!(job(&rig, committed, &exported, content).await, Ok(Effect::Update));
     }
 }
 
 #[tokio::test]
-async fn only_a_folder_to_which_a_hotfix_was_exported_removes_it() {
-    let (rig, a) = (Rig::team("a=0\nb=0").await, key("a"));
-    let revision = || rig.main_of("a").revision;
-    let before = revision();
-    rig.set_as("bob", "a", "a=1\nb=0").await.unwrap();
-    let after = revision();
-    let options = WriteOptions {
-        folder: "5d41".to_owned(),
-        committed: 1,
-        ..WriteOptions::default()
-    };
-    let store = rig.store.with_options(options).unwrap();
-    for (content, exported, is_published) in [
-        ("a=1\nb=1", after, true),
-        ("a=0\nb=2", before, false),
-        ("a=0\nb=2", after, true),
-    ] {
-        let (items, exported) = ([(a.clone(), draft(content))], Some(exported));
-        let intent = Intent::Import(Import {
-            files: &[FolderFile {
-                exported,
-                is_edited: true,
-            }],
-            ..Import::of(&items, Policy::Overwrite)
-        });
-        assert_eq!(
-            store.apply(&rig.by("ci"), &intent, &[]).await.is_ok(),
-            is_published,
-            "{content}"
-        );
+async fn a_folder_removes_a_hotfix_only_after_it_was_imported_with_it() {
+    let rig = Rig::team("a=0\nb=0").await;
+    let first = rig.main_of("a");
+    assert_eq!(job(&rig, 1, &first, "a=1\nb=0").await, Ok(Effect::Update));
+    rig.set_as("bob", "a", "a=2\nb=0").await.unwrap();
+    let second = rig.main_of("a");
+    assert_eq!(job(&rig, 2, &first, "a=1\nb=1").await, Ok(Effect::Conflict));
+    assert_eq!(job(&rig, 3, &second, "a=1\nb=1").await, Err(ErrorKind::OverrulesOthers));
+    assert_eq!(job(&rig, 4, &second, "a=2\nb=0").await, Ok(Effect::Unchanged));
+    assert_eq!(job(&rig, 5, &second, "a=1\nb=1").await, Ok(Effect::Update));
+}
+
+#[tokio::test]
+async fn an_export_that_overtakes_the_job_of_a_revert_does_not_bring_the_bad_content_back() {
+    let rig = Rig::team("good").await;
+    let first = rig.main_of("a");
+    assert_eq!(job(&rig, 1, &first, "bad").await, Ok(Effect::Update));
+    let second = rig.main_of("a");
+    assert_eq!(job(&rig, 2, &first, "good").await, Ok(Effect::Update));
+    for committed in [3, 4] {
+        let effect = job(&rig, committed, &second, "bad").await;
+        assert_eq!(effect, Ok(Effect::Outdated(Outdated::ExportedEarly)));
     }
+}
+
+#[test]
+fn the_stored_record_of_an_import_can_be_read() {
+    let record = ImportRecord::decode(&[8, 20, 16, 7][..]).unwrap();
+    assert_eq!((record.committed, record.exported), (20, 7));
 }
 
 #[tokio::test]

@@ -9,16 +9,26 @@ use crate::reading::history::versions;
 use crate::writing::commit::author_of;
 use crate::writing::decisions::is_rollback;
 use crate::writing::others_rule::Writer;
-use crate::{Caution, Entry, Error, Rule, Store};
+use crate::{Cause, Caution, Entry, Error, Rule, Store};
 use muster_access::Context;
+use muster_config_files::{KeyFormat, Settings};
 use muster_model::{AuditAction, ConfigKey};
 use std::collections::BTreeSet;
 
-fn cautions_of_content(key: &ConfigKey, old: Option<&Entry>, new: &Entry) -> Vec<Caution> {
-    match old {
-        Some(old) if (&old.md5, &old.format) == (&new.md5, &new.format) => Vec::new(),
-        _ => content_cautions(key, Some(&new.format), old.map_or("", |old| &old.content), &new.content),
+fn cautions_of_content(change: &Change<'_>, old: Option<&Entry>, new: &Entry) -> Vec<Caution> {
+    if old.is_some_and(|old| (&old.md5, &old.format) == (&new.md5, &new.format)) {
+        return Vec::new();
     }
+    let (key, old) = (change.key, old.map_or("", |old| &old.content));
+    let mut cautions = content_cautions(key, Some(&new.format), old, &new.content);
+    let format = effective_format(key.id.as_str(), Some(&new.format));
+    // Who has started from the old content means its keys to go. Those of a promotion were checked before.
+    let is_file = change.seen == 0 && new.cause == Cause::Published && KeyFormat::named(format).is_some();
+    if is_file && cautions.is_empty() && Settings::of(format, old).are_all_lost_in(&Settings::of(format, &new.content))
+    {
+        cautions.push(Caution::KeepsNoKey);
+    }
+    cautions
 }
 
 impl Store {
@@ -51,7 +61,7 @@ impl Store {
         let mut cautions = Vec::new();
         // Clients have had the content of a rollback, and an incident cannot wait for an option.
         if !is_rollback(new) {
-            cautions.extend(cautions_of_content(change.key, old, new));
+            cautions.extend(cautions_of_content(change, old, new));
             let history = versions(&self.persistent().table(), &change.stored.name);
             let writer = Writer {
                 login: &author_of(&context.caller.principal, None),

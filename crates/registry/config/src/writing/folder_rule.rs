@@ -3,8 +3,9 @@
 //! The invariant: it replaces only the version that was exported to the folder, or one that the same login has imported from the folder.
 //! So no import removes a change by somebody else. Nor does an older copy of the folder replace what a newer one has published.
 
-use crate::options::{commit_in, mark_start};
+use crate::options::mark_start;
 use crate::{Cause, Effect, Entry, Outdated, Version};
+use muster_persistent::ImportRecord;
 
 /// What the `.baseline` of a folder says about one file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -21,8 +22,8 @@ pub(crate) struct Importer<'a> {
     pub(crate) folder: &'a str,
     /// See [`WriteOptions::committed`](crate::WriteOptions::committed).
     pub(crate) committed: u64,
-    /// The time of the latest commit that has published in one of the groups of the import, or 0.
-    pub(crate) imported: u64,
+    /// How far this login has imported the folder before.
+    pub(crate) last: ImportRecord,
     pub(crate) login: &'a str,
 }
 
@@ -33,29 +34,39 @@ impl Importer<'_> {
         let was_imported = |it: &Version| it.entry.md5 == md5 && self.is_from_folder(&it.entry);
         let is_edited = file.is_edited && !history.iter().any(was_imported);
         match stored {
-            _ if (1..self.imported).contains(&self.committed) => Effect::Outdated(Outdated::OlderCommit),
+            _ if (1..self.last.committed).contains(&self.committed) => Effect::Outdated(Outdated::OlderCommit),
             Some(stored) if Some(stored.revision) == file.exported => Effect::Update,
-            Some(stored) if stored.author == self.login && self.is_from_folder(stored) => {
-                match self.is_older(md5, stored, history) {
-                    true => Effect::Outdated(Outdated::EarlierContent),
-                    false => Effect::Update,
-                }
-            }
+            Some(stored) if stored.author == self.login && self.is_from_folder(stored) => self
+                .older(file, md5, stored, history)
+                .map_or(Effect::Update, Effect::Outdated),
             None if file.exported.is_none() && (is_edited || history.is_empty()) => Effect::Create,
             _ if is_edited => Effect::Conflict,
             _ => Effect::Outdated(Outdated::ChangedByOthers),
         }
     }
 
-    /// Returns the time of the commit from which this login has imported a version.
-    pub(crate) fn commit_of(&self, entry: &Entry) -> Option<u64> {
-        commit_in(&entry.note).filter(|_| entry.author == self.login && self.is_from_folder(entry))
+    /// Returns the revision up to which the folder has had all changes. Whoever puts an old file back after an export may drop a change
+    /// without having seen it. So an export counts only after it was imported.
+    pub(crate) fn seen(&self, file: FolderFile) -> u64 {
+        let exported = file.exported.unwrap_or(0);
+        if self.is_new_export(file) {
+            self.last.exported
+        } else {
+            exported
+        }
     }
 
-    /// Without two commits to compare, each earlier content may come from an older copy of the folder.
-    fn is_older(&self, md5: &str, stored: &Entry, history: &[Version]) -> bool {
-        let lacks_commit = self.committed == 0 || self.commit_of(stored).is_none();
-        lacks_commit && stored.md5 != md5 && history.iter().any(|it| it.entry.md5 == md5)
+    fn is_new_export(&self, file: FolderFile) -> bool {
+        (1..file.exported.unwrap_or(0)).contains(&self.last.exported)
+    }
+
+    /// Finds a sign that the file is older than `stored`, which this login has imported from the folder.
+    fn older(&self, file: FolderFile, md5: &str, stored: &Entry, history: &[Version]) -> Option<Outdated> {
+        if !file.is_edited && self.is_new_export(file) {
+            return Some(Outdated::ExportedEarly);
+        }
+        let has_had_content = stored.md5 != md5 && history.iter().any(|it| it.entry.md5 == md5);
+        (self.committed == 0 && has_had_content).then_some(Outdated::EarlierContent)
     }
 
     fn is_from_folder(&self, entry: &Entry) -> bool {

@@ -4,7 +4,7 @@ use crate::content::change::Change;
 use crate::reading::history::versions;
 use crate::writing::commit::author_of;
 use crate::writing::folder_rule::Importer;
-use crate::{Caution, Effect, Entry, Error, Expect, FolderFile, Outdated, Plan, Store};
+use crate::{Caution, Effect, Error, Expect, FolderFile, Outdated, Plan, Store};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigDraft, ConfigKey, HasKind, NamespaceId};
 use muster_persistent::{ConfigExpect, KeyValues};
@@ -58,7 +58,12 @@ impl Store {
         let protections = self.protections_in(&table);
         let last_index: HashMap<_, _> = import.items.iter().enumerate().map(|(at, it)| (&it.0, at)).collect();
         let login = author_of(&context.caller.principal, None);
-        let importer = self.importer(&table, &login, import);
+        let importer = Importer {
+            folder: self.options().map_or_default(|it| &*it.folder),
+            committed: self.options().map_or(0, |it| it.committed),
+            last: self.last_import(context, &table, import),
+            login: &login,
+        };
         let (mut plan, mut changes) = (Plan::default(), Vec::new());
         for (index, (key, draft)) in import.items.iter().enumerate() {
             let mut change = Change::new(AuditAction::ImportConfiguration, key, Some(draft), Expect::Any);
@@ -83,7 +88,7 @@ impl Store {
             // An unchanged item stores nothing itself, but the ends of the gray versions go with it.
             let has_grays = || !table.gray_configs(&change.stored.name).is_empty();
             if step.effect.writes() || step.effect == Effect::Unchanged && self.ends_grays() && has_grays() {
-                change.seen = import.files.get(index).and_then(|it| it.exported).unwrap_or(0);
+                change.seen = import.files.get(index).map_or(0, |it| importer.seen(*it));
                 change.stored.expect = self.condition_of(import.policy, step.revision);
                 let (path, is_outside) = (
                     change.stored.key(),
@@ -100,30 +105,6 @@ impl Store {
         plan.cautions
             .extend(self.cautions_of_whole(import, &plan).map(|it| (None, it)));
         Ok((plan, changes))
-    }
-
-    fn importer<'a>(&'a self, table: &KeyValues, login: &'a str, import: Import<'_>) -> Importer<'a> {
-        let (folder, committed) = self.options().map_or_default(|it| (&*it.folder, it.committed));
-        let mut importer = Importer {
-            folder,
-            committed,
-            imported: 0,
-            login,
-        };
-        let files = import.items.iter().take(import.files.len());
-        let groups: BTreeSet<_> = files
-            .map(|(key, _)| format!("{}/{}/", key.namespace, key.group))
-            .collect();
-        let names = groups.iter().flat_map(|group| table.config_names(group));
-        let stored = names.filter_map(|name| Some(Entry::new(name, table.config(name)?)));
-        // A commit with a wrong date must not stop all later ones.
-        let is_past = |time: &u64| *time <= self.clock().wall_ms() / 1_000;
-        importer.imported = stored
-            .filter_map(|it| importer.commit_of(&it))
-            .filter(is_past)
-            .max()
-            .unwrap_or(0);
-        importer
     }
 
     fn cautions_of_whole(&self, import: Import<'_>, plan: &Plan) -> impl Iterator<Item = Caution> + use<> {

@@ -3,6 +3,7 @@
 pub(crate) mod cautions;
 pub(crate) mod commit;
 pub(crate) mod decisions;
+pub(crate) mod folder_records;
 pub(crate) mod folder_rule;
 pub(crate) mod import;
 pub(crate) mod others_rule;

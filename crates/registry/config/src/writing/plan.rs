@@ -90,6 +90,9 @@ impl Store {
             _ => None,
         };
         plan.is_written = self.write_batches(context, author, changes).await?;
+        if let Intent::Import(import) = intent {
+            self.record_import(context, *import).await?;
+        }
         Ok(plan)
     }
 

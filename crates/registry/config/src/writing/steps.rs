@@ -32,6 +32,8 @@ pub enum Outdated {
     Deleted,
     #[error("a later commit has been imported")]
     OlderCommit,
+    #[error("it was exported before the last import of the folder had changed it")]
+    ExportedEarly,
     #[error("it has had this content before, and without Git an import cannot tell a revert from an old job")]
     EarlierContent,
 }

@@ -2,9 +2,10 @@
 
 use super::planner::Planner;
 use anyhow::{Context, ensure};
-use muster_model::NamespaceId;
+use muster_model::{ConfigKey, NamespaceId};
 use muster_sdk::configs::{BATCH_MAX, ImportPolicy};
 use muster_sdk::plans::{ImportedItem, Intent, PlanCaution, PlanEffect, PlanStep};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 /// A request ends when its contents have reached this size.
@@ -67,8 +68,15 @@ impl Import {
 
     /// Sends the items that change something. Returns the id of the proposal, if the planner proposes.
     pub(crate) async fn apply(&self, plan: &ImportPlan, planner: &Planner<'_>) -> anyhow::Result<Option<String>> {
-        let has_work =
-            |step: &PlanStep| step.effect.writes() || planner.options.end_gray && !step.overridden_by.is_empty();
+        let (options, mut groups) = (&planner.options, BTreeSet::new());
+        // The servers record for each group how far a folder is imported.
+        let mut is_first_of_group = |step: &PlanStep| {
+            let is_recorded = !options.folder.is_empty() && !options.propose && step.effect == PlanEffect::Unchanged;
+            is_recorded && groups.insert(ConfigKey::from_name(&step.key).map(|it| (it.namespace, it.group)))
+        };
+        let mut has_work = |step: &PlanStep| {
+            step.effect.writes() || options.end_gray && !step.overridden_by.is_empty() || is_first_of_group(step)
+        };
         let pairs = self.items.iter().zip(&plan.steps).filter(|(_, step)| has_work(step));
         let (items, steps): (Vec<_>, Vec<_>) = pairs.map(|(item, step)| (item.clone(), step.clone())).unzip();
         if items.is_empty() {

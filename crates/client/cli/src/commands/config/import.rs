@@ -83,8 +83,10 @@ pub(super) async fn run(
     let plan = import.plan(&mut planner).await?;
     let verdict = explain_refusals(&plan, options.policy, &safeguards).and_then(|()| planner.settle(&plan.cautions));
     let is_sent = verdict.is_ok() && !options.dry_run;
-    let mut proposal = None;
+    let (mut proposal, outdated) = (None, plan.count(PlanEffect::Outdated));
     if is_sent {
+        let revisions = import.items.iter().filter_map(|it| it.file.as_ref()?.exported);
+        planner.options.exported = revisions.max().filter(|_| outdated == 0).unwrap_or(0);
         for it in &namespaces {
             let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
             saved.with_context(|| format!("cannot create the namespace {}", it.id))?;
@@ -92,7 +94,6 @@ pub(super) async fn run(
         proposal = import.apply(&plan, &planner).await?;
     }
     let context_option = safeguards.to_context.as_ref().map(|name| format!(" --context {name}"));
-    let outdated = plan.count(PlanEffect::Outdated);
     let outcome = Outcome {
         items: &import.items,
         namespaces: &namespaces,
@@ -121,8 +122,8 @@ pub(super) async fn run(
     );
     ensure!(
         outdated == 0,
-        "files that are skipped, because the cluster has newer changes: {outdated}; the `muster config export` that has made the \
-         folder brings these changes into it (after a deletion, remove the file), and --revert replaces them"
+        "files that are skipped, because the cluster has newer changes: {outdated}; that is right for the job of an old commit. Otherwise \
+         the `muster config export` that has made the folder brings these changes into it (after a deletion, remove the file), and --revert replaces them"
     );
     Ok(())
 }
