@@ -291,12 +291,13 @@ fn each_way_in_refuses_each_doubtful_content_and_names_what_allows_it() {
             if consent == Consent::KeepGray {
                 write.api("PUT", "/config", "&rule=share&expression=100", r#"{"content": "gray"}"#);
             }
-            // A promotion merges what is stored, an editor shows it, and a folder has it or is skipped.
+            // A promotion merges what is stored, and an editor shows it. A folder has a hotfix or is skipped.
             if matches!(id, "hotfixed" | "other.yml")
                 && matches!(
                     way,
                     Way::Promote | Way::ApiPromote | Way::PagePromote | Way::Edit | Way::Editor | Way::Folder
                 )
+                && (id, way) != ("other.yml", Way::Folder)
             {
                 continue;
             }
@@ -326,6 +327,30 @@ fn each_way_in_refuses_each_doubtful_content_and_names_what_allows_it() {
             assert!(write.is_stored() != (way == Way::Propose), "{way:?} {id}: {answer}");
         }
     }
+}
+
+#[test]
+fn a_new_name_that_may_be_a_slip_for_an_existing_one_needs_an_option() {
+    let node = &Process::start(&[]);
+    run(
+        node,
+        "config set orders.yml --content [1] -n shop --new-namespace",
+        true,
+    );
+    let meant = "you may mean shop/DEFAULT_GROUP/orders.yml";
+    expect(
+        node,
+        &[
+            ("config set orders.yaml --content [2] -n shop", false, meant),
+            ("config set shop/orders.yml --content [2]", false, meant),
+            ("config set orders.yml --content [2]", true, "published"),
+            (
+                "config set orders.yaml --content [2] -n shop --no-check",
+                true,
+                "published",
+            ),
+        ],
+    );
 }
 
 #[test]

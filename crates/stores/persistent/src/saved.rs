@@ -133,11 +133,6 @@ impl SavedState {
         self.0.key_values.starting_with(ACCOUNTS).next().is_some()
     }
 
-    /// Returns the numbers of stored services and of persistent instances.
-    pub fn services_and_instances(&self) -> (u64, u64) {
-        (self.0.services_count(), self.0.instances_count())
-    }
-
     pub fn summary(&self) -> Summary {
         let mut records = BTreeMap::new();
         for (key, _) in self.0.key_values.starting_with("") {

@@ -68,7 +68,7 @@ impl Publishing {
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, rename_all = "camelCase")]
 struct Checks {
-    /// publish a content that has a syntax error, or none of the present keys
+    /// publish a content that has a syntax error, or seems to be meant for another configuration
     no_check: bool,
     /// publish a content that has ****** in place of a secret
     allow_mask: bool,

@@ -89,11 +89,6 @@ impl Settings {
         own.chain(only_there).copied()
     }
 
-    /// Whether `new` has none of these keys, although they are several.
-    pub fn are_all_lost_in(&self, new: &Self) -> bool {
-        self.0.len() >= 3 && self.0.keys().all(|key| !new.0.contains_key(key))
-    }
-
     /// Whether both have the same value for one of the [`Settings::differences`], or both lack it.
     pub fn agrees(&self, other: &Self, key: u64) -> bool {
         self.0.get(&key) == other.0.get(&key)

@@ -19,6 +19,14 @@ pub enum Caution {
     DropsEncryption,
     /// The content may be the file of another configuration.
     KeepsNoKey,
+    /// The name is new, and may be a slip for this one.
+    SimilarName {
+        name: String,
+    },
+    /// All clients would get a change that this gray version is still trying.
+    SkipsGray {
+        gray: String,
+    },
     /// This gray version has all clients.
     ReachesNobody {
         gray: String,
@@ -43,6 +51,11 @@ pub enum Caution {
     /// The writer has begun a gray release, but this one is somebody else's.
     ContinuesOtherGray {
         gray: String,
+        by: String,
+    },
+    /// More clients would get a gray version, and lose what the main content has got since.
+    HidesChange {
+        version: u64,
         by: String,
     },
     /// The content lacks a change of somebody else, which the writer may not know.
@@ -88,16 +101,17 @@ impl Caution {
     /// What a writer must say to go ahead. `None` if the caution only informs the reviewer of a proposal.
     pub fn consent(&self) -> Option<Consent> {
         match self {
-            Self::SyntaxError { .. } | Self::KeepsNoKey => Some(Consent::SyntaxError),
+            Self::SyntaxError { .. } | Self::KeepsNoKey | Self::SimilarName { .. } => Some(Consent::SyntaxError),
             Self::PastedMask { .. } => Some(Consent::Mask),
             Self::DropsEncryption => Some(Consent::PlainText),
-            Self::ReachesNobody { .. } => Some(Consent::KeepGray),
+            Self::ReachesNobody { .. } | Self::SkipsGray { .. } => Some(Consent::KeepGray),
             Self::ExceedsHistory { .. } => Some(Consent::ExceedHistory),
             Self::OtherNamespace => Some(Consent::AllNamespaces),
             Self::Unreadable { .. } => Some(Consent::SkipUnreadable),
             Self::TakenBack { .. }
             | Self::ReplacesGray { .. }
             | Self::ContinuesOtherGray { .. }
+            | Self::HidesChange { .. }
             | Self::UndoesChange { .. } => Some(Consent::Overrule),
             Self::MaskedChange { .. }
             | Self::TestAddress { .. }
@@ -131,6 +145,17 @@ impl fmt::Display for Caution {
             Self::PastedMask { line } => write!(f, "line {line} has the mask ****** in place of a secret"),
             Self::DropsEncryption => f.write_str("it is encrypted, and this would replace it by plain text"),
             Self::KeepsNoKey => f.write_str("the content has none of the present keys, so it may be the wrong file"),
+            Self::SimilarName { name } => write!(f, "this creates a configuration, and you may mean {name}"),
+            Self::SkipsGray { gray } => write!(
+                f,
+                "all clients would get a change that the gray version {gray} is still trying (name its clients, as with --percent, to \
+                 change only it, or add --end-gray)"
+            ),
+            Self::HidesChange { version, by } => write!(
+                f,
+                "more clients would lose what {by} has changed in version {version} (publish the gray version again with that change, \
+                 or promote it, which merges both)"
+            ),
             Self::ReachesNobody { gray } => write!(
                 f,
                 "no client would get this, because the gray version {gray} has a share of 100 % (--end-gray ends it)"

@@ -21,7 +21,7 @@ fn draft(values: &str, format: &str) -> ConfigDraft {
 async fn carry_out(rig: &Rig, step: &str, format: &str, consents: &[Consent]) -> Result<(), Error> {
     let options = WriteOptions {
         consents: consents.iter().copied().collect(),
-        ends_grays: step.ends_with("-all"),
+        ends_grays: step.contains("-all"),
         ..WriteOptions::default()
     };
     let words = Vec::from_iter(step.split(' '));
@@ -32,7 +32,7 @@ async fn carry_out(rig: &Rig, step: &str, format: &str, consents: &[Consent]) ->
     };
     let back = async |target| store.rollback(&by, &a, target, Expect::Any, None).await.map(drop);
     match words[1..] {
-        ["set", values] => store
+        ["set" | "set-all", values] => store
             .publish(&by, &a, &draft(values, format), Expect::Any)
             .await
             .map(drop),
@@ -60,7 +60,9 @@ async fn carry_out(rig: &Rig, step: &str, format: &str, consents: &[Consent]) ->
 async fn after(steps: &str, format: &str) -> Rig {
     let rig = Rig::start(Limits::default());
     for step in ["ann set 000"].into_iter().chain(steps.split(", ")) {
-        carry_out(&rig, step, format, &[Consent::Overrule]).await.unwrap();
+        carry_out(&rig, step, format, &[Consent::Overrule, Consent::KeepGray])
+            .await
+            .unwrap();
     }
     rig
 }
@@ -78,6 +80,8 @@ const REFUSED: &[(&str, &str)] = &[
     ("bob set 100, ann set 110", "ann set 000"),
     ("ann set 100, bob set 000", "ann set 110"),
     ("ann gray 100, bob set 010", "ann share 100"),
+    ("ann gray 100, bob set 200", "ann share 100"),
+    ("ann gray 100, ann set 010", "ann share 100"),
     ("ann gray 100, bob set 010, ann set 011", "ann share 100"),
     ("ann gray 100, bob set 010", "ann gray 200"),
     ("ann gray 100, bob set 010, ann promote", "ann set 101"),
@@ -123,6 +127,7 @@ const ALLOWED: &[(&str, &str)] = &[
     ("bob set 100, ann set 000, ann set 100", "ann set 000"),
     ("bob set 100, ann set 010", "ann set 011"),
     ("ann gray 100, bob set 010", "ann share 5"),
+    ("ann gray 100, bob set 200, ann share 20", "ann share 100"),
     ("ann gray 100, bob set 010", "ann promote"),
     ("ann gray 100, bob set 010, ann gray 110", "ann share 100"),
     ("ann set 100, bob rollback", "ann set 200"),
@@ -159,8 +164,32 @@ async fn only_a_write_that_undoes_the_decision_of_somebody_else_needs_a_consent(
 }
 
 #[tokio::test]
+async fn a_file_gives_all_clients_a_change_that_a_gray_release_is_trying_only_if_it_ends_or_keeps_that_release() {
+    for (last, consents, is_published) in [
+        ("ann set 110", &[][..], false),
+        ("ann set 010", &[], true),
+        ("ann edit 110", &[], true),
+        ("ann set-all 110", &[], true),
+        ("ann set 110", &[Consent::KeepGray], true),
+    ] {
+        let rig = after("ann gray 100", "properties").await;
+        let refusal = carry_out(&rig, last, "properties", consents).await.err();
+        assert_eq!(
+            refusal.map(|it| it.kind()),
+            (!is_published).then_some(ErrorKind::ReachesNobody),
+            "{last}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_promotion_merges_what_has_followed_a_hotfix_that_the_gray_version_has_taken_over() {
-    for (last, promoted) in [("bob back 1", "100"), ("ann edit 000", "100"), ("bob set 020", "120")] {
+    for (last, promoted) in [
+        ("bob back 1", "100"),
+        ("ann edit 000", "100"),
+        ("bob set 020", "120"),
+        ("ann rollback", "110"),
+    ] {
         let rig = after(
             &format!("ann gray 100, bob set 010, ann gray 110, {last}"),
             "properties",

@@ -243,11 +243,18 @@ async fn a_late_job_publishes_nothing_although_the_job_of_its_revert_has_changed
 }
 
 #[tokio::test]
-async fn a_commit_from_the_future_stops_no_later_job() {
+async fn a_commit_from_the_future_stops_the_old_jobs_and_no_later_one() {
     let rig = Rig::team("first").await;
     let exported = rig.main_of("a");
-    for (committed, content) in [(u64::MAX, "second"), (10, "third")] {
-        assert_eq!(job(&rig, committed, &exported, content).await, Ok(Effect::Update));
+    for (committed, effect) in [
+        (u64::MAX, Effect::Update),
+        (10, Effect::Outdated(Outdated::OlderCommit)),
+        (u64::MAX / 2, Effect::Update),
+    ] {
+        assert_eq!(
+            job(&rig, committed, &exported, &committed.to_string()).await,
+            Ok(effect)
+        );
     }
 }
 
@@ -262,6 +269,16 @@ async fn a_folder_removes_a_hotfix_only_after_it_was_imported_with_it() {
     assert_eq!(job(&rig, 3, &second, "a=1\nb=1").await, Err(ErrorKind::OverrulesOthers));
     assert_eq!(job(&rig, 4, &second, "a=2\nb=0").await, Ok(Effect::Unchanged));
     assert_eq!(job(&rig, 5, &second, "a=1\nb=1").await, Ok(Effect::Update));
+}
+
+#[tokio::test]
+async fn the_first_import_of_a_folder_removes_no_hotfix() {
+    let rig = Rig::team("a=0").await;
+    rig.set_as("bob", "a", "a=1").await.unwrap();
+    assert_eq!(
+        job(&rig, 1, &rig.main_of("a"), "a=0").await,
+        Err(ErrorKind::OverrulesOthers)
+    );
 }
 
 #[tokio::test]

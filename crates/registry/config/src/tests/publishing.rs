@@ -65,8 +65,8 @@ fn encrypted(content: &str, data_key: &str) -> ConfigDraft {
     }
 }
 
-/// The invariant: a promotion keeps each setting that either side has changed since the gray version last had all
-/// changes of the main content. It refuses exactly if both have changed one.
+/// The invariant: a promotion keeps each setting that either side has changed. It refuses exactly if both have changed one.
+/// Changes of the main content count as shared if the gray version was last published with all of them.
 #[tokio::test]
 async fn a_promotion_loses_no_change_of_either_side() {
     let rig = Rig::start(Limits::default());
@@ -86,7 +86,7 @@ async fn a_promotion_loses_no_change_of_either_side() {
             main[below(6)] = below(3);
             rig.publish(&id, &text(&main), None).await.unwrap();
         }
-        let (mut base, mut gray, is_old) = (main, main, below(2) == 0);
+        let (first, mut base, mut gray, is_old) = (main, main, main, below(2) == 0);
         for step in 0..=below(8) {
             if step > 0 && below(2) == 0 {
                 main[below(6)] = below(3);
@@ -95,8 +95,9 @@ async fn a_promotion_loses_no_change_of_either_side() {
             }
             let before = gray;
             gray[below(6)] = below(3);
-            if gray != before && (0..6).all(|it| main[it] == base[it] || main[it] == gray[it]) {
-                base = main;
+            if gray != before {
+                let has_all = (0..6).all(|it| main[it] == first[it] || main[it] == gray[it]);
+                base = if has_all { main } else { first };
             }
             match is_old {
                 true => rig.roll_out_at_level_3(&id, &text(&gray)).await,

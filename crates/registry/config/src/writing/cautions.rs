@@ -9,26 +9,17 @@ use crate::reading::history::versions;
 use crate::writing::commit::author_of;
 use crate::writing::decisions::is_rollback;
 use crate::writing::others_rule::Writer;
-use crate::{Cause, Caution, Entry, Error, Rule, Store};
+use crate::writing::slips::{forgotten_share, similar_names, wrong_file};
+use crate::{Caution, Entry, Error, Rule, Store, WriteMode};
 use muster_access::Context;
-use muster_config_files::{KeyFormat, Settings};
 use muster_model::{AuditAction, ConfigKey};
 use std::collections::BTreeSet;
 
-fn cautions_of_content(change: &Change<'_>, old: Option<&Entry>, new: &Entry) -> Vec<Caution> {
-    if old.is_some_and(|old| (&old.md5, &old.format) == (&new.md5, &new.format)) {
-        return Vec::new();
+fn cautions_of_content(key: &ConfigKey, old: Option<&Entry>, new: &Entry) -> Vec<Caution> {
+    match old {
+        Some(old) if (&old.md5, &old.format) == (&new.md5, &new.format) => Vec::new(),
+        _ => content_cautions(key, Some(&new.format), old.map_or("", |old| &old.content), &new.content),
     }
-    let (key, old) = (change.key, old.map_or("", |old| &old.content));
-    let mut cautions = content_cautions(key, Some(&new.format), old, &new.content);
-    let format = effective_format(key.id.as_str(), Some(&new.format));
-    // Who has started from the old content means its keys to go. Those of a promotion were checked before.
-    let is_file = change.seen == 0 && new.cause == Cause::Published && KeyFormat::named(format).is_some();
-    if is_file && cautions.is_empty() && Settings::of(format, old).are_all_lost_in(&Settings::of(format, &new.content))
-    {
-        cautions.push(Caution::KeepsNoKey);
-    }
-    cautions
 }
 
 impl Store {
@@ -61,7 +52,7 @@ impl Store {
         let mut cautions = Vec::new();
         // Clients have had the content of a rollback, and an incident cannot wait for an option.
         if !is_rollback(new) {
-            cautions.extend(cautions_of_content(change, old, new));
+            cautions.extend(cautions_of_content(change.key, old, new));
             let history = versions(&self.persistent().table(), &change.stored.name);
             let writer = Writer {
                 login: &author_of(&context.caller.principal, None),
@@ -81,7 +72,35 @@ impl Store {
         {
             cautions.push(Caution::ReachesNobody { gray: gray.name });
         }
+        cautions.extend(self.slip_of(context, (change, of_key), old, new));
         cautions
+    }
+
+    /// Who has started from the main content, as in an editor, makes no such slips. In a folder, names and shares are not typed.
+    fn slip_of(
+        &self,
+        context: &Context,
+        (change, of_key): (&Change<'_>, &[Change<'_>]),
+        old: Option<&Entry>,
+        new: &Entry,
+    ) -> Option<Caution> {
+        let key = change.key;
+        match (change.audited_as, old) {
+            (AuditAction::ImportConfiguration, old) => wrong_file(key, old?, new),
+            (AuditAction::PublishConfiguration | AuditAction::PublishGrayConfiguration, None) => {
+                let exists = |it: &ConfigKey| self.read_current(it).version(None).is_some() && self.shows(context, it);
+                let name = similar_names(key).find(exists)?.to_string();
+                Some(Caution::SimilarName { name })
+            }
+            (AuditAction::PublishGrayConfiguration, Some(old)) => wrong_file(key, old, new),
+            (AuditAction::PublishConfiguration, Some(old)) if change.seen == 0 => {
+                let mut running = self.staying_before(change, of_key);
+                // A reviewer approves the content for all clients.
+                running.retain(|_| self.mode() != WriteMode::Propose);
+                wrong_file(key, old, new).or_else(|| forgotten_share(key, old, new, &running))
+            }
+            _ => None,
+        }
     }
 
     /// Returns the gray versions that are tried before the version of `change`, and that the changes `of_key` leave as they are.

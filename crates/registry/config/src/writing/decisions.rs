@@ -35,9 +35,9 @@ fn decision_of<'h>(history: &'h [Version], write: &'h Version) -> Option<Decisio
     let (after, is_withdrawal) = match (write.operation, write.gray_name()) {
         (Operation::Removed, None) => (None, true),
         (Operation::Removed, Some(_)) if is_promoted(history, write) => return None,
-        (Operation::Removed, Some(_)) => (main_before(history, write), true),
+        (Operation::Removed, Some(_)) => (main_before(history, entry.version), true),
         _ if entry.md5 != before.md5 => (Some(entry), is_rollback(entry)),
-        (_, Some(_)) if !covers(entry, before) => (main_before(history, write), true),
+        (_, Some(_)) if !covers(entry, before) => (main_before(history, entry.version), true),
         _ => return None,
     };
     Some(Decision {
@@ -54,8 +54,8 @@ fn is_promoted(history: &[Version], end: &Version) -> bool {
     promotions.any(|it| it.entry.modified_ms == end.entry.modified_ms)
 }
 
-pub(crate) fn main_before<'h>(history: &'h [Version], write: &Version) -> Option<&'h Entry> {
-    let is_earlier = |it: &&Version| it.gray_name().is_none() && it.entry.version < write.entry.version;
+pub(crate) fn main_before(history: &[Version], version: u64) -> Option<&Entry> {
+    let is_earlier = |it: &&Version| it.gray_name().is_none() && it.entry.version < version;
     history.iter().find(is_earlier).map(|it| &it.entry)
 }
 

@@ -19,12 +19,7 @@ impl Store {
             .iter()
             .filter_map(|key| table.get(key))
             .max_by_key(|it| it.revision);
-        let mut record = newest.map_or_default(|it| ImportRecord::decode(&*it.value).unwrap_or_default());
-        // A commit with a wrong date must not stop all later ones.
-        if record.committed > self.clock().wall_ms() / 1_000 {
-            record.committed = 0;
-        }
-        record
+        newest.map_or_default(|it| ImportRecord::decode(&*it.value).unwrap_or_default())
     }
 
     /// Notes an import that has been applied. A proposal is none, and its author need not have the permission to write.
@@ -36,7 +31,11 @@ impl Store {
         let last = self.last_import(context, &table, import);
         let is_current = options.exported > 0 && !(1..last.committed).contains(&options.committed);
         let record = ImportRecord {
-            committed: options.committed.max(last.committed),
+            // A commit with a wrong date must not stop all later ones.
+            committed: options
+                .committed
+                .min(self.clock().wall_ms() / 1_000)
+                .max(last.committed),
             exported: if is_current { options.exported } else { last.exported },
         };
         let (value, mut keys) = (record.encode_to_vec(), self.record_keys(context, import));

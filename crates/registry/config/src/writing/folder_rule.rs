@@ -48,21 +48,13 @@ impl Importer<'_> {
     /// Returns the revision up to which the folder has had all changes. Whoever puts an old file back after an export may drop a change
     /// without having seen it. So an export counts only after it was imported.
     pub(crate) fn seen(&self, file: FolderFile) -> u64 {
-        let exported = file.exported.unwrap_or(0);
-        if self.is_new_export(file) {
-            self.last.exported
-        } else {
-            exported
-        }
-    }
-
-    fn is_new_export(&self, file: FolderFile) -> bool {
-        (1..file.exported.unwrap_or(0)).contains(&self.last.exported)
+        file.exported.unwrap_or(0).min(self.last.exported)
     }
 
     /// Finds a sign that the file is older than `stored`, which this login has imported from the folder.
     fn older(&self, file: FolderFile, md5: &str, stored: &Entry, history: &[Version]) -> Option<Outdated> {
-        if !file.is_edited && self.is_new_export(file) {
+        let is_new_export = (1..file.exported.unwrap_or(0)).contains(&self.last.exported);
+        if is_new_export && !file.is_edited {
             return Some(Outdated::ExportedEarly);
         }
         let has_had_content = stored.md5 != md5 && history.iter().any(|it| it.entry.md5 == md5);

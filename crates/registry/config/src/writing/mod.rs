@@ -13,5 +13,6 @@ pub(crate) mod repair_rule;
 pub(crate) mod restore;
 pub(crate) mod rollback;
 pub(crate) mod rollback_rule;
+pub(crate) mod slips;
 pub(crate) mod steps;
 pub(crate) mod writes;

@@ -4,7 +4,9 @@
 //! a value that somebody else was the last to take away, unless the writer has certainly seen that. So an outdated file, or a job that is rerun
 //! or goes on during an incident, does not undo a repair.
 
-use crate::writing::decisions::{Decision, decisions_since, gives_content, is_by_other, is_rollback, origin_of};
+use crate::writing::decisions::{
+    Decision, decisions_since, gives_content, is_by_other, is_rollback, main_before, origin_of,
+};
 use crate::writing::rollback_rule::current;
 use crate::{Cause, Caution, Entry, Operation, Version};
 use muster_config_files::Settings;
@@ -26,7 +28,7 @@ impl<'h> Writer<'h> {
     pub(crate) fn undone_decision(&self, new: &Entry) -> Option<Caution> {
         let name = new.gray.as_ref().map(|gray| &*gray.name);
         let replaced = current(self.history, name).map(|it| &it.entry);
-        if !gives_content(new, replaced) || !self.history.iter().any(|it| self.is_binding(&it.entry, new)) {
+        if !gives_content(new, replaced) {
             return None;
         }
         match name
@@ -59,7 +61,23 @@ impl<'h> Writer<'h> {
             let (gray, by) = (running.gray_name()?.to_owned(), origin.author.clone());
             return Some(Caution::ContinuesOtherGray { gray, by });
         }
-        self.undone_change(new, known)
+        self.hidden_change(new, known)
+            .or_else(|| self.undone_change(new, known))
+    }
+
+    /// Nobody repairs by raising a share. So each change of the main content after the version `known` counts, whoever has made it.
+    fn hidden_change(&self, new: &Entry, known: u64) -> Option<Caution> {
+        let main = &origin_of(self.history, current(self.history, None)?).entry;
+        if new.gray.is_none() || main.version < known || main.author.is_empty() {
+            return None;
+        }
+        let [earlier, now, wanted] =
+            [main_before(self.history, known), Some(main), Some(new)].map(|it| self.settings(it));
+        let is_lost = earlier.differences(&now).any(|key| !wanted.agrees(&now, key));
+        is_lost.then(|| Caution::HidesChange {
+            version: main.version,
+            by: main.author.clone(),
+        })
     }
 
     /// Whether the writer's last content was a gray version. A job that goes on, or is rerun, takes any running one for that.

@@ -4,7 +4,7 @@ use crate::content::change::{Change, Purpose};
 use crate::content::cipher_text::is_encrypted;
 use crate::content::entry::effective_format;
 use crate::content::rules;
-use crate::reading::history::{replaced_by, versions};
+use crate::reading::history::versions;
 use crate::store::resource;
 use crate::writing::decisions::{main_before, origin_of};
 use crate::writing::writes::no_gray;
@@ -100,17 +100,11 @@ fn predecessor<'h>(history: &'h [Version], entry: &Entry) -> Result<Option<&'h E
     }
 }
 
-/// Moves `base` on to each later main content whose changes the gray version has taken over when it was published again.
-fn caught_up<'h>(key: &ConfigKey, history: &'h [Version], base: &'h Entry, gray: &Entry) -> &'h Entry {
-    let last = history.iter().find(|it| it.entry.version == gray.version);
-    let writes = std::iter::successors(last, |it| replaced_by(history, it));
-    let origins = Vec::from_iter(writes.filter(|it| origin_of(history, it) == *it));
-    origins.into_iter().rfold(base, |base, write| {
-        let is_taken_over = |main: &&Entry| {
-            main.version > base.version && merged(key, Some(base), main, &write.entry) == Ok(write.entry.draft())
-        };
-        main_before(history, write).filter(is_taken_over).unwrap_or(base)
-    })
+/// Returns a later main content than `base`, if the gray version has been published again with all its changes.
+fn taken_over<'h>(key: &ConfigKey, history: &'h [Version], base: &Entry, gray: &Entry) -> Option<&'h Entry> {
+    let write = history.iter().find(|it| it.entry.version == gray.version)?;
+    let main = main_before(history, origin_of(history, write).entry.version)?;
+    (main.version > base.version && merged(key, Some(base), main, gray) == Ok(gray.draft())).then_some(main)
 }
 
 /// Returns the base that a gray version keeps if a rollback publishes it again.
@@ -197,7 +191,7 @@ impl Store {
         let current = || history.iter().filter(|it| it.is_current).map(|it| &it.entry);
         let gray = current().find(|it| it.is_gray(name)).ok_or_else(|| no_gray(key))?;
         let (main, base) = (current().find(|it| it.gray.is_none()), base_of(&history, gray));
-        let base = base.map(|base| base.map(|it| caught_up(key, &history, it, gray)));
+        let base = base.map(|base| base.map(|it| taken_over(key, &history, it, gray).unwrap_or(it)));
         let draft = match main.filter(|main| main.draft() != gray.draft()) {
             None => Ok(gray.draft()),
             Some(main) => base.clone().and_then(|base| merged(key, base, main, gray)),

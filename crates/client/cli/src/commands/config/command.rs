@@ -442,7 +442,7 @@ impl WriteArgs {
 
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct CheckArgs {
-    /// Publish although a content has a syntax error, or none of the present keys
+    /// Publish although a content has a syntax error, or seems to be meant for another configuration
     #[arg(long)]
     no_check: bool,
     /// Publish although a content has ****** in place of a secret

@@ -86,7 +86,8 @@ pub(super) async fn run(
     let (mut proposal, outdated) = (None, plan.count(PlanEffect::Outdated));
     if is_sent {
         let revisions = import.items.iter().filter_map(|it| it.file.as_ref()?.exported);
-        planner.options.exported = revisions.max().filter(|_| outdated == 0).unwrap_or(0);
+        let is_whole = outdated + plan.count(PlanEffect::Skip) == 0;
+        planner.options.exported = revisions.max().filter(|_| is_whole).unwrap_or(0);
         for it in &namespaces {
             let saved = client.save_namespace(it.id.as_str(), &it.name, &it.description).await;
             saved.with_context(|| format!("cannot create the namespace {}", it.id))?;
@@ -122,8 +123,9 @@ pub(super) async fn run(
     );
     ensure!(
         outdated == 0,
-        "files that are skipped, because the cluster has newer changes: {outdated}; that is right for the job of an old commit. Otherwise \
-         the `muster config export` that has made the folder brings these changes into it (after a deletion, remove the file), and --revert replaces them"
+        "files that are skipped, because the cluster has newer changes: {outdated}; the `muster config export` that has made the \
+         folder brings these changes into it (after a deletion, remove the file), and --revert replaces them. The job of an old commit \
+         needs neither"
     );
     Ok(())
 }
