@@ -64,7 +64,12 @@ const CASES: [(Consent, &str, Option<&str>, &str); 9] = [
     (Consent::PlainText, "cipher-a", Some(CIPHER_TEXT), "plain text"),
     (Consent::KeepGray, "hidden", Some("old"), "repaired"),
     (Consent::SyntaxError, "a.yml", Some("timeout: 30s"), "timeout:10s"),
-    (Consent::SyntaxError, "other.yml", Some("a: 1\nb: 1\nc: 1"), "d: 1"),
+    (
+        Consent::SyntaxError,
+        "other.yml",
+        Some("a: 1\nb: 1\nc: 1\nd: 1\ne: 1"),
+        "d: 2",
+    ),
     (Consent::Overrule, "stopped", Some("good"), "bad"),
     (Consent::Overrule, "hotfixed", Some("a=0\nb=0"), "a=0\nb=1"),
 ];
@@ -341,14 +346,14 @@ fn a_new_name_that_may_be_a_slip_for_an_existing_one_needs_an_option() {
     expect(
         node,
         &[
-            ("config set orders.yaml --content [2] -n shop", false, meant),
             ("config set shop/orders.yml --content [2]", false, meant),
-            ("config set orders.yml --content [2]", true, "published"),
+            ("config set shop/orders.yml --content [2] -n shop", false, meant),
             (
-                "config set orders.yaml --content [2] -n shop --no-check",
+                "config set shop/orders.yml --content [2] -n dev --new-namespace",
                 true,
                 "published",
             ),
+            ("config set shop/orders.yml --content [2] --no-check", true, "published"),
         ],
     );
 }

@@ -319,3 +319,17 @@ fn neither_a_subfolder_nor_other_line_endings_revert_a_change() {
         ],
     );
 }
+
+#[test]
+fn a_folder_that_another_cluster_has_overwritten_replaces_nothing_that_it_had_imported() {
+    let (production, test) = (exported(), exported());
+    edit(&production, "pay", "deployed");
+    run(&production, IMPORT, true);
+    set(&test, "pay", "only-for-tests");
+    let export = format!("config export {}/git --overwrite", production.data_dir().display());
+    expect(&test, &[(&export, true, "was an export of another cluster")]);
+    expect(
+        &production,
+        &[(IMPORT, false, "another cluster"), ("config get pay", true, "deployed")],
+    );
+}

@@ -218,10 +218,10 @@ pub(super) fn sentence_of(texts: Texts, caution: &Caution) -> String {
     match caution {
         Caution::SyntaxError { error, .. } => texts.syntax_error(error.line, error.column, &texts.mistake_of(error)),
         Caution::PastedMask { line } => texts.pasted_mask(*line),
-        Caution::KeepsNoKey => texts.keeps_no_key().to_owned(),
+        Caution::LosesKeys => texts.loses_keys().to_owned(),
         Caution::SimilarName { name } => texts.similar_name(name),
         Caution::SkipsGray { gray } => texts.skips_gray(gray),
-        Caution::HidesChange { version, by } => texts.hides_change(by, *version),
+        Caution::HidesChange { version } => texts.hides_change(*version),
         Caution::DropsEncryption => texts.is_encrypted().to_owned(),
         Caution::ReachesNobody { .. } => texts.reaches_nobody().to_owned(),
         Caution::ExceedsHistory { .. } => texts.history_too_small().to_owned(),

@@ -105,11 +105,13 @@ impl FileComparison {
 }
 
 impl KeyFormat {
-    /// Whether `new` has none of the keys of `old`, although these are at least three.
-    pub fn loses_all_keys(self, old: &str, new: &str) -> bool {
+    /// Whether `new` keeps less than a quarter of the keys of `old`, although these are at least three.
+    pub fn loses_most_keys(self, old: &str, new: &str) -> bool {
         let read = |content| Listing::read(self, content, Side::Source).ok();
-        let old = read(old).filter(|it| it.keys.len() >= 3);
-        old.is_some_and(|old| read(new).is_some_and(|new| old.keys.iter().all(|key| new.key(&key.path).is_none())))
+        let Some((old, new)) = read(old).filter(|it| it.keys.len() >= 3).zip(read(new)) else {
+            return false;
+        };
+        old.keys.iter().filter(|key| new.key(&key.path).is_some()).count() * 4 < old.keys.len()
     }
 
     /// Whether neither an extension nor a type says what a content is. Spring loads it in the format that the application names.

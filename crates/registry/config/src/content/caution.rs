@@ -17,8 +17,8 @@ pub enum Caution {
         line: usize,
     },
     DropsEncryption,
-    /// The content may be the file of another configuration.
-    KeepsNoKey,
+    /// The content may be the file of another configuration, or only a part.
+    LosesKeys,
     /// The name is new, and may be a slip for this one.
     SimilarName {
         name: String,
@@ -56,7 +56,6 @@ pub enum Caution {
     /// More clients would get a gray version, and lose what the main content has got since.
     HidesChange {
         version: u64,
-        by: String,
     },
     /// The content lacks a change of somebody else, which the writer may not know.
     UndoesChange {
@@ -101,7 +100,7 @@ impl Caution {
     /// What a writer must say to go ahead. `None` if the caution only informs the reviewer of a proposal.
     pub fn consent(&self) -> Option<Consent> {
         match self {
-            Self::SyntaxError { .. } | Self::KeepsNoKey | Self::SimilarName { .. } => Some(Consent::SyntaxError),
+            Self::SyntaxError { .. } | Self::LosesKeys | Self::SimilarName { .. } => Some(Consent::SyntaxError),
             Self::PastedMask { .. } => Some(Consent::Mask),
             Self::DropsEncryption => Some(Consent::PlainText),
             Self::ReachesNobody { .. } | Self::SkipsGray { .. } => Some(Consent::KeepGray),
@@ -144,16 +143,18 @@ impl fmt::Display for Caution {
             Self::SyntaxError { format, error } => write!(f, "the content is not valid {format}: {error}"),
             Self::PastedMask { line } => write!(f, "line {line} has the mask ****** in place of a secret"),
             Self::DropsEncryption => f.write_str("it is encrypted, and this would replace it by plain text"),
-            Self::KeepsNoKey => f.write_str("the content has none of the present keys, so it may be the wrong file"),
+            Self::LosesKeys => {
+                f.write_str("the content replaces all, and lacks most of the present keys, so it may be the wrong file")
+            }
             Self::SimilarName { name } => write!(f, "this creates a configuration, and you may mean {name}"),
             Self::SkipsGray { gray } => write!(
                 f,
                 "all clients would get a change that the gray version {gray} is still trying (name its clients, as with --percent, to \
                  change only it, or add --end-gray)"
             ),
-            Self::HidesChange { version, by } => write!(
+            Self::HidesChange { version } => write!(
                 f,
-                "more clients would lose what {by} has changed in version {version} (publish the gray version again with that change, \
+                "more clients would lose what the main content has got in version {version} (publish the gray version again with that change, \
                  or promote it, which merges both)"
             ),
             Self::ReachesNobody { gray } => write!(

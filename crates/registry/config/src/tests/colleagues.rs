@@ -51,7 +51,7 @@ async fn carry_out(rig: &Rig, step: &str, format: &str, consents: &[Consent]) ->
         ["end"] => store.end_gray(&by, &a, ROLLOUT).await.map(drop),
         ["delete"] => store.remove(&by, &a).await,
         ["rollback" | "rollback-all"] => back(RollbackTarget::LastChange).await,
-        ["back", version] => back(RollbackTarget::Version(version.parse().unwrap())).await,
+        ["back" | "back-all", version] => back(RollbackTarget::Version(version.parse().unwrap())).await,
         _ => panic!("{step}"),
     }
 }
@@ -81,6 +81,7 @@ const REFUSED: &[(&str, &str)] = &[
     ("ann set 100, bob set 000", "ann set 110"),
     ("ann gray 100, bob set 010", "ann share 100"),
     ("ann gray 100, bob set 200", "ann share 100"),
+    ("ann gray 100, bob set 010, ann gray 110, ann rollback", "ann share 100"),
     ("ann gray 100, ann set 010", "ann share 100"),
     ("ann gray 100, bob set 010, ann set 011", "ann share 100"),
     ("ann gray 100, bob set 010", "ann gray 200"),
@@ -102,6 +103,8 @@ const REFUSED: &[(&str, &str)] = &[
     ("ann gray 100, ann share 100, bob rollback", "ann promote"),
     ("ann gray 100, bob end", "ann gray 100"),
     ("ann gray 100, bob end", "ann set 110"),
+    ("ann gray 100, ann end", "ann set 110"),
+    ("ann gray 100, ann rollback-all", "ann set 100"),
     ("ann gray 100, bob share 0", "ann promote"),
     ("ann gray 100, bob share 0", "ann gray 110"),
     ("ann gray 100, bob share 5", "ann share 50"),
@@ -137,13 +140,14 @@ const ALLOWED: &[(&str, &str)] = &[
     ("ann set 100, ann set 200, ann set 210, bob back 3", "ann set 100"),
     ("ann gray 100, bob share 0", "ann gray 200"),
     ("ann gray 100, bob share 0", "ann end"),
-    ("ann gray 100, ann end", "ann set 100"),
+    ("ann gray 100, ann end", "ann gray 100"),
     ("ann gray 100, bob promote", "ann gray 100"),
     ("ann gray 100, bob share 0", "bob share 5"),
     ("ann gray 100, bob share 0, ann share 20", "ann promote"),
     ("ann set 100, bob rollback, ann gray 100", "cat promote"),
     ("ann set 100, ann rollback, ann gray 100", "ann promote"),
     ("bob set 100", "ann edit 000"),
+    ("ann gray 100, bob set 010, ann gray 110", "bob edit 000"),
     ("ann set 110, bob rollback", "ann edit 120"),
 ];
 
@@ -164,16 +168,18 @@ async fn only_a_write_that_undoes_the_decision_of_somebody_else_needs_a_consent(
 }
 
 #[tokio::test]
-async fn a_file_gives_all_clients_a_change_that_a_gray_release_is_trying_only_if_it_ends_or_keeps_that_release() {
-    for (last, consents, is_published) in [
-        ("ann set 110", &[][..], false),
-        ("ann set 010", &[], true),
-        ("ann edit 110", &[], true),
-        ("ann set-all 110", &[], true),
-        ("ann set 110", &[Consent::KeepGray], true),
+async fn a_file_gives_all_clients_a_change_that_a_gray_release_is_trying_only_on_purpose() {
+    for (earlier, last, is_published) in [
+        ("ann gray 100", "ann set 110", false),
+        ("ann gray 100, ann set 010", "ann set 110", false),
+        ("ann gray 100", "ann set 010", true),
+        ("ann gray 100", "ann edit 110", true),
+        ("ann gray 100", "ann set-all 110", true),
+        ("ann gray 100, ann set 010, ann share 0", "ann set 000", true),
+        ("ann gray 100, ann share 100", "ann set 100", true),
     ] {
-        let rig = after("ann gray 100", "properties").await;
-        let refusal = carry_out(&rig, last, "properties", consents).await.err();
+        let rig = after(earlier, "properties").await;
+        let refusal = carry_out(&rig, last, "properties", &[]).await.err();
         assert_eq!(
             refusal.map(|it| it.kind()),
             (!is_published).then_some(ErrorKind::ReachesNobody),
@@ -255,6 +261,15 @@ async fn the_end_of_all_gray_releases_is_no_answer_if_the_main_content_has_chang
             .map(|it| it.kind());
         assert_eq!(refusal, needs_number.then_some(ErrorKind::VersionNeeded), "{earlier}");
     }
+}
+
+#[tokio::test]
+async fn a_rollback_that_ends_all_gray_releases_starts_none() {
+    let rig = after("ann gray 100, ann promote, ann set 110", "properties").await;
+    let refusal = carry_out(&rig, "bob back-all 2", "", &[]).await.unwrap_err();
+    assert!(refusal.to_string().contains("--to-all"), "{refusal}");
+    carry_out(&rig, "bob back-all 4", "", &[]).await.unwrap();
+    assert_eq!(rig.content("a"), Some(draft("100", "").content));
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use crate::reading::history::versions;
 use crate::writing::commit::author_of;
 use crate::writing::decisions::is_rollback;
 use crate::writing::others_rule::Writer;
-use crate::writing::slips::{forgotten_share, similar_names, wrong_file};
+use crate::writing::slips::{forgotten_share, with_group_as_namespace, wrong_file};
 use crate::{Caution, Entry, Error, Rule, Store, WriteMode};
 use muster_access::Context;
 use muster_model::{AuditAction, ConfigKey};
@@ -89,15 +89,16 @@ impl Store {
             (AuditAction::ImportConfiguration, old) => wrong_file(key, old?, new),
             (AuditAction::PublishConfiguration | AuditAction::PublishGrayConfiguration, None) => {
                 let exists = |it: &ConfigKey| self.read_current(it).version(None).is_some() && self.shows(context, it);
-                let name = similar_names(key).find(exists)?.to_string();
+                let name = with_group_as_namespace(key).filter(exists)?.to_string();
                 Some(Caution::SimilarName { name })
             }
             (AuditAction::PublishGrayConfiguration, Some(old)) => wrong_file(key, old, new),
             (AuditAction::PublishConfiguration, Some(old)) if change.seen == 0 => {
-                let mut running = self.staying_before(change, of_key);
-                // A reviewer approves the content for all clients.
-                running.retain(|_| self.mode() != WriteMode::Propose);
-                wrong_file(key, old, new).or_else(|| forgotten_share(key, old, new, &running))
+                let mut running = self.staying_before(change, of_key).into_iter();
+                let history = || versions(&self.persistent().table(), &change.stored.name);
+                let skipped = running.find_map(|gray| forgotten_share(key, &history(), [old, &gray, new]));
+                // The reviewer of a proposal approves the content for all clients.
+                wrong_file(key, old, new).or(skipped.filter(|_| self.mode() != WriteMode::Propose))
             }
             _ => None,
         }

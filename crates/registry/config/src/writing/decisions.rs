@@ -9,6 +9,8 @@ pub(crate) struct Decision<'h> {
     pub(crate) before: &'h Entry,
     /// `None` if they get nothing since.
     pub(crate) after: Option<&'h Entry>,
+    /// If `before` is a gray version, the main content of its time. What both have in common was not the subject of the write.
+    pub(crate) shared: Option<&'h Entry>,
     /// Whether it has gone back: a rollback, a deletion, or the end or a smaller share of a gray release.
     pub(crate) is_withdrawal: bool,
 }
@@ -40,7 +42,9 @@ fn decision_of<'h>(history: &'h [Version], write: &'h Version) -> Option<Decisio
         (_, Some(_)) if !covers(entry, before) => (main_before(history, entry.version), true),
         _ => return None,
     };
+    let gray = write.gray_name().and_then(|_| replaced_by(history, write));
     Some(Decision {
+        shared: gray.and_then(|it| main_before(history, origin_of(history, it).entry.version)),
         write,
         before,
         after,
@@ -65,6 +69,18 @@ pub(crate) fn origin_of<'h>(history: &'h [Version], mut version: &'h Version) ->
         version = earlier;
     }
     version
+}
+
+/// Returns the number of the [origin](origin_of) of `version`, or of the content that it has brought back.
+pub(crate) fn first_publication(history: &[Version], version: &Version) -> u64 {
+    let origin = &origin_of(history, version).entry;
+    match origin.cause {
+        Cause::RolledBack(number) if number < origin.version => {
+            let restored = history.iter().find(|it| it.entry.version == number);
+            restored.map_or(number, |it| first_publication(history, it))
+        }
+        _ => origin.version,
+    }
 }
 
 pub(crate) fn is_rollback(entry: &Entry) -> bool {

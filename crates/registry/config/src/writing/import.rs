@@ -107,6 +107,19 @@ impl Store {
         Ok((plan, changes))
     }
 
+    /// Writes the changes of an import, and records it. Returns whether a configuration has changed.
+    pub(crate) async fn write_import(
+        &self,
+        context: &Context,
+        import: Import<'_>,
+        changes: Vec<Change<'_>>,
+    ) -> Result<bool, Error> {
+        let author = import.items.first().and_then(|(_, draft)| draft.author.as_deref());
+        let is_written = self.write_batches(context, author, changes).await?;
+        self.record_import(context, import).await?;
+        Ok(is_written)
+    }
+
     fn cautions_of_whole(&self, import: Import<'_>, plan: &Plan) -> impl Iterator<Item = Caution> + use<> {
         let updates = plan.steps.iter().filter(|step| step.effect == Effect::Update);
         let namespaces: BTreeSet<_> = updates.map(|step| step.key.namespace.as_str()).collect();

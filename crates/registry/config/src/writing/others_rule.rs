@@ -5,7 +5,7 @@
 //! or goes on during an incident, does not undo a repair.
 
 use crate::writing::decisions::{
-    Decision, decisions_since, gives_content, is_by_other, is_rollback, main_before, origin_of,
+    Decision, decisions_since, first_publication, gives_content, is_by_other, is_rollback, main_before, origin_of,
 };
 use crate::writing::rollback_rule::current;
 use crate::{Cause, Caution, Entry, Operation, Version};
@@ -61,23 +61,24 @@ impl<'h> Writer<'h> {
             let (gray, by) = (running.gray_name()?.to_owned(), origin.author.clone());
             return Some(Caution::ContinuesOtherGray { gray, by });
         }
-        self.hidden_change(new, known)
+        self.hidden_change(running, new)
             .or_else(|| self.undone_change(new, known))
     }
 
-    /// Nobody repairs by raising a share. So each change of the main content after the version `known` counts, whoever has made it.
-    fn hidden_change(&self, new: &Entry, known: u64) -> Option<Caution> {
+    /// Nobody repairs by raising a share. So each change of the main content that the gray version `running` lacks counts, whoever has made it.
+    fn hidden_change(&self, running: &'h Version, new: &Entry) -> Option<Caution> {
+        new.gray.as_ref()?;
+        // A rollback brings a content back unchecked.
+        let raised = self
+            .last_own(|it| it.gray_name() == running.gray_name() && it.entry.md5 == new.md5 && !is_rollback(&it.entry));
+        let known = first_publication(self.history, running).max(raised.map_or(0, |it| it.version));
         let main = &origin_of(self.history, current(self.history, None)?).entry;
-        if new.gray.is_none() || main.version < known || main.author.is_empty() {
-            return None;
-        }
-        let [earlier, now, wanted] =
-            [main_before(self.history, known), Some(main), Some(new)].map(|it| self.settings(it));
+        let earlier = Some(main)
+            .filter(|it| it.version > known)
+            .map(|_| main_before(self.history, known))?;
+        let [earlier, now, wanted] = [earlier, Some(main), Some(new)].map(|it| self.settings(it));
         let is_lost = earlier.differences(&now).any(|key| !wanted.agrees(&now, key));
-        is_lost.then(|| Caution::HidesChange {
-            version: main.version,
-            by: main.author.clone(),
-        })
+        is_lost.then_some(Caution::HidesChange { version: main.version })
     }
 
     /// Whether the writer's last content was a gray version. A job that goes on, or is rerun, takes any running one for that.
@@ -101,8 +102,7 @@ impl<'h> Writer<'h> {
         let wanted = self.settings(Some(new));
         let mut changed = self.changed_keys(new, &wanted);
         for decision in decisions {
-            let (before, after) = (self.settings(Some(decision.before)), self.settings(decision.after));
-            let taken = Vec::from_iter(before.differences(&after));
+            let (before, taken) = self.taken_by(&decision);
             let returning: HashSet<_> = taken
                 .iter()
                 .copied()
@@ -121,6 +121,16 @@ impl<'h> Writer<'h> {
         None
     }
 
+    /// Returns the settings before a decision, and the keys of which it has taken a value away.
+    fn taken_by(&self, decision: &Decision<'_>) -> (Settings, Vec<u64>) {
+        let (before, after) = (self.settings(Some(decision.before)), self.settings(decision.after));
+        let mut taken = Vec::from_iter(before.differences(&after));
+        if let Some(shared) = decision.shared.map(|it| self.settings(Some(it))) {
+            taken.retain(|key| !before.agrees(&shared, *key));
+        }
+        (before, taken)
+    }
+
     /// Returns the keys that `new` changes for any of its clients.
     fn changed_keys(&self, new: &Entry, wanted: &Settings) -> HashSet<u64> {
         let served = |gray| current(self.history, gray).map(|it| &it.entry);
@@ -130,7 +140,7 @@ impl<'h> Writer<'h> {
     }
 
     fn may_count(&self, decision: &Decision<'_>, new: &Entry) -> bool {
-        self.is_binding(&decision.write.entry, new) && (decision.is_withdrawal || !self.knows(decision))
+        self.is_binding(decision, new) && (decision.is_withdrawal || !self.knows(decision))
     }
 
     fn knows(&self, decision: &Decision<'_>) -> bool {
@@ -138,10 +148,15 @@ impl<'h> Writer<'h> {
         decision.write.gray_name().is_none() && decision.before.revision <= self.seen
     }
 
-    /// People can share a login, and forget to mend their file. So the writer's own rollback counts too, unless a gray release tries again.
-    fn is_binding(&self, written: &Entry, new: &Entry) -> bool {
-        let is_for_all = new.gray.is_none() && new.cause == Cause::Published;
-        self.is_by_other(written) || is_for_all && is_rollback(written) && !written.author.is_empty()
+    /// People can share a login, and forget to mend their file. So it counts too that the writer has rolled back, or has stopped a gray
+    /// release, unless a gray release tries again.
+    fn is_binding(&self, decision: &Decision<'_>, new: &Entry) -> bool {
+        let (written, is_for_all) = (
+            &decision.write.entry,
+            new.gray.is_none() && new.cause == Cause::Published,
+        );
+        let is_stop = decision.is_withdrawal && (is_rollback(written) || written.gray.is_some());
+        self.is_by_other(written) || is_for_all && is_stop && !written.author.is_empty()
     }
 
     fn settings(&self, entry: Option<&Entry>) -> Settings {

@@ -85,14 +85,10 @@ impl Store {
             self.check_merge(promotion)?;
         }
         self.check_consents(&plan.cautions)?;
-        let author = match intent {
-            Intent::Import(import) => import.items.first().and_then(|(_, draft)| draft.author.as_deref()),
-            _ => None,
+        plan.is_written = match intent {
+            Intent::Import(import) => self.write_import(context, *import, changes).await?,
+            _ => self.write_batches(context, None, changes).await?,
         };
-        plan.is_written = self.write_batches(context, author, changes).await?;
-        if let Intent::Import(import) = intent {
-            self.record_import(context, *import).await?;
-        }
         Ok(plan)
     }
 

@@ -100,6 +100,15 @@ fn predecessor<'h>(history: &'h [Version], entry: &Entry) -> Result<Option<&'h E
     }
 }
 
+/// Returns the main content from which a gray version differs by its own changes, or `None` if there was none.
+pub(crate) fn made_from<'h>(
+    key: &ConfigKey,
+    history: &'h [Version],
+    gray: &'h Entry,
+) -> Result<Option<&'h Entry>, MergeObstacle> {
+    Ok(base_of(history, gray)?.map(|base| taken_over(key, history, base, gray).unwrap_or(base)))
+}
+
 /// Returns a later main content than `base`, if the gray version has been published again with all its changes.
 fn taken_over<'h>(key: &ConfigKey, history: &'h [Version], base: &Entry, gray: &Entry) -> Option<&'h Entry> {
     let write = history.iter().find(|it| it.entry.version == gray.version)?;
@@ -190,8 +199,7 @@ impl Store {
         let history = versions(&self.persistent().table(), &key.to_string());
         let current = || history.iter().filter(|it| it.is_current).map(|it| &it.entry);
         let gray = current().find(|it| it.is_gray(name)).ok_or_else(|| no_gray(key))?;
-        let (main, base) = (current().find(|it| it.gray.is_none()), base_of(&history, gray));
-        let base = base.map(|base| base.map(|it| taken_over(key, &history, it, gray).unwrap_or(it)));
+        let (main, base) = (current().find(|it| it.gray.is_none()), made_from(key, &history, gray));
         let draft = match main.filter(|main| main.draft() != gray.draft()) {
             None => Ok(gray.draft()),
             Some(main) => base.clone().and_then(|base| merged(key, base, main, gray)),

@@ -81,7 +81,7 @@ impl Store {
         let steps = plan_rollback(&history, target, self.ends_grays()).map_err(|error| {
             let text = format!("configuration {key} {error}");
             match error {
-                RollbackError::WentBack | RollbackError::SameContent => {
+                RollbackError::WentBack | RollbackError::SameContent | RollbackError::GrayVersion(_) => {
                     Error::Invalid(ErrorKind::VersionNeeded.with(text))
                 }
                 _ => Error::NotFound(text),

@@ -53,10 +53,15 @@ pub(crate) enum RollbackError {
     WentBack,
     #[error("has got no other content with its last change, so its undo would repair nothing; name a version")]
     SameContent,
+    #[error(
+        "had version {0} only in a gray release, which would start again; --to-all gives it to all clients, or name a version of the \
+         main content"
+    )]
+    GrayVersion(u64),
 }
 
 /// Returns the steps of a rollback, the main content first: a gray version that starts takes it as the base of its promotion.
-/// `history` is sorted newest first. With `ends_grays`, all gray versions end, except one that the target names by its number.
+/// `history` is sorted newest first. With `ends_grays`, all gray versions end.
 pub(crate) fn plan_rollback(
     history: &[Version],
     target: RollbackTarget,
@@ -125,6 +130,9 @@ fn wanted_by(
         RollbackTarget::LastChange => undo(history, ends_grays, true),
         RollbackTarget::LastChangeWithoutDeletion => undo(history, ends_grays, false),
         RollbackTarget::PreviousMain => previous_main(history),
+        RollbackTarget::Version(number) if ends_grays && numbered(history, number)?.gray_name().is_some() => {
+            Err(RollbackError::GrayVersion(number))
+        }
         RollbackTarget::Version(number) => {
             let named = numbered(history, number)?;
             let mut steps = vec![RollbackStep::back_to(content_of(history, named)?)];

@@ -1,42 +1,39 @@
 //! Finds the slips of somebody who publishes a file: the wrong file, a mistyped name, or a forgotten share. Pure.
 
 use crate::content::entry::effective_format;
-use crate::{Caution, Entry};
+use crate::writing::promotion::made_from;
+use crate::{Caution, Entry, Rule, Version};
 use muster_config_files::{KeyFormat, Settings};
-use muster_model::ConfigKey;
+use muster_model::{ConfigKey, NamespaceId};
 
 /// `old` is the content that `new` replaces for its clients.
 pub(crate) fn wrong_file(key: &ConfigKey, old: &Entry, new: &Entry) -> Option<Caution> {
     let format = KeyFormat::named(effective_format(key.id.as_str(), Some(&new.format)))?;
-    let is_wrong = old.md5 != new.md5 && format.loses_all_keys(&old.content, &new.content);
-    is_wrong.then_some(Caution::KeepsNoKey)
+    let is_wrong = old.md5 != new.md5 && format.loses_most_keys(&old.content, &new.content);
+    is_wrong.then_some(Caution::LosesKeys)
 }
 
-/// Returns the names that `key` can be a slip for: the other extension of YAML, and its group as the namespace.
-pub(crate) fn similar_names(key: &ConfigKey) -> impl Iterator<Item = ConfigKey> {
-    let (namespace, group, id) = (key.namespace.as_str(), key.group.as_str(), key.id.as_str());
-    let twin = match id.rsplit_once('.') {
-        Some((stem, "yml")) => format!("{stem}.yaml"),
-        Some((stem, "yaml")) => format!("{stem}.yml"),
-        _ => String::new(),
-    };
-    let names = [
-        ConfigKey::parse(namespace, group, &twin),
-        ConfigKey::parse(group, "DEFAULT_GROUP", id),
-    ];
-    names.into_iter().flatten()
+/// Returns the name that was meant if the group of `key` is a slip for a namespace. Who has chosen a third namespace means a group.
+pub(crate) fn with_group_as_namespace(key: &ConfigKey) -> Option<ConfigKey> {
+    let meant = ConfigKey::parse(key.group.as_str(), "DEFAULT_GROUP", key.id.as_str()).ok()?;
+    (key.namespace == NamespaceId::public() || key.namespace == meant.namespace).then_some(meant)
 }
 
-/// `new` replaces the main content `main`, while the gray versions `running` go on.
-pub(crate) fn forgotten_share(key: &ConfigKey, main: &Entry, new: &Entry, running: &[Entry]) -> Option<Caution> {
-    let settings = |it: &Entry| Settings::of(effective_format(key.id.as_str(), Some(&new.format)), &it.content);
-    // An older gray version also differs by what it lacks.
-    let mut later = running.iter().filter(|it| it.version > main.version);
-    let tried = later.find(|gray| {
-        let [main, gray, new] = [main, gray, new].map(settings);
-        main.differences(&gray).any(|key| new.agrees(&gray, key))
-    });
-    Some(Caution::SkipsGray {
-        gray: tried?.gray.as_ref()?.name.clone(),
-    })
+/// `new` replaces the main content `main`, while `gray` goes on.
+pub(crate) fn forgotten_share(key: &ConfigKey, history: &[Version], [main, gray, new]: [&Entry; 3]) -> Option<Caution> {
+    let name = gray
+        .gray
+        .as_ref()
+        .filter(|it| it.rule != Rule::Share(100))?
+        .name
+        .clone();
+    let base = made_from(key, history, gray).ok().flatten().unwrap_or(main);
+    let format = effective_format(key.id.as_str(), Some(&new.format));
+    let [base, main, gray, new] = [base, main, gray, new].map(|it| Settings::of(format, &it.content));
+    // Any other content can lack a key too, so only values count.
+    let is_new_value = |key: &u64| !gray.agrees(&main, *key) && !gray.agrees(&Settings::default(), *key);
+    let mut tried = base.differences(&gray).filter(is_new_value);
+    tried
+        .any(|key| new.agrees(&gray, key))
+        .then_some(Caution::SkipsGray { gray: name })
 }

@@ -147,7 +147,18 @@ impl Export<'_> {
 
     fn write_baseline(&self, earlier: Option<Baseline>) -> anyhow::Result<()> {
         let random_id = || format!("{:012x}", RandomState::new().hash_one(self.target) >> 16);
-        let folder = earlier.map_or_else(random_id, |earlier| earlier.folder);
+        // With its id, the contents of another cluster could replace all that the folder has been imported to.
+        let (own, other) = (
+            earlier.as_ref().and_then(|it| it.cluster.as_ref()),
+            self.cluster.as_ref(),
+        );
+        let is_moved = own.is_some() && own != other;
+        if is_moved {
+            note("the folder was an export of another cluster, and can no longer be imported there without --revert");
+        }
+        let folder = earlier
+            .filter(|_| !is_moved)
+            .map_or_else(random_id, |earlier| earlier.folder);
         let mut baseline = Baseline::new(self.cluster.clone(), folder);
         for (item, revision) in self.bundle.items.iter().zip(&self.revisions) {
             baseline.record(item.key(self.namespace), Fingerprint::of(&item.draft), *revision);
