@@ -375,7 +375,7 @@ fn a_reviewer_sees_hidden_effects_and_a_writer_learns_which_way_back_is_free() {
         0,
         "rollout do not get this change",
     );
-    says(ann, "config rollout a.properties 100", 1, "is protected");
+    says(ann, "config rollout a.properties 100 --overrule", 1, "is protected");
     says(ann, "config promote a.properties --force --dry-run", 0, "would fail");
     says(ann, "config end a.properties", 0, "ended");
     says(ann, "config rollback a.properties", 1, "name a version");

@@ -333,3 +333,31 @@ fn a_folder_that_another_cluster_has_overwritten_replaces_nothing_that_it_had_im
         &[(IMPORT, false, "another cluster"), ("config get pay", true, "deployed")],
     );
 }
+
+#[test]
+fn the_files_of_one_namespace_of_an_export_do_not_replace_those_of_another() {
+    let node = exported();
+    run(
+        &node,
+        "config set pay --content of-stage -n stage --new-namespace",
+        true,
+    );
+    run(&node, "config export all --all-namespaces", true);
+    expect(
+        &node,
+        &[
+            (
+                "config import all/stage --policy overwrite -n public",
+                false,
+                "conflict",
+            ),
+            (
+                "config import all --policy overwrite -n stage --skip-unreadable",
+                true,
+                "1 created",
+            ),
+            ("config get pay", true, "exported"),
+            ("config get pay -n stage", true, "of-stage"),
+        ],
+    );
+}

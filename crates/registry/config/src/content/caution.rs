@@ -149,7 +149,7 @@ impl fmt::Display for Caution {
             Self::SimilarName { name } => write!(f, "this creates a configuration, and you may mean {name}"),
             Self::SkipsGray { gray } => write!(
                 f,
-                "all clients would get a change that the gray version {gray} is still trying (name its clients, as with --percent, to \
+                "all clients would get a change of what the gray version {gray} is trying (name its clients, as with --percent, to \
                  change only it, or add --end-gray)"
             ),
             Self::HidesChange { version } => write!(

@@ -41,6 +41,7 @@ async fn carry_out(rig: &Rig, step: &str, format: &str, consents: &[Consent]) ->
             store.publish(&by, &a, &draft(values, format), opened).await.map(drop)
         }
         ["gray", values] => gray(10, values).await,
+        ["whole", values] => gray(100, values).await,
         ["stage", values] => gray(0, values).await,
         ["share", percent] => {
             store
@@ -97,6 +98,7 @@ const REFUSED: &[(&str, &str)] = &[
     ("bob delete", "ann set 000"),
     ("ann set 100, bob rollback, cat set 010", "ann set 110"),
     ("ann set 100, ann rollback", "ann set 110"),
+    ("ann set 100, ann rollback", "ann whole 100"),
     ("ann set 100, bob rollback", "ann edit 100"),
     // A gray release that was stopped.
     ("ann gray 100, ann share 100, bob rollback", "ann share 100"),
@@ -172,6 +174,8 @@ async fn a_file_gives_all_clients_a_change_that_a_gray_release_is_trying_only_on
     for (earlier, last, is_published) in [
         ("ann gray 100", "ann set 110", false),
         ("ann gray 100, ann set 010", "ann set 110", false),
+        ("ann gray 100", "ann set 200", false),
+        ("ann gray 100", "bob set 200", true),
         ("ann gray 100", "ann set 010", true),
         ("ann gray 100", "ann edit 110", true),
         ("ann gray 100", "ann set-all 110", true),
@@ -250,7 +254,8 @@ async fn the_end_of_all_gray_releases_is_no_answer_if_the_main_content_has_chang
         ("ci gray 100, ci set 010, bob share 0", true),
         ("ci gray 100, ci set 010, bob end", true),
         ("ci gray 100, bob set 010", true),
-        ("ci gray 100, ci set 010", false),
+        ("ci gray 100, ci set 010", true),
+        ("ci gray 100, ann set 010", false),
         ("ci set 010, ci gray 110, bob share 0", false),
         ("ci gray 100, ci set 010, bob rollback-all", false),
     ] {

@@ -172,6 +172,7 @@ async fn an_earlier_content_comes_back_only_from_a_later_commit() {
     for (times, effect) in [
         ([10, 20, 10], Effect::Outdated(Outdated::OlderCommit)),
         ([0, 0, 0], Effect::Outdated(Outdated::EarlierContent)),
+        ([10, 20, 0], Effect::Outdated(Outdated::UnknownCommit)),
         ([10, 20, 30], Effect::Update),
     ] {
         let rig = Rig::team("first").await;
@@ -269,6 +270,18 @@ async fn a_folder_removes_a_hotfix_only_after_it_was_imported_with_it() {
     assert_eq!(job(&rig, 3, &second, "a=1\nb=1").await, Err(ErrorKind::OverrulesOthers));
     assert_eq!(job(&rig, 4, &second, "a=2\nb=0").await, Ok(Effect::Unchanged));
     assert_eq!(job(&rig, 5, &second, "a=1\nb=1").await, Ok(Effect::Update));
+}
+
+#[tokio::test]
+async fn anybody_rolls_the_first_deployment_back_without_a_number() {
+    let rig = Rig::team("good").await;
+    job(&rig, 1, &rig.main_of("a"), "bad").await.unwrap();
+    let (cat, target) = (rig.by("cat"), RollbackTarget::LastChange);
+    rig.store
+        .rollback(&cat, &key("a"), target, Expect::Any, None)
+        .await
+        .unwrap();
+    assert_eq!(rig.content("a").unwrap(), "good");
 }
 
 #[tokio::test]

@@ -96,7 +96,8 @@ impl Store {
             (AuditAction::PublishConfiguration, Some(old)) if change.seen == 0 => {
                 let mut running = self.staying_before(change, of_key).into_iter();
                 let history = || versions(&self.persistent().table(), &change.stored.name);
-                let skipped = running.find_map(|gray| forgotten_share(key, &history(), [old, &gray, new]));
+                let login = author_of(&context.caller.principal, None);
+                let skipped = running.find_map(|gray| forgotten_share(key, &history(), [old, &gray, new], &login));
                 // The reviewer of a proposal approves the content for all clients.
                 wrong_file(key, old, new).or(skipped.filter(|_| self.mode() != WriteMode::Propose))
             }

@@ -29,13 +29,12 @@ impl Store {
         };
         let table = self.persistent().table();
         let last = self.last_import(context, &table, import);
-        let is_current = options.exported > 0 && !(1..last.committed).contains(&options.committed);
+        // An import that replaces anything, as with `--revert`, starts anew.
+        let latest = if import.files.is_empty() { 0 } else { last.committed };
+        let is_current = options.exported > 0 && options.committed >= latest;
         let record = ImportRecord {
             // A commit with a wrong date must not stop all later ones.
-            committed: options
-                .committed
-                .min(self.clock().wall_ms() / 1_000)
-                .max(last.committed),
+            committed: options.committed.min(self.clock().wall_ms() / 1_000).max(latest),
             exported: if is_current { options.exported } else { last.exported },
         };
         let (value, mut keys) = (record.encode_to_vec(), self.record_keys(context, import));

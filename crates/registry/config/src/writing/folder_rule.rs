@@ -34,7 +34,10 @@ impl Importer<'_> {
         let was_imported = |it: &Version| it.entry.md5 == md5 && self.is_from_folder(&it.entry);
         let is_edited = file.is_edited && !history.iter().any(was_imported);
         match stored {
-            _ if (1..self.last.committed).contains(&self.committed) => Effect::Outdated(Outdated::OlderCommit),
+            _ if self.committed < self.last.committed => Effect::Outdated(match self.committed {
+                0 => Outdated::UnknownCommit,
+                _ => Outdated::OlderCommit,
+            }),
             Some(stored) if Some(stored.revision) == file.exported => Effect::Update,
             Some(stored) if stored.author == self.login && self.is_from_folder(stored) => self
                 .older(file, md5, stored, history)

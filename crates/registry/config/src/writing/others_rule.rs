@@ -8,7 +8,7 @@ use crate::writing::decisions::{
     Decision, decisions_since, first_publication, gives_content, is_by_other, is_rollback, main_before, origin_of,
 };
 use crate::writing::rollback_rule::current;
-use crate::{Cause, Caution, Entry, Operation, Version};
+use crate::{Cause, Caution, Entry, Operation, Rule, Version};
 use muster_config_files::Settings;
 use std::collections::HashSet;
 
@@ -151,10 +151,9 @@ impl<'h> Writer<'h> {
     /// People can share a login, and forget to mend their file. So it counts too that the writer has rolled back, or has stopped a gray
     /// release, unless a gray release tries again.
     fn is_binding(&self, decision: &Decision<'_>, new: &Entry) -> bool {
-        let (written, is_for_all) = (
-            &decision.write.entry,
-            new.gray.is_none() && new.cause == Cause::Published,
-        );
+        let written = &decision.write.entry;
+        let is_for_all =
+            new.gray.as_ref().is_none_or(|it| it.rule == Rule::Share(100)) && new.cause == Cause::Published;
         let is_stop = decision.is_withdrawal && (is_rollback(written) || written.gray.is_some());
         self.is_by_other(written) || is_for_all && is_stop && !written.author.is_empty()
     }

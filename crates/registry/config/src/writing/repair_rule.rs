@@ -3,6 +3,7 @@
 //! In an incident, the last change is often a repair. Its undo would bring the bad content back, or leave it in place. `rollback_rule` knows the
 //! repairs that go back to an earlier content. This rule finds those with a new content, by their authors and times.
 
+use crate::options::mark_start;
 use crate::reading::history::{RECENT, replaced_by};
 use crate::writing::decisions::{is_by_other, is_rollback, origin_of};
 use crate::writing::rollback_rule::current;
@@ -75,11 +76,7 @@ impl<'h> Responder<'h> {
         let main = current(self.history, None).filter(|_| gray.is_some());
         let is_repair = match (last.operation, origin.before.as_ref().or(main.map(|it| &it.entry))) {
             (Operation::Removed, _) => is_by_other(repair, self.login),
-            // The author of a first publication knows what comes back.
-            (_, None) => {
-                let first = &origin.entry;
-                is_by_other(first, self.login) && is_by_other(repair, self.login) && is_by_other(first, &repair.author)
-            }
+            (_, None) => self.is_answer_to_creation(&origin.entry, repair),
             (_, Some(older)) => self.is_answer(older, &origin.entry, repair),
         };
         is_repair.then_some(Doubt::Repair { repair, repaired })
@@ -101,6 +98,12 @@ impl<'h> Responder<'h> {
             (false, false) => false,
             _ => self.changes_key_twice([first, second, third]),
         }
+    }
+
+    /// The author of a first publication knows what comes back, and a first deployment from a folder is no repair.
+    fn is_answer_to_creation(&self, first: &Entry, second: &Entry) -> bool {
+        let pairs = [(first, self.login), (second, self.login), (first, &second.author)];
+        pairs.iter().all(|(entry, login)| is_by_other(entry, login)) && !second.note.contains(&mark_start(""))
     }
 
     fn changes_key_twice(&self, versions: [&Entry; 3]) -> bool {
@@ -126,7 +129,7 @@ impl<'h> Responder<'h> {
         is_repair.then_some(Doubt::Repair { repair, repaired })
     }
 
-    /// Somebody else has changed the main content last, while the gray release of a third login was running.
+    /// Somebody else has changed the main content last, while a gray release was running.
     fn hotfix_during_gray(&self) -> Option<Doubt<'h>> {
         let main = &self
             .history
@@ -140,7 +143,7 @@ impl<'h> Responder<'h> {
         let mut origins = running.map(|it| &origin_of(self.history, it).entry);
         let is_hotfix = main.cause == Cause::Published
             && is_by_other(main, self.login)
-            && origins.any(|gray| is_by_other(gray, &main.author) && follows_soon(main, gray));
+            && origins.any(|gray| follows_soon(main, gray));
         is_hotfix.then_some(Doubt::MainDuringGray(main))
     }
 

@@ -1,6 +1,7 @@
 //! Finds the slips of somebody who publishes a file: the wrong file, a mistyped name, or a forgotten share. Pure.
 
 use crate::content::entry::effective_format;
+use crate::writing::decisions::origin_of;
 use crate::writing::promotion::made_from;
 use crate::{Caution, Entry, Rule, Version};
 use muster_config_files::{KeyFormat, Settings};
@@ -19,14 +20,22 @@ pub(crate) fn with_group_as_namespace(key: &ConfigKey) -> Option<ConfigKey> {
     (key.namespace == NamespaceId::public() || key.namespace == meant.namespace).then_some(meant)
 }
 
-/// `new` replaces the main content `main`, while `gray` goes on.
-pub(crate) fn forgotten_share(key: &ConfigKey, history: &[Version], [main, gray, new]: [&Entry; 3]) -> Option<Caution> {
+/// `new` replaces the main content `main`, while `gray` goes on. `login` publishes it.
+pub(crate) fn forgotten_share(
+    key: &ConfigKey,
+    history: &[Version],
+    [main, gray, new]: [&Entry; 3],
+    login: &str,
+) -> Option<Caution> {
     let name = gray
         .gray
         .as_ref()
         .filter(|it| it.rule != Rule::Share(100))?
         .name
         .clone();
+    let write = history.iter().find(|it| it.entry.version == gray.version)?;
+    // Its author may be trying another value.
+    let is_own = !login.is_empty() && origin_of(history, write).entry.author == login;
     let base = made_from(key, history, gray).ok().flatten().unwrap_or(main);
     let format = effective_format(key.id.as_str(), Some(&new.format));
     let [base, main, gray, new] = [base, main, gray, new].map(|it| Settings::of(format, &it.content));
@@ -34,6 +43,6 @@ pub(crate) fn forgotten_share(key: &ConfigKey, history: &[Version], [main, gray,
     let is_new_value = |key: &u64| !gray.agrees(&main, *key) && !gray.agrees(&Settings::default(), *key);
     let mut tried = base.differences(&gray).filter(is_new_value);
     tried
-        .any(|key| new.agrees(&gray, key))
+        .any(|key| new.agrees(&gray, key) || is_own && !new.agrees(&main, key))
         .then_some(Caution::SkipsGray { gray: name })
 }

@@ -30,8 +30,10 @@ pub enum Outdated {
     ChangedByOthers,
     #[error("it was deleted after the export; --policy skip creates it again")]
     Deleted,
-    #[error("a later commit has been imported")]
+    #[error("a later commit has been imported; if this one is right, make a new commit")]
     OlderCommit,
+    #[error("earlier imports had a commit, and this one has none; see whether `git log` works in the folder")]
+    UnknownCommit,
     #[error("it was exported before the last import of the folder had changed it")]
     ExportedEarly,
     #[error("it has had this content before, and without Git an import cannot tell a revert from an old job")]

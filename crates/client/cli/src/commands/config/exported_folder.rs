@@ -1,7 +1,9 @@
 //! What an exported folder says about itself: where it is from, and which of its files are edited.
 
 use anyhow::anyhow;
-use muster_config_files::{BASELINE_FILE, Baseline, Bundle, Fingerprint, Item, Limits, METADATA_FILE, read_folder};
+use muster_config_files::{
+    BASELINE_FILE, Baseline, Bundle, Fingerprint, Item, Limits, METADATA_FILE, md5_of, read_folder,
+};
 use muster_model::{ErrorKind, NamespaceId};
 use muster_sdk::plans::FolderFile;
 use std::path::{Path, PathBuf};
@@ -59,6 +61,21 @@ fn keep_part(bundle: &mut Bundle, part: &Path) -> anyhow::Result<()> {
     match bundle.items.is_empty() && bundle.skipped.is_empty() {
         true => Err(muster_config_files::Error::Empty.into()),
         false => Ok(()),
+    }
+}
+
+/// Files that move to another namespace of their export are not those that were exported from it. So they count as another folder.
+pub(super) fn baseline_for(baseline: Baseline, bundle: &Bundle, destination: &NamespaceId) -> Baseline {
+    let public = Some(NamespaceId::public());
+    let of_public = public
+        .as_ref()
+        .filter(|_| bundle.items.iter().any(|it| it.namespace == public));
+    match bundle.origin.as_ref().or(of_public) {
+        Some(origin) if origin != destination && baseline.namespaces().contains(destination) => {
+            let id = md5_of(format!("{}/{origin}", baseline.folder).as_bytes());
+            Baseline::new(baseline.cluster, id[..12].to_owned())
+        }
+        _ => baseline,
     }
 }
 
