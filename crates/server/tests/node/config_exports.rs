@@ -352,9 +352,9 @@ fn the_files_of_one_namespace_of_an_export_do_not_replace_those_of_another() {
                 "conflict",
             ),
             (
-                "config import all --policy overwrite -n stage --skip-unreadable",
-                true,
-                "1 created",
+                "config import all --policy overwrite -n stage",
+                false,
+                "import the subfolder",
             ),
             ("config get pay", true, "exported"),
             ("config get pay -n stage", true, "of-stage"),

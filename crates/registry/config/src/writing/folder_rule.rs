@@ -34,10 +34,7 @@ impl Importer<'_> {
         let was_imported = |it: &Version| it.entry.md5 == md5 && self.is_from_folder(&it.entry);
         let is_edited = file.is_edited && !history.iter().any(was_imported);
         match stored {
-            _ if self.committed < self.last.committed => Effect::Outdated(match self.committed {
-                0 => Outdated::UnknownCommit,
-                _ => Outdated::OlderCommit,
-            }),
+            _ if (1..self.last.committed).contains(&self.committed) => Effect::Outdated(Outdated::OlderCommit),
             Some(stored) if Some(stored.revision) == file.exported => Effect::Update,
             Some(stored) if stored.author == self.login && self.is_from_folder(stored) => self
                 .older(file, md5, stored, history)
@@ -59,6 +56,9 @@ impl Importer<'_> {
         let is_new_export = (1..file.exported.unwrap_or(0)).contains(&self.last.exported);
         if is_new_export && !file.is_edited {
             return Some(Outdated::ExportedEarly);
+        }
+        if self.committed < self.last.committed {
+            return Some(Outdated::UnknownCommit);
         }
         let has_had_content = stored.md5 != md5 && history.iter().any(|it| it.entry.md5 == md5);
         (self.committed == 0 && has_had_content).then_some(Outdated::EarlierContent)

@@ -148,14 +148,24 @@ impl<'h> Writer<'h> {
         decision.write.gray_name().is_none() && decision.before.revision <= self.seen
     }
 
-    /// People can share a login, and forget to mend their file. So it counts too that the writer has rolled back, or has stopped a gray
-    /// release, unless a gray release tries again.
+    /// People can share a login, and forget to mend their file. So the writer's own withdrawal counts too if all clients would get `new`.
     fn is_binding(&self, decision: &Decision<'_>, new: &Entry) -> bool {
         let written = &decision.write.entry;
-        let is_for_all =
-            new.gray.as_ref().is_none_or(|it| it.rule == Rule::Share(100)) && new.cause == Cause::Published;
-        let is_stop = decision.is_withdrawal && (is_rollback(written) || written.gray.is_some());
-        self.is_by_other(written) || is_for_all && is_stop && !written.author.is_empty()
+        let is_for_all = new.gray.as_ref().is_none_or(|it| it.rule == Rule::Share(100));
+        self.is_by_other(written) || is_for_all && !written.author.is_empty() && self.is_stop(decision)
+    }
+
+    /// Whether it has rolled the main content back, or has taken a gray version from its clients, and no gray release has clients again.
+    fn is_stop(&self, decision: &Decision<'_>) -> bool {
+        let mut running = self
+            .history
+            .iter()
+            .filter(|it| it.is_current)
+            .filter_map(|it| it.entry.gray.as_ref());
+        match decision.write.gray_name() {
+            None => is_rollback(&decision.write.entry),
+            Some(_) => decision.is_withdrawal && running.all(|it| it.rule == Rule::Share(0)),
+        }
     }
 
     fn settings(&self, entry: Option<&Entry>) -> Settings {

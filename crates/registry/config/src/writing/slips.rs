@@ -34,15 +34,18 @@ pub(crate) fn forgotten_share(
         .name
         .clone();
     let write = history.iter().find(|it| it.entry.version == gray.version)?;
-    // Its author may be trying another value.
     let is_own = !login.is_empty() && origin_of(history, write).entry.author == login;
+    let is_copy = new.md5 == gray.md5 && new.md5 != main.md5;
     let base = made_from(key, history, gray).ok().flatten().unwrap_or(main);
     let format = effective_format(key.id.as_str(), Some(&new.format));
-    let [base, main, gray, new] = [base, main, gray, new].map(|it| Settings::of(format, &it.content));
-    // Any other content can lack a key too, so only values count.
-    let is_new_value = |key: &u64| !gray.agrees(&main, *key) && !gray.agrees(&Settings::default(), *key);
-    let mut tried = base.differences(&gray).filter(is_new_value);
-    tried
-        .any(|key| new.agrees(&gray, key) || is_own && !new.agrees(&main, key))
-        .then_some(Caution::SkipsGray { gray: name })
+    let settings = [base, main, gray, new].map(|it| Settings::of(format, &it.content));
+    (is_copy || changes_tried_key(&settings, is_own)).then_some(Caution::SkipsGray { gray: name })
+}
+
+/// The author of a gray version may be trying another value. For anybody else, only the same value counts.
+fn changes_tried_key([base, main, gray, new]: &[Settings; 4], is_author: bool) -> bool {
+    // Any other content can lack a key too.
+    let is_new_value = |key: &u64| !gray.agrees(main, *key) && !gray.agrees(&Settings::default(), *key);
+    let mut tried = base.differences(gray).filter(is_new_value);
+    tried.any(|key| new.agrees(gray, key) || is_author && !new.agrees(main, key))
 }

@@ -154,7 +154,7 @@ impl Export<'_> {
         );
         let is_moved = own.is_some() && own != other;
         if is_moved {
-            note("the folder was an export of another cluster, and can no longer be imported there without --revert");
+            note("the folder was an export of another cluster, and now replaces nothing there without --revert");
         }
         let folder = earlier
             .filter(|_| !is_moved)

@@ -1,6 +1,6 @@
 //! What an exported folder says about itself: where it is from, and which of its files are edited.
 
-use anyhow::anyhow;
+use anyhow::{anyhow, ensure};
 use muster_config_files::{
     BASELINE_FILE, Baseline, Bundle, Fingerprint, Item, Limits, METADATA_FILE, md5_of, read_folder,
 };
@@ -65,18 +65,18 @@ fn keep_part(bundle: &mut Bundle, part: &Path) -> anyhow::Result<()> {
 }
 
 /// Files that move to another namespace of their export are not those that were exported from it. So they count as another folder.
-pub(super) fn baseline_for(baseline: Baseline, bundle: &Bundle, destination: &NamespaceId) -> Baseline {
-    let public = Some(NamespaceId::public());
-    let of_public = public
-        .as_ref()
-        .filter(|_| bundle.items.iter().any(|it| it.namespace == public));
-    match bundle.origin.as_ref().or(of_public) {
-        Some(origin) if origin != destination && baseline.namespaces().contains(destination) => {
-            let id = md5_of(format!("{}/{origin}", baseline.folder).as_bytes());
-            Baseline::new(baseline.cluster, id[..12].to_owned())
-        }
-        _ => baseline,
+pub(super) fn baseline_for(baseline: Baseline, bundle: &Bundle, destination: &NamespaceId) -> anyhow::Result<Baseline> {
+    let origin = bundle.origin.clone().unwrap_or_else(NamespaceId::public);
+    let exported = baseline.namespaces();
+    if origin == *destination || !exported.contains(&origin) || !exported.contains(destination) {
+        return Ok(baseline);
     }
+    ensure!(
+        bundle.origin.is_some(),
+        "nothing is written: the files of public would go into {destination}, which the export has too; import the subfolder of one namespace"
+    );
+    let id = md5_of(format!("{}/{origin}", baseline.folder).as_bytes());
+    Ok(Baseline::new(baseline.cluster, id[..12].to_owned()))
 }
 
 /// The id with which the versions from a folder are marked. All folders without a `.baseline` share one. Other sources have none.

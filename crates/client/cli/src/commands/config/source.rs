@@ -115,7 +115,9 @@ pub(super) fn read(
             .any(|it| it.namespace.as_ref() == Some(&destination));
     let is_named = connection.sources.namespace.rank >= Rank::Variable && connection.namespace != NamespaceId::public();
     let is_limited = is_named && bundle.names_namespaces() && !options.all_namespaces;
-    let baseline = baseline.map(|it| exported_folder::baseline_for(it, &bundle, &destination));
+    let baseline = baseline
+        .map(|it| exported_folder::baseline_for(it, &bundle, &destination))
+        .transpose()?;
     bundle.place(&destination);
     Ok(Selected {
         bundle,
