@@ -126,7 +126,8 @@ test('keys with an alias follow the value that is typed at the anchor, and a ref
   await tab.locator('tr', { hasText: 'spare.host' }).getByText('comes from an anchor').waitFor()
   await tab.locator('#all-NewToCheck').check()
   await tab.getByLabel('Value of main.host').fill('a: b')
-  await press(tab, 'Preview')
+  // The second half of a double click takes the focus if the answer is faster.
+  await tab.getByRole('button', { name: 'Preview', exact: true }).last().click()
   await tab.locator('.refused:has(:focus)').getByText('main.host is not one value').waitFor()
   await tab.getByLabel('Value of main.host').fill('db1')
   await press(tab, 'Preview')
